@@ -26,7 +26,7 @@ pub trait Transport: fmt::Debug + Send + Sync {
     fn open<'a>(&'a self, address: &'a str) -> Opening<'a>;
 }
 
-/// TCP with `TCP_NODELAY`. Keepalive detects a lost peer after about two minutes.
+/// TCP with `TCP_NODELAY`. Keepalive keeps idle connections known to firewalls, and detects a lost peer after 80 s.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tcp;
 
@@ -34,7 +34,7 @@ pub struct Tcp;
 /// interface.
 #[cfg(target_os = "linux")]
 const UNPACED: &[u8] = b"reno";
-const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(20);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 const KEEPALIVE_PROBES: u32 = 4;
 

@@ -10,11 +10,14 @@ use bytes::Bytes;
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Request, response_body};
 use tokio::sync::oneshot;
-use tokio::time::{Sleep, timeout};
+use tokio::time::{Instant, Sleep, timeout};
 
 use super::shared::Shared;
 use super::throttle::throttle_of;
 use crate::error::ConnectionError;
+
+/// So many request timeouts a request may take at most while bytes move.
+const LONGEST_TRANSFER: u32 = 10;
 
 /// A request with its response, as connections send it.
 pub trait Call: Request<Response: 'static> {}
@@ -53,6 +56,8 @@ impl Exchange {
 pub struct Pending<R> {
     exchange: Exchange,
     timeout: Pin<Box<Sleep>>,
+    /// Until when the timeout can be extended.
+    latest: Instant,
     version: i16,
     request: PhantomData<fn() -> R>,
 }
@@ -64,7 +69,7 @@ impl<R: Call> Future for Pending<R> {
         let frame = match self.exchange.poll_frame(context) {
             Poll::Ready(frame) => frame?,
             Poll::Pending => {
-                return self.timeout.as_mut().poll(context).map(|()| {
+                return self.poll_timeout(context).map(|()| {
                     let after = self.exchange.shared.request_timeout;
                     Err(self.exchange.timed_out(after))
                 });
@@ -76,7 +81,28 @@ impl<R: Call> Future for Pending<R> {
 
 impl<R: Call> Pending<R> {
     pub(super) fn new(exchange: Exchange, timeout: Pin<Box<Sleep>>, version: i16) -> Self {
-        Self { exchange, timeout, version, request: PhantomData }
+        Self { exchange, latest: timeout.deadline(), timeout, version, request: PhantomData }
+    }
+
+    /// Counts the timeout from when the connection last moved bytes: on a slow line a large request or response would
+    /// time out each time that it is tried.
+    #[must_use]
+    pub fn while_transferring(mut self) -> Self {
+        self.latest += self.exchange.shared.request_timeout * (LONGEST_TRANSFER - 1);
+        self
+    }
+
+    fn poll_timeout(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        loop {
+            std::task::ready!(self.timeout.as_mut().poll(context));
+            let shared = &self.exchange.shared;
+            let extended =
+                shared.last_transfer.get().map(|at| (at + shared.request_timeout).min(self.latest));
+            match extended.filter(|extended| *extended > self.timeout.deadline()) {
+                Some(extended) => self.timeout.as_mut().reset(extended),
+                None => return Poll::Ready(()),
+            }
+        }
     }
 
     fn read(&self, frame: Bytes) -> Result<R::Response, ConnectionError> {

@@ -5,9 +5,11 @@ use std::io;
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// A frame's buffer grows by this much ahead of the received bytes: a response with 4 MiB of records fits without
+use super::transfer::LastTransfer;
+
+/// A frame's buffer grows by this much ahead of the received bytes: a response with 8 MiB of records fits without
 /// growing.
-const GROWTH: usize = 5 << 20;
+const GROWTH: usize = 9 << 20;
 /// Size of the buffer for short frames.
 const READ_BUFFER: usize = 16 << 10;
 /// How a TLS server's response to plain text begins: an alert, version 3.
@@ -18,11 +20,12 @@ pub(super) struct Frames<R> {
     /// Bytes that were read ahead.
     buffer: BytesMut,
     max_frame_bytes: usize,
+    last_transfer: LastTransfer,
 }
 
 impl<R: AsyncRead + Unpin> Frames<R> {
-    pub(super) fn new(reader: R, max_frame_bytes: usize) -> Self {
-        Self { reader, buffer: BytesMut::new(), max_frame_bytes }
+    pub(super) fn new(reader: R, max_frame_bytes: usize, last_transfer: LastTransfer) -> Self {
+        Self { reader, buffer: BytesMut::new(), max_frame_bytes, last_transfer }
     }
 
     /// The next frame without its length; `None` at the end of the stream between two frames.
@@ -37,6 +40,7 @@ impl<R: AsyncRead + Unpin> Frames<R> {
                 };
             }
         }
+        self.last_transfer.set_now();
         let speaks_tls = self.buffer.starts_with(&TLS_ALERT);
         let announced = self.buffer.get_i32();
         let length =
@@ -69,6 +73,7 @@ impl<R: AsyncRead + Unpin> Frames<R> {
             if limited.read_buf(&mut frame).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
+            self.last_transfer.set_now();
         }
         Ok(frame.into())
     }

@@ -11,6 +11,7 @@ use tokio::time::sleep_until;
 
 use super::frames::Frames;
 use super::shared::{Outgoing, Queued, Shared};
+use super::transfer::LastTransfer;
 use crate::sync::lock;
 use crate::transport::BoxedStream;
 
@@ -28,12 +29,13 @@ pub(super) fn spawn(
     max_frame_bytes: usize,
 ) {
     let (reader, writer) = tokio::io::split(stream);
+    let last_transfer = shared.last_transfer.clone();
     let (ended, shared) = (shared.ended.clone(), Arc::downgrade(shared));
     tokio::spawn(async move {
         let waiters = Waiters::default();
-        let mut frames = Frames::new(reader, max_frame_bytes);
+        let mut frames = Frames::new(reader, max_frame_bytes, last_transfer.clone());
         let outcome = tokio::select! {
-            written = write_all(writer, &mut queue, &waiters, &shared) => written,
+            written = write_all(writer, &mut queue, &waiters, &shared, &last_transfer) => written,
             read = read_all(&mut frames, &waiters, &shared) => read,
             () = ended.notified() => Ok(()),
         };
@@ -50,6 +52,7 @@ async fn write_all(
     queue: &mut mpsc::Receiver<Queued>,
     waiters: &Waiters,
     shared: &Weak<Shared>,
+    last_transfer: &LastTransfer,
 ) -> io::Result<()> {
     while let Some(queued) = queue.recv().await {
         match queued {
@@ -58,11 +61,11 @@ async fn write_all(
                 if let Some(until) = until {
                     sleep_until(until).await;
                 }
-                write_one(&mut writer, outgoing, waiters).await?;
+                write_one(&mut writer, outgoing, waiters, last_transfer).await?;
             }
             Queued::Exclusive(mut requests) => {
                 while let Some(outgoing) = requests.recv().await {
-                    write_one(&mut writer, outgoing, waiters).await?;
+                    write_one(&mut writer, outgoing, waiters, last_transfer).await?;
                     writer.flush().await?;
                 }
             }
@@ -78,6 +81,7 @@ async fn write_one(
     writer: &mut (impl AsyncWrite + Unpin),
     outgoing: Outgoing,
     waiters: &Waiters,
+    last_transfer: &LastTransfer,
 ) -> io::Result<()> {
     if let Some(response) = outgoing.response {
         lock(waiters).push_back((outgoing.correlation_id, response));
@@ -93,6 +97,8 @@ async fn write_one(
         while let Some(first) = segments.front_mut() {
             if written < first.len() {
                 first.advance(written);
+                // Only here: a socket takes small requests whole even when the broker is gone.
+                last_transfer.set_now();
                 break;
             }
             written -= first.len();

@@ -9,6 +9,7 @@ mod shared;
 // Requests in flight, and throttling by quotas.
 mod exchange;
 mod throttle;
+mod transfer;
 // Supported versions.
 mod versions;
 // Authentication.

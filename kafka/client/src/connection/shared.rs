@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use super::throttle::Throttle;
 use super::tls::is_refusal;
+use super::transfer::LastTransfer;
 use crate::config::ClientConfig;
 use crate::error::ConnectionError;
 use crate::sync::lock;
@@ -55,6 +56,7 @@ pub(super) struct Shared {
     pub(super) versions: Mutex<BTreeMap<i16, (i16, i16)>>,
     pub(super) throttle: Mutex<Throttle>,
     pub(super) requests: mpsc::Sender<Queued>,
+    pub(super) last_transfer: LastTransfer,
     pub(super) closed: AtomicBool,
     close_reason: Mutex<CloseReason>,
     /// Ends the task.
@@ -79,6 +81,7 @@ impl Shared {
             versions: Mutex::default(),
             throttle: Mutex::default(),
             requests,
+            last_transfer: LastTransfer::default(),
             closed: AtomicBool::new(false),
             close_reason: Mutex::default(),
             ended: Arc::default(),

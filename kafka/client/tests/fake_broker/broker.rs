@@ -33,6 +33,8 @@ pub(crate) enum Script {
     Shifted(i32),
     /// Answers two requests in the wrong order.
     Swapped,
+    /// Answers the versions, then pauses for this long before every fourth byte.
+    Slow(Duration),
     Closes,
 }
 
@@ -112,6 +114,20 @@ impl Broker {
                 (Script::Shifted(by), _) => {
                     let answer = self.metadata(0, 0, "one");
                     write::<MetadataRequest>(&mut stream, &answer, 12, correlation + by).await?;
+                }
+                (Script::Slow(pause), _) => {
+                    let mut bytes = Vec::new();
+                    write::<MetadataRequest>(
+                        &mut bytes,
+                        &self.metadata(0, 0, &"x".repeat(40)),
+                        13,
+                        correlation,
+                    )
+                    .await?;
+                    for piece in bytes.chunks(4) {
+                        tokio::time::sleep(*pause).await;
+                        stream.write_all(piece).await?;
+                    }
                 }
                 (Script::Swapped, _) => {
                     waiting.push(correlation);

@@ -79,3 +79,15 @@ async fn a_quota_without_end_is_cut_at_the_request_timeout() {
     connection.call(&MetadataRequest::default()).await.expect("an answer");
     assert!(started.elapsed() < config.request_timeout + Duration::from_millis(10));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_transfer_may_take_longer_while_bytes_arrive_but_not_for_ever() {
+    for (pause_ms, timeouts) in [(100, None), (400, Some(10)), (600, Some(1))] {
+        let (connection, config) = open(&[Script::Slow(Duration::from_millis(pause_ms))]).await;
+        let started = Instant::now();
+        let pending = connection.submit(&MetadataRequest::default(), 13).expect("queued");
+        let failed_after = pending.while_transferring().await.err().map(|_| started.elapsed());
+        assert_eq!(failed_after, timeouts.map(|count| config.request_timeout * count), "{pause_ms} ms");
+        assert!(started.elapsed() >= config.request_timeout);
+    }
+}
