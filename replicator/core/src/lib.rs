@@ -20,6 +20,8 @@ pub mod rewrite;
 pub mod coalesce;
 // The way of a partition's batches to the target.
 pub mod lane;
+// What must be in flight to far clusters.
+pub mod distance;
 // Which source offset became which target offset.
 pub mod offset_map;
 // Resuming where MirrorMaker 2 stopped.

@@ -71,7 +71,7 @@ pub(crate) use rpo::{ByTopic, Rpo};
 pub(crate) use samples::Sampled;
 pub use schemas::{FlowState, GroupState, GroupSync, GroupTranslation};
 pub use topics::{TopicNotCopied, TopicState};
-pub(crate) use traffic::{Counts, FlowTraffic, PartitionTraffic, SentBatch};
+pub(crate) use traffic::{Counts, FlowTraffic, Link, PartitionTraffic, SentBatch};
 pub(crate) use workers::WorkerStatus;
 
 /// All flows by id.
@@ -145,6 +145,10 @@ pub struct FlowStatus {
     #[serde(skip)]
     pub(crate) buffered_bytes: usize,
     #[serde(skip)]
+    pub(crate) source_link: Link,
+    #[serde(skip)]
+    pub(crate) target_link: Link,
+    #[serde(skip)]
     pub(crate) traffic: Arc<FlowTraffic>,
     #[serde(skip)]
     parts: parts::Shards,
@@ -206,6 +210,8 @@ impl DaemonStatus {
             proven_at_ms: None,
             buffer_limit_bytes: None,
             buffered_bytes: 0,
+            source_link: Link::default(),
+            target_link: Link::default(),
             traffic: Arc::new(FlowTraffic::new(self.is_sampled.load(Ordering::Relaxed))),
             parts: parts::Shards::default(),
             measured: measured::Measured::default(),

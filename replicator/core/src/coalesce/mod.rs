@@ -1,7 +1,8 @@
 //! Small adjacent batches become one, so that a topic of 1-record batches is not one request round per record.
-//! A batch that can't be opened or would not fit stays as it is.
+//! A batch that can't be opened or would not fit stays as it is. No record is compressed twice: `rewrite` leaves that
+//! of small batches to this module, and what it has compressed stays alone.
 
-use strait_wire::batch::{ClosedBatch, DecompressionLimit, Record, open};
+use strait_wire::batch::{ClosedBatch, Compression, DecompressionLimit, Record, open};
 
 use crate::rewrite::{Encoding, LeftOut, Prepared, PreparedKind, SourceOffsets};
 
@@ -40,7 +41,11 @@ pub fn coalesce(prepared: Vec<Prepared>, rules: &CoalesceRules) -> Vec<Prepared>
 /// The bytes that an item adds to a group; `None` when it must stay alone.
 fn joins(item: &Prepared, rules: &CoalesceRules) -> Option<usize> {
     match &item.kind {
-        PreparedKind::Data { batch, .. } => (batch.size() < rules.small_batch_bytes).then_some(batch.size()),
+        PreparedKind::Data { batch, opened, .. } => {
+            let is_small =
+                if *opened { item.deferred.is_some() } else { batch.size() < rules.small_batch_bytes };
+            is_small.then_some(batch.size())
+        }
         PreparedKind::Skipped(_) => Some(0),
     }
 }
@@ -74,10 +79,16 @@ impl Group {
         out.append(&mut self.items);
         match (self.data > 1).then(|| merge(&middle, rules)).flatten() {
             Some(merged) => out.push(merged),
-            None => out.extend(middle),
+            None => out.extend(middle.into_iter().map(|item| compressed(item, rules))),
         }
         out.extend(after);
     }
+}
+
+/// A batch that stays alone, with the codec that it waited for.
+fn compressed(item: Prepared, rules: &CoalesceRules) -> Prepared {
+    let waits = item.deferred.is_some_and(|codec| codec.compression != Compression::None);
+    waits.then(|| merge(std::slice::from_ref(&item), rules)).flatten().unwrap_or(item)
 }
 
 /// One batch of all records; `None` when they can't be opened within the limit or the result is too large.
@@ -95,7 +106,8 @@ fn merge(items: &[Prepared], rules: &CoalesceRules) -> Option<Prepared> {
     let (first, batch) = first?;
     let last = items.last()?;
     let encoding = Encoding {
-        codec: batch.header().attributes.compression().ok()?,
+        codec: first.deferred.unwrap_or(batch.header().attributes.compression().ok()?.into()),
+        is_small: false,
         leader_epoch: last.leader_epoch,
         max_message_bytes: rules.max_batch_bytes,
         is_limit_assumed: false,

@@ -19,7 +19,7 @@ fn batch(offsets: &[i64], codec: Compression) -> Prepared {
         builder.push(*offset, None, Some(&Bytes::from(offset.to_string())), &[]);
     }
     let batch = builder.finish(Stamp::NONE, offsets[0]).expect("a batch");
-    Prepared::encoded(batch, offsets.to_vec(), offsets[offsets.len() - 1] + 1, 0)
+    Prepared::closed(batch, offsets[offsets.len() - 1] + 1)
 }
 
 fn skipped(base: i64, next: i64) -> Prepared {

@@ -35,6 +35,11 @@ pub struct FetchSession {
 }
 
 impl FetchSession {
+    /// A new session for the same partitions.
+    pub fn another(&self) -> Self {
+        Self { wanted: self.wanted.clone(), ..Self::default() }
+    }
+
     /// What the next request shall ask of a partition; `None` leaves it out.
     pub fn want(&mut self, index: usize, wanted: Option<FetchPosition>) {
         match wanted {

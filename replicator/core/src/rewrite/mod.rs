@@ -12,7 +12,7 @@ use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, LegacyMessageSe
 pub use aborted::AbortedTransactions;
 pub use left_out::LeftOut;
 pub use poison::Poison;
-pub use prepared::{Prepared, PreparedKind, SkipReason, SourceOffsets, SourceRun};
+pub use prepared::{Codec, Prepared, PreparedKind, SkipReason, SourceOffsets, SourceRun};
 pub(crate) use reencode::Encoding;
 
 /// Whose time a record of a LogAppendTime topic keeps.
@@ -39,6 +39,10 @@ pub struct RewriteRules {
     /// What one opened batch may need.
     pub decompression_limit: DecompressionLimit,
     pub timestamps: Timestamps,
+    /// What batches with another codec are compressed with.
+    pub recompression: Option<Codec>,
+    /// Batches below this size are left to `coalesce` to compress.
+    pub small_batch_bytes: usize,
 }
 
 impl Default for RewriteRules {
@@ -51,6 +55,8 @@ impl Default for RewriteRules {
             read_committed: true,
             decompression_limit: DecompressionLimit(256 << 20),
             timestamps: Timestamps::Source,
+            recompression: None,
+            small_batch_bytes: 0,
         }
     }
 }
@@ -105,25 +111,30 @@ impl Rewriter {
         }
     }
 
-    fn rewrite_closed(
+    /// A batch that came from the target is checked like any other, and never opened.
+    pub fn skip_returning(
         &mut self,
-        batch: ClosedBatch,
+        batch: &ClosedBatch,
         position: i64,
         out: &mut Vec<Prepared>,
     ) -> Result<(), Poison> {
-        let header = *batch.header();
-        let (next, leader_epoch) = (header.next_offset(), header.partition_leader_epoch);
+        self.reason_to_skip(batch, position)?;
+        out.push(skipped(batch, position, SkipReason::Returning));
+        Ok(())
+    }
+
+    fn reason_to_skip(&mut self, batch: &ClosedBatch, position: i64) -> Result<Option<SkipReason>, Poison> {
+        let header = batch.header();
         if self.left_out.covers(header.base_offset, header.last_offset()) {
-            out.push(Prepared::skipped(header.base_offset, next, leader_epoch, SkipReason::Refused));
-            return Ok(());
+            return Ok(Some(SkipReason::Refused));
         }
         batch.verify_crc().map_err(|source| Poison::CorruptBatch {
             base_offset: header.base_offset,
             last_offset: header.last_offset(),
             source,
         })?;
-        let aborted = self.rules.read_committed && self.aborted.covers(&batch)?;
-        let skipped = if next <= position {
+        let aborted = self.rules.read_committed && self.aborted.covers(batch)?;
+        Ok(if header.next_offset() <= position {
             Some(SkipReason::BelowPosition)
         } else if header.attributes.is_control() {
             Some(SkipReason::Control)
@@ -133,23 +144,43 @@ impl Rewriter {
             Some(SkipReason::Empty)
         } else {
             None
-        };
-        if let Some(reason) = skipped {
-            let base = header.base_offset.max(position);
-            out.push(Prepared::skipped(base, next.max(position), leader_epoch, reason));
+        })
+    }
+
+    fn rewrite_closed(
+        &mut self,
+        batch: ClosedBatch,
+        position: i64,
+        out: &mut Vec<Prepared>,
+    ) -> Result<(), Poison> {
+        if let Some(reason) = self.reason_to_skip(&batch, position)? {
+            out.push(skipped(&batch, position, reason));
             return Ok(());
         }
+        let next = batch.header().next_offset();
         match self.way(&batch, position) {
-            Way::Pass => {
-                out.push(Prepared::closed(batch, next));
-                Ok(())
-            }
+            Way::Open => self.reopen(&batch, position, next, out)?,
+            _ if self.recompress(&batch, position, out) => {}
+            Way::Pass => out.push(Prepared::closed(batch, next)),
             Way::PassWithoutAppendTime => {
-                out.push(Prepared::closed(reencode::without_append_time(&batch)?, next));
-                Ok(())
+                out.push(Prepared::closed(reencode::without_append_time(&batch)?, next))
             }
-            Way::Open => self.reopen(&batch, position, next, out),
         }
+        Ok(())
+    }
+
+    /// Whether a batch that could pass got another codec. Where that fails it passes: saving bytes never stops a copy.
+    fn recompress(&self, batch: &ClosedBatch, position: i64, out: &mut Vec<Prepared>) -> bool {
+        let header = batch.header();
+        if self
+            .rules
+            .recompression
+            .is_none_or(|codec| header.attributes.compression() == Ok(codec.compression))
+        {
+            return false;
+        }
+        let begin = out.len();
+        self.reopen(batch, position, header.next_offset(), out).inspect_err(|_| out.truncate(begin)).is_ok()
     }
 
     /// The pass-through predicate, for a batch that holds data to copy.
@@ -192,13 +223,8 @@ impl Rewriter {
             Timestamps::Producer | Timestamps::Source => batch,
         };
         let records = open(batch, self.rules.decompression_limit).map_err(unreadable)?;
-        let encoding = Encoding {
-            codec,
-            leader_epoch: header.partition_leader_epoch,
-            max_message_bytes: self.rules.target_max_message_bytes,
-            is_limit_assumed: self.rules.is_limit_assumed,
-            left_out: &self.left_out,
-        };
+        let encoding =
+            Encoding::new(&self.rules, &self.left_out, (codec, batch.size()), header.partition_leader_epoch);
         encoding.encode_range(records, base_offset, position, next, out)
     }
 
@@ -211,6 +237,12 @@ impl Rewriter {
     ) -> Result<(), Poison> {
         reencode::legacy(set, &self.rules, &self.left_out, position, out)
     }
+}
+
+fn skipped(batch: &ClosedBatch, position: i64, reason: SkipReason) -> Prepared {
+    let header = batch.header();
+    let (base, next) = (header.base_offset.max(position), header.next_offset().max(position));
+    Prepared::skipped(base, next, header.partition_leader_epoch, reason)
 }
 
 #[cfg(test)]

@@ -1,8 +1,21 @@
 //! What a source range became: a batch to send, or a reason to pass it by.
 
-use strait_wire::batch::ClosedBatch;
+use strait_wire::batch::{ClosedBatch, Compression};
 
 use crate::lane::Origin;
+
+/// How records are compressed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Codec {
+    pub compression: Compression,
+    pub level: Option<i32>,
+}
+
+impl From<Compression> for Codec {
+    fn from(compression: Compression) -> Self {
+        Self { compression, level: None }
+    }
+}
 
 /// A source range, in the order of the log.
 #[derive(Clone, Debug)]
@@ -17,6 +30,8 @@ pub struct Prepared {
     /// To be written in a transaction together with the position.
     pub transactional: bool,
     pub kind: PreparedKind,
+    /// A small batch that was opened stays uncompressed until `coalesce` has combined it; then it gets this codec.
+    pub deferred: Option<Codec>,
 }
 
 /// What a source range became.
@@ -72,7 +87,7 @@ impl Prepared {
     }
 
     /// A batch that passes closed.
-    pub(super) fn closed(batch: ClosedBatch, source_next: i64) -> Self {
+    pub(crate) fn closed(batch: ClosedBatch, source_next: i64) -> Self {
         let header = *batch.header();
         let kind = PreparedKind::Data { batch, offsets: SourceOffsets::Contiguous, opened: false };
         Self::new(header.base_offset, source_next, header.partition_leader_epoch, kind)
@@ -93,7 +108,15 @@ impl Prepared {
     }
 
     pub(crate) fn new(source_base: i64, source_next: i64, leader_epoch: i32, kind: PreparedKind) -> Self {
-        Self { source_base, source_next, leader_epoch, origin: Origin::SOURCE, transactional: false, kind }
+        Self {
+            source_base,
+            source_next,
+            leader_epoch,
+            origin: Origin::SOURCE,
+            transactional: false,
+            kind,
+            deferred: None,
+        }
     }
 
     /// Records to copy.

@@ -1,12 +1,14 @@
-//! Opened records become gap-free batches within the target's size, with the codec they had.
+//! Opened records become gap-free batches within the target's size.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use strait_wire::batch::{
     BatchBuilder, BatchError, ClosedBatch, Compression, HEADER_LENGTH, LegacyMessageSet, Record, Stamp,
 };
 
-use super::{LeftOut, Poison, Prepared, RewriteRules, SkipReason};
+use super::{Codec, LeftOut, Poison, Prepared, RewriteRules, SkipReason};
 
+/// A small batch that is larger without compression is compressed at once: all others of its response wait in memory.
+const LARGEST_DEFERRED: usize = 32 << 10;
 const BASE_OFFSET_LENGTH: usize = 8;
 const LEADER_EPOCH_AT: usize = 12;
 const LEADER_EPOCH_LENGTH: usize = 4;
@@ -14,7 +16,9 @@ const LEADER_EPOCH_LENGTH: usize = 4;
 /// How records are encoded.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Encoding<'a> {
-    pub(crate) codec: Compression,
+    pub(crate) codec: Codec,
+    /// The batch is small, and will be combined with its neighbours.
+    pub(crate) is_small: bool,
     /// The source's leader epoch, kept for the position.
     pub(crate) leader_epoch: i32,
     pub(crate) max_message_bytes: usize,
@@ -22,7 +26,24 @@ pub(crate) struct Encoding<'a> {
     pub(crate) left_out: &'a LeftOut,
 }
 
-impl Encoding<'_> {
+impl<'a> Encoding<'a> {
+    /// For the records of a source batch with this codec and size.
+    pub(super) fn new(
+        rules: &RewriteRules,
+        left_out: &'a LeftOut,
+        (codec, size): (Compression, usize),
+        leader_epoch: i32,
+    ) -> Self {
+        Self {
+            codec: rules.recompression.unwrap_or(codec.into()),
+            is_small: size < rules.small_batch_bytes,
+            leader_epoch,
+            max_message_bytes: rules.target_max_message_bytes,
+            is_limit_assumed: rules.is_limit_assumed,
+            left_out,
+        }
+    }
+
     /// Encodes those of a batch's records that are not below `position`.
     pub(super) fn encode_range(
         &self,
@@ -38,6 +59,15 @@ impl Encoding<'_> {
             let base = base_offset.max(position);
             out.push(Prepared::skipped(base, next, self.leader_epoch, SkipReason::BelowPosition));
             return Ok(());
+        }
+        if self.is_small {
+            let batch = Self { codec: Compression::None.into(), ..*self }.encode(&records)?;
+            if batch.size() <= LARGEST_DEFERRED.min(self.max_message_bytes) {
+                let offsets = records.iter().map(|record| record.offset).collect();
+                let encoded = Prepared::encoded(batch, offsets, next, self.leader_epoch);
+                out.push(Prepared { deferred: Some(self.codec), ..encoded });
+                return Ok(());
+            }
         }
         self.encode_split(&records, next, out)
     }
@@ -69,7 +99,8 @@ impl Encoding<'_> {
         let base_offset = offset_of_first(records);
         let failure = |source| Poison::Encoding { offset: base_offset, source };
         let base_timestamp = records.first().map_or(-1, |record| record.timestamp);
-        let mut builder = BatchBuilder::new(self.codec, base_timestamp);
+        let mut builder =
+            BatchBuilder::new(self.codec.compression, base_timestamp).at_level(self.codec.level);
         for record in records {
             builder.push(record.timestamp, record.key.as_ref(), record.value.as_ref(), &record.headers);
         }
@@ -113,13 +144,7 @@ pub(super) fn legacy(
     let records = set.open(rules.decompression_limit).map_err(unreadable)?;
     let codec = set.compression().map_err(unreadable)?;
     let base_offset = records.first().map_or(last_offset, |record| record.offset);
-    let encoding = Encoding {
-        codec,
-        leader_epoch: -1,
-        max_message_bytes: rules.target_max_message_bytes,
-        is_limit_assumed: rules.is_limit_assumed,
-        left_out,
-    };
+    let encoding = Encoding::new(rules, left_out, (codec, set.size()), -1);
     encoding.encode_range(records, base_offset, position, next, out)
 }
 

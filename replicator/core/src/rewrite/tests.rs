@@ -312,6 +312,51 @@ fn a_record_above_an_assumed_limit_stands_alone() {
     assert_eq!(out.last().map(|last| last.source_next), Some(10));
 }
 
+fn codec_of(prepared: &Prepared) -> Compression {
+    data(prepared).0.header().attributes.compression().expect("a codec")
+}
+
+#[test]
+fn only_batches_with_another_codec_are_recompressed() {
+    let rules = RewriteRules { recompression: Some(Compression::Zstd.into()), ..rules() };
+    for (codec, is_opened) in
+        [(Compression::None, true), (Compression::Lz4, true), (Compression::Zstd, false)]
+    {
+        let batch = Source::of(0..50).codec(codec).batch();
+        let expected = open(&batch, LIMIT).expect("records");
+        let (out, _) = rewritten(rules, batch, 0);
+        assert_eq!((out.len(), codec_of(&out[0]), data(&out[0]).2), (1, Compression::Zstd, is_opened));
+        assert_eq!(read(&out[0]), expected);
+    }
+}
+
+#[test]
+fn a_record_that_fits_only_with_its_own_codec_keeps_it() {
+    let recompression = Some(Compression::Snappy.into());
+    let rules = RewriteRules { recompression, target_max_message_bytes: 300, ..rules() };
+    let batch = Source::of([0]).codec(Compression::Zstd).batch_with(|_| Bytes::from(vec![0; 50_000]));
+    let (out, result) = rewritten(rules, batch, 0);
+    result.expect("it passes");
+    assert_eq!((out.len(), codec_of(&out[0])), (1, Compression::Zstd));
+}
+
+#[test]
+fn small_batches_are_compressed_once_after_they_were_combined() {
+    use crate::coalesce::{CoalesceRules, coalesce};
+    let combining =
+        CoalesceRules { small_batch_bytes: 1_000, max_batch_bytes: 9_000, decompression_limit: LIMIT };
+    let rules = RewriteRules { small_batch_bytes: 1_000, ..rules() };
+    for batches in [vec![[0, 2]], vec![[0, 2], [3, 5], [7, 9]]] {
+        let rewrite =
+            |offsets: &[i64; 2]| rewritten(rules, Source::of(*offsets).codec(Compression::Gzip).batch(), 0).0;
+        let opened: Vec<Prepared> = batches.iter().flat_map(rewrite).collect();
+        assert!(opened.iter().all(|prepared| codec_of(prepared) == Compression::None));
+        let out = coalesce(opened, &combining);
+        assert_eq!((out.len(), codec_of(&out[0])), (1, Compression::Gzip));
+        assert_eq!((values(&out[0]), source_offsets(&out[0])), (batches.concat(), batches.concat()));
+    }
+}
+
 #[test]
 fn a_bomb_is_refused() {
     let batch = Source::of([0, 2]).codec(Compression::Zstd).batch_with(|_| Bytes::from(vec![0; 1 << 20]));

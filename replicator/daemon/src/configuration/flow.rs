@@ -20,7 +20,9 @@ use strait_replicator_core::selection::{
 };
 use strait_replicator_core::topic_plan::{ConfigRules, DefaultsFrom};
 
-pub use choices::{DefaultsOf, Delivery, Isolation, OffsetSyncs, OnLoss, OnRefused, Rename, Timestamps};
+pub use choices::{
+    Compression, DefaultsOf, Delivery, Isolation, OffsetSyncs, OnLoss, OnRefused, Rename, Timestamps,
+};
 pub use keys::Flow;
 pub(crate) use of_topic::LossPolicies;
 pub use rate_limit::RateLimitHours;

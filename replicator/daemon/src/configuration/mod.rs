@@ -27,8 +27,8 @@ use key::keys;
 pub use cluster::{Cluster, Mechanism, Sasl, Secret, Tls};
 pub(crate) use flow::LossPolicies;
 pub use flow::{
-    DefaultsOf, Delivery, Flow, Isolation, OffsetSyncs, OnLoss, OnRefused, RateLimitHours, Rename, Start,
-    Timestamps, TopicPatterns, TopicSettings,
+    Compression, DefaultsOf, Delivery, Flow, Isolation, OffsetSyncs, OnLoss, OnRefused, RateLimitHours,
+    Rename, Start, Timestamps, TopicPatterns, TopicSettings,
 };
 pub use http::{ClientAuth, Http, HttpTls};
 pub use key::{Key, Kind};

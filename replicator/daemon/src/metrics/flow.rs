@@ -9,6 +9,7 @@ use crate::status::{FlowStatus, TopicState};
 pub(super) fn collect(flow: &FlowStatus, copied_topics: usize, families: &mut Families) {
     collect_totals(flow, families);
     collect_lag(flow, families);
+    collect_links(flow, families);
     let id = ("flow", flow.id.as_str());
     let help = "1 for the state that the flow is in.";
     families.add("strait_flow_state", help, Kind::Gauge, &[id, ("state", flow.state.as_str())], 1.0);
@@ -54,6 +55,18 @@ fn collect_totals(flow: &FlowStatus, families: &mut Families) {
         ),
     ] {
         families.add(name, help, Kind::Counter, &[("flow", flow.id.as_str())], value as f64);
+    }
+}
+
+fn collect_links(flow: &FlowStatus, families: &mut Families) {
+    for (side, link) in [("source", flow.source_link), ("target", flow.target_link)] {
+        let labels = [("flow", flow.id.as_str()), ("side", side)];
+        let help = "Connections on which records are copied.";
+        families.add("strait_flow_connections", help, Kind::Gauge, &labels, link.connections as f64);
+        if link.connections > 0 {
+            let (help, seconds) = ("Round trip to the farthest broker.", link.round_trip_ms as f64 / 1_000.0);
+            families.add("strait_flow_round_trip_seconds", help, Kind::Gauge, &labels, seconds);
+        }
     }
 }
 

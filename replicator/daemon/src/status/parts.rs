@@ -12,6 +12,7 @@ use super::errors::Errors;
 use super::leaders::{WithoutLeader, with_leaderless};
 use super::partitions::total_lag;
 use super::topics::problem_of;
+use super::traffic::Link;
 use super::{DaemonStatus, ErrorStatus, FlowStatus, PartitionStatus, SourceEnd, Subject};
 use crate::clock::unix_ms;
 
@@ -31,6 +32,9 @@ pub(crate) struct ShardStatus {
     repeated_before: u64,
     /// Of batches between fetch and acknowledgement.
     pub(crate) buffered_bytes: usize,
+    pub(crate) buffer_limit_bytes: Option<usize>,
+    pub(crate) source_link: Link,
+    pub(crate) target_link: Link,
     /// None before it is known which they are.
     pub(super) partitions: Option<Vec<PartitionStatus>>,
     /// When each broker of the source last answered a fetch.
@@ -52,6 +56,9 @@ impl ShardStatus {
             bytes_before: 0,
             repeated_before: 0,
             buffered_bytes: 0,
+            buffer_limit_bytes: None,
+            source_link: Link::default(),
+            target_link: Link::default(),
             partitions: None,
             answered: BTreeMap::new(),
             without_leader: BTreeMap::new(),
@@ -65,6 +72,7 @@ impl ShardStatus {
         self.bytes_before += std::mem::take(&mut self.bytes_total);
         self.repeated_before += std::mem::take(&mut self.repeated_records_total);
         self.buffered_bytes = 0;
+        (self.source_link, self.target_link) = Default::default();
         for partition in self.partitions.iter_mut().flatten().filter(|partition| partition.is_moving()) {
             partition.state = StateName::Waiting;
         }
@@ -181,6 +189,9 @@ impl FlowStatus {
             merged.records_per_second += shard.records_per_second;
             merged.bytes_per_second += shard.bytes_per_second;
             merged.buffered_bytes += shard.buffered_bytes;
+            merged.buffer_limit_bytes = merged.buffer_limit_bytes.max(shard.buffer_limit_bytes);
+            merged.source_link.add(shard.source_link);
+            merged.target_link.add(shard.target_link);
             if let Some(of_part) = shard.partitions {
                 partitions.get_or_insert_with(Vec::new).extend(of_part);
             }

@@ -30,6 +30,21 @@ pub(crate) struct FlowTraffic {
     is_sampled: bool,
 }
 
+/// The connections on which a flow copies from or to one cluster.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Link {
+    /// To the farthest broker.
+    pub(crate) round_trip_ms: u64,
+    pub(crate) connections: usize,
+}
+
+impl Link {
+    pub(super) fn add(&mut self, of_shard: Self) {
+        self.round_trip_ms = self.round_trip_ms.max(of_shard.round_trip_ms);
+        self.connections += of_shard.connections;
+    }
+}
+
 /// What is copied of one partition.
 #[derive(Debug)]
 pub(crate) struct PartitionTraffic(Mutex<Counts>);

@@ -8,8 +8,12 @@ use crate::rewrite::{Prepared, SourceRun};
 impl PartitionReplicator {
     /// Where to fetch next; `None` while nothing shall be fetched.
     pub fn fetch_offset(&self) -> Option<i64> {
-        let wants = matches!(self.phase, Phase::Running) && self.queued_bytes < self.settings.queue_bytes;
-        wants.then_some(self.fetch_offset)
+        self.next_offset().filter(|_| self.queued_bytes < self.settings.queue_bytes)
+    }
+
+    /// The offset after what was fetched, however much is queued; `None` while the partition does not run.
+    pub fn next_offset(&self) -> Option<i64> {
+        matches!(self.phase, Phase::Running).then_some(self.fetch_offset)
     }
 
     /// Leader epoch of the batch before the fetch offset, for the source to compare; -1 when it is not known.

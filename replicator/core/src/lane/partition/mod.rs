@@ -29,7 +29,7 @@ use crate::rewrite::{Prepared, PreparedKind, SourceRun};
 /// What a partition's machine is made with.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings {
-    /// Batches in flight, at most 5: what a broker remembers of a producer.
+    /// Most batches in flight.
     pub window: usize,
     /// Bytes queued above which nothing more is fetched.
     pub queue_bytes: usize,
@@ -183,7 +183,7 @@ pub struct PartitionReplicator {
 impl PartitionReplicator {
     /// `adopt_sequences`: the position has no history at the target (first start, or a recreated source topic).
     pub fn new(settings: Settings, mut position: Position, adopt_sequences: bool) -> Self {
-        assert!((1..=5).contains(&settings.window), "a broker remembers five batches of a producer");
+        assert!(settings.window > 0, "at least one batch can be in flight");
         if settings.delivery == Delivery::AtLeastOnce {
             // A later run with sequences adopts those of the target.
             position.sequences = Sequences::default();
@@ -242,6 +242,14 @@ impl PartitionReplicator {
     /// Bytes held for this partition, queued and in flight.
     pub fn held_bytes(&self) -> usize {
         self.queued_bytes + self.in_flight_bytes
+    }
+
+    pub fn queued_bytes(&self) -> usize {
+        self.queued_bytes
+    }
+
+    pub fn has_in_flight(&self) -> bool {
+        !self.in_flight.is_empty()
     }
 
     /// Nothing queued, in flight or uncommitted.

@@ -2,6 +2,7 @@
 
 use strait_client::IsolationLevel;
 use strait_replicator_core::lane;
+use strait_wire::batch;
 
 use crate::configuration::key::choice;
 
@@ -108,5 +109,29 @@ choice! {
         Target = "target",
         /// In `mm2-offset-syncs.<target>.internal` of the source, which needs the WRITE permission there.
         Source = "source",
+    }
+}
+
+choice! {
+    /// The codec of batches that are written to the target.
+    pub enum Compression {
+        /// The one that each batch has at the source.
+        Source = "source",
+        Gzip = "gzip",
+        Snappy = "snappy",
+        Lz4 = "lz4",
+        Zstd = "zstd",
+    }
+}
+
+impl Compression {
+    pub(crate) fn codec(self) -> Option<batch::Compression> {
+        match self {
+            Self::Source => None,
+            Self::Gzip => Some(batch::Compression::Gzip),
+            Self::Snappy => Some(batch::Compression::Snappy),
+            Self::Lz4 => Some(batch::Compression::Lz4),
+            Self::Zstd => Some(batch::Compression::Zstd),
+        }
     }
 }

@@ -7,8 +7,8 @@ use strait_replicator_core::shares::MOST_SHARES;
 use strait_replicator_core::topic_plan::DEFAULT_CONFIG_EXCLUDES;
 
 use super::{
-    DefaultsOf, Delivery, Isolation, OffsetSyncs, OnLoss, OnRefused, RateLimitHours, Rename, Start,
-    Timestamps, TopicSettings,
+    Compression, DefaultsOf, Delivery, Isolation, OffsetSyncs, OnLoss, OnRefused, RateLimitHours, Rename,
+    Start, Timestamps, TopicSettings,
 };
 use crate::configuration::key::{Kind, keys};
 use crate::configuration::{NAME_CHARACTERS, Secret};
@@ -217,6 +217,11 @@ keys! {
             rate_limit_hours: RateLimitHours = RateLimitHours::default(),
                 allowed: "hours as `08:00-18:00`, each with bytes a second; 0 sets no limit",
                 example: "{ '08:00-18:00' = 10485760 }", is_live: true;
+            /// Codec of batches that are written to the target. `source`: batches keep theirs. With another value batches are
+            /// recompressed unless they have that codec, which takes CPU and saves bytes on the way to a far target.
+            compression: Compression = Compression::Source, example: "\"zstd\"", is_live: true;
+            /// Level of `compression` for gzip and zstd. Default: 6 for gzip, 3 for zstd.
+            compression_level: Option<u16> = None, range: 1..=9, example: "1", is_live: true;
             /// Interval at which the source's topics are listed, to find new topics and partitions.
             refresh_interval_ms: u64 = 2_000, range: INTERVAL, example: "30000", is_live: true;
             /// Interval at which positions are stored at the target.

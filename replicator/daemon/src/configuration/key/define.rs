@@ -10,7 +10,8 @@
 ///
 /// The documentation is what users read, its first sentence also in the template. After the default come fields of `Key`.
 /// Keys under `required` have no default. `field as "key"` is for a key with another name than its field. Fields under
-/// `besides` are not keys: tables that have keys of their own, and what the daemon adds.
+/// `besides` are not keys: tables that have keys of their own, and what the daemon adds. `given in field;` adds a field
+/// with the names of the keys that were read.
 macro_rules! keys {
     (
         $(#[doc = $about:literal])+
@@ -27,6 +28,7 @@ macro_rules! keys {
                 $(#[doc = $other_doc:literal])+
                 $other:ident: $other_type:ty,
             )+ })?
+            $(given in $given:ident;)?
         }
     ) => {
         $(#[doc = $about])+
@@ -35,6 +37,7 @@ macro_rules! keys {
             $($($(#[doc = $required_doc])+ pub $required: $required_type,)+)?
             $($($(#[doc = $doc])+ pub $field: $type,)+)*
             $($($(#[doc = $other_doc])+ pub $other: $other_type,)+)?
+            $(#[doc = "The keys that were given."] pub $given: Vec<&'static str>,)?
         }
 
         impl $table {
@@ -62,6 +65,7 @@ macro_rules! keys {
                     $($($required: $required.into(),)+)?
                     $($($field: $default,)+)*
                     $($($other: Default::default(),)+)?
+                    $($given: Vec::new(),)?
                 }
             }
 
@@ -100,6 +104,7 @@ macro_rules! keys {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 let mut values = $crate::configuration::key::TableReader::read(deserializer, Self::KEYS)?;
                 let mut table = Self::new($($(values.required::<$required_type, D::Error>(stringify!($required))?),+)?);
+                $(table.$given = values.given(Self::KEYS);)?
                 table.take_values(&mut values).map_err(serde::de::Error::custom)?;
                 $($(values.take(stringify!($other), &mut table.$other).map_err(serde::de::Error::custom)?;)+)?
                 values.end::<D::Error>()?;

@@ -32,6 +32,11 @@ impl TableReader {
         Ok(Self(table))
     }
 
+    /// The names of those keys that the table has.
+    pub(in crate::configuration) fn given(&self, keys: &'static [Key]) -> Vec<&'static str> {
+        keys.iter().map(Key::name).filter(|name| self.0.contains_key(*name)).collect()
+    }
+
     /// Puts the value of a key, if there is one, in place of its default.
     pub(in crate::configuration) fn take<T: DeserializeOwned>(
         &mut self,

@@ -26,8 +26,12 @@ impl CopyTask {
             }
         }
         let copied = &self.copied;
-        self.sources.retain(|id| copied.iter().flatten().any(|copied| copied.assignment.source.leader == id));
-        self.targets.retain(|id| copied.iter().flatten().any(|copied| copied.assignment.target.leader == id));
+        self.has_topic_without_id =
+            copied.iter().flatten().any(|copied| copied.assignment.source.topic_id.is_zero());
+        self.sources
+            .set_leaders(|id| copied.iter().flatten().any(|copied| copied.assignment.source.leader == id));
+        self.targets
+            .set_leaders(|id| copied.iter().flatten().any(|copied| copied.assignment.target.leader == id));
     }
 
     fn assign(&mut self, assignment: Assignment) -> usize {
@@ -72,12 +76,18 @@ impl CopyTask {
         if copied.assignment.source.leader != assignment.source.leader {
             let (_, source) = self.sources.get(copied.assignment.source.leader);
             copied.on_answered(source.answered_at_ms);
-            source.session.want(index, None);
+            source.want(index, None);
+            if std::mem::take(&mut copied.is_listed_behind) {
+                source.behind.retain(|behind| *behind != index);
+            }
         }
         let moved = copied.assignment.target.leader != assignment.target.leader
             || copied.assignment.target.topic_id != assignment.target.topic_id;
         if moved {
-            copied.ready = false;
+            copied.pipeline = 0;
+            if std::mem::take(&mut copied.ready) {
+                self.targets.get(copied.assignment.target.leader).1.remove_ready(index);
+            }
         }
         let flow = &self.context.flow;
         let has_new_settings = copied.assignment.differs_in_settings(&assignment);
@@ -134,14 +144,15 @@ impl CopyTask {
         if !copied.replicator.is_held() {
             self.parked.insert(name, position);
         }
-        self.held_bytes = self.held_bytes.saturating_sub(copied.replicator.held_bytes());
+        self.usage.out_of_order -= copied.counted_range_bytes;
+        self.usage.held = self.usage.held.saturating_sub(copied.replicator.held_bytes());
         self.totals.repeated += copied.replicator.repeated();
         self.by_name.remove(&copied.assignment.name);
         self.by_topic_id.remove(&(copied.assignment.source.topic_id, copied.assignment.name.partition));
         let (_, source) = self.sources.get(copied.assignment.source.leader);
-        source.session.want(index, None);
+        source.want(index, None);
         // Its name is gone, so that it can't be taken out of a session that continues.
-        source.session.reset();
+        source.reset();
         self.transaction.on_failure(index);
     }
 }

@@ -1,18 +1,32 @@
-//! Connections of a copy task to the brokers of one side: one each, opened in the background, never shared.
+//! Connections of a copy task to the brokers of one side: opened in the background, never shared.
 
 use std::collections::BTreeMap;
 
 use strait_client::{ClientError, Connection};
+use strait_replicator_core::distance::FAR_MS;
 use strait_replicator_core::lane::StateName;
 
-/// What is known of one broker's connection.
+use super::pool::Pool;
+
+/// A broker's first connection.
+pub(in crate::flow) struct Connected {
+    pub(super) connection: Connection,
+    pub(super) round_trip_ms: u64,
+}
+
+/// What is known of one broker's connections.
 #[derive(Default)]
 pub(in crate::flow) struct Broker {
     pub(in crate::flow) connection: Option<Connection>,
+    pub(super) pool: Pool,
+    /// The shortest since the connection was opened.
+    pub(super) round_trip_ms: u64,
+    /// It leads nothing any more, and is forgotten when its requests have ended.
+    is_retired: bool,
     /// A connection is being opened.
-    pub(in crate::flow) connecting: bool,
+    connecting: bool,
     /// No attempt before this time.
-    pub(in crate::flow) retry_at_ms: u64,
+    retry_at_ms: u64,
     failures: u32,
     /// Since when no connection can be opened, and why not.
     refused: Option<(u64, StateName, String)>,
@@ -27,10 +41,11 @@ impl Broker {
     /// The end of an attempt to connect.
     pub(in crate::flow) fn on_result(
         &mut self,
-        result: Result<Connection, ClientError>,
+        result: Result<Connected, ClientError>,
         now_ms: u64,
     ) -> Result<(), ClientError> {
-        let connection = result.inspect_err(|error| {
+        self.connecting = false;
+        let Connected { connection, round_trip_ms } = result.inspect_err(|error| {
             self.on_failed(now_ms);
             let state =
                 if error.is_unauthorized() { StateName::Unauthorized } else { StateName::Unreachable };
@@ -39,20 +54,32 @@ impl Broker {
         })?;
         self.refused = None;
         self.connection = Some(connection);
-        self.connecting = false;
+        self.round_trip_ms = round_trip_ms;
         self.failures = 0;
         Ok(())
     }
 
     pub(in crate::flow) fn on_failed(&mut self, now_ms: u64) {
         self.connection = None;
-        self.connecting = false;
         self.retry_at_ms = now_ms + (BACKOFF_MS.0 << self.failures.min(10)).min(BACKOFF_MS.1);
         self.failures = self.failures.saturating_add(1);
     }
 
-    pub(in crate::flow) fn wants_connection(&self, now_ms: u64) -> bool {
-        self.connection.is_none() && !self.connecting && now_ms >= self.retry_at_ms
+    /// Whether the caller must open the first connection now.
+    pub(super) fn start_connecting(&mut self, now_ms: u64) -> bool {
+        let starts =
+            self.connection.is_none() && !self.connecting && !self.is_retired && now_ms >= self.retry_at_ms;
+        self.connecting |= starts;
+        starts
+    }
+
+    /// No response is faster than a round trip: this corrects what was measured at a busy moment.
+    pub(super) fn on_response(&mut self, elapsed_ms: u64) {
+        self.round_trip_ms = self.round_trip_ms.min(elapsed_ms);
+    }
+
+    pub(super) fn is_far(&self) -> bool {
+        self.round_trip_ms >= FAR_MS
     }
 }
 
@@ -80,10 +107,38 @@ impl<T: Default> Brokers<T> {
     pub(in crate::flow) fn is_throttled(&self) -> bool {
         let mut connections = self.0.values().filter_map(|(broker, _)| broker.connection.as_ref());
         connections.any(|connection| connection.throttled_until().is_some())
+            || self.0.values().any(|(broker, _)| broker.pool.is_throttled())
     }
 
-    /// Forgets brokers that lead nothing any more.
-    pub(in crate::flow) fn retain(&mut self, keep: impl Fn(i32) -> bool) {
-        self.0.retain(|id, _| keep(*id));
+    pub(super) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// To the farthest broker.
+    pub(super) fn round_trip_ms(&self) -> u64 {
+        self.0.values().map(|(broker, _)| broker.round_trip_ms).max().unwrap_or(0)
+    }
+
+    pub(super) fn connections(&self) -> usize {
+        self.0
+            .values()
+            .map(|(broker, _)| usize::from(broker.connection.is_some()) + broker.pool.open_count())
+            .sum()
+    }
+
+    pub(super) fn set_leaders(&mut self, leads: impl Fn(i32) -> bool) {
+        self.0.iter_mut().for_each(|(id, (broker, _))| broker.is_retired = !leads(*id));
+    }
+
+    /// Gives up connections that are idle or were closed between requests, and brokers that lead nothing.
+    pub(super) fn on_tick(&mut self, now_ms: u64, is_waiting: impl Fn(&T) -> bool) {
+        self.0.retain(|_, (broker, side)| {
+            broker.pool.on_tick(now_ms);
+            if is_waiting(side) {
+                return true;
+            }
+            broker.connection.take_if(|connection| connection.is_closed());
+            !broker.is_retired || broker.connecting || broker.pool.is_in_use()
+        });
     }
 }

@@ -1,53 +1,105 @@
-//! Opening connections, and what follows when that fails.
+//! Opening and closing connections, and what follows when that fails.
 
 use std::fmt::Display;
 
-use strait_client::{ClientError, Connection};
-use tracing::warn;
+use strait_client::{ClientError, Cluster, Connection, ConnectionError};
+use strait_replicator_core::distance::FAR_MS;
+use strait_replicator_core::lane::Side;
+use strait_wire::message::api_versions::ApiVersionsRequest;
+use tokio::time::Instant;
+use tracing::{info, warn};
 
+use super::brokers::{Broker, Connected};
 use super::{CopyTask, Event};
 use crate::status::Subject;
 
+/// A broker is far if none of so many requests is answered quickly.
+const PROBES: usize = 2;
+
 impl CopyTask {
-    pub(super) fn connect(&mut self) {
-        let now_ms = self.now_ms();
-        for (id, (broker, _)) in
-            self.sources.iter_mut().filter(|(_, (broker, _))| broker.wants_connection(now_ms))
-        {
-            broker.connecting = true;
-            let cluster = self.context.source.clone();
-            self.events
-                .push(Box::pin(async move { Event::SourceConnected(id, cluster.dedicated(id).await) }));
-        }
-        for (id, (broker, _)) in
-            self.targets.iter_mut().filter(|(_, (broker, _))| broker.wants_connection(now_ms))
-        {
-            broker.connecting = true;
-            let cluster = self.context.target.clone();
-            self.events
-                .push(Box::pin(async move { Event::TargetConnected(id, cluster.dedicated(id).await) }));
+    pub(super) fn connect(&mut self, now_ms: u64) {
+        let sources = self.sources.iter_mut().map(|(id, (broker, _))| (Side::Source, id, broker));
+        let targets = self.targets.iter_mut().map(|(id, (broker, _))| (Side::Target, id, broker));
+        for (side, id, broker) in sources.chain(targets) {
+            let cluster = match side {
+                Side::Source => &self.context.source,
+                Side::Target => &self.context.target,
+            };
+            if broker.start_connecting(now_ms) {
+                let cluster = cluster.clone();
+                self.events
+                    .push(Box::pin(async move { Event::Connected(side, id, open(&cluster, id).await) }));
+            }
+            let Some(first) = &broker.connection else { continue };
+            for _ in 0..broker.pool.start_opening(self.budget.extra_connections()) {
+                let (cluster, address) = (cluster.clone(), first.address().to_owned());
+                self.events.push(Box::pin(async move {
+                    Event::ExtraConnected(side, id, Connection::open(cluster.config(), &address).await)
+                }));
+            }
         }
     }
 
-    pub(super) fn on_source_connected(&mut self, id: i32, result: Result<Connection, ClientError>) {
+    fn broker(&mut self, side: Side, id: i32) -> &mut Broker {
+        match side {
+            Side::Source => &mut self.sources.get(id).0,
+            Side::Target => &mut self.targets.get(id).0,
+        }
+    }
+
+    pub(super) fn on_connected(&mut self, side: Side, id: i32, result: Result<Connected, ClientError>) {
         let now_ms = self.now_ms();
-        match self.sources.get(id).0.on_result(result, now_ms) {
-            Ok(()) => {}
-            Err(error) => {
+        match (self.broker(side, id).on_result(result, now_ms), side) {
+            (Ok(()), _) => self.follow_round_trips(),
+            (Err(error), Side::Source) => {
                 self.count_source_error(&error);
                 self.report(format_args!("source broker {id}: {error}"));
             }
-        }
-    }
-
-    pub(super) fn on_target_connected(&mut self, id: i32, result: Result<Connection, ClientError>) {
-        let now_ms = self.now_ms();
-        match self.targets.get(id).0.on_result(result, now_ms) {
-            Ok(()) => {}
-            Err(error) => {
+            (Err(error), Side::Target) => {
                 self.count_target_error(&error);
                 self.report(format_args!("target broker {id}: {error}"));
             }
+        }
+    }
+
+    pub(super) fn on_extra_connected(
+        &mut self,
+        side: Side,
+        id: i32,
+        result: Result<Connection, ConnectionError>,
+    ) {
+        let now_ms = self.now_ms();
+        let pool = &mut self.broker(side, id).pool;
+        match result {
+            Ok(connection) => pool.on_opened(connection, now_ms),
+            Err(error) if pool.on_refused(now_ms) => {
+                info!(flow = %self.context.shard, %error, "an extra connection can't be opened, fewer are used");
+            }
+            Err(_) => {}
+        }
+    }
+
+    /// Closes what is not used any more.
+    pub(super) fn close_idle_connections(&mut self) {
+        let now_ms = self.now_ms();
+        for (_, (broker, side)) in self.targets.iter_mut() {
+            side.close_idle(&mut broker.pool, now_ms);
+        }
+        self.sources.on_tick(now_ms, |side| side.is_fetching());
+        self.targets.on_tick(now_ms, |side| side.is_waiting());
+    }
+
+    pub(super) fn follow_round_trips(&mut self) {
+        let now_ms = self.now_ms();
+        for (throughput, round_trip_ms, cluster) in [
+            (&mut self.budget.source, self.sources.round_trip_ms(), &self.context.flow.source),
+            (&mut self.budget.target, self.targets.round_trip_ms(), &self.context.flow.target),
+        ] {
+            if !throughput.is_far() && round_trip_ms >= FAR_MS {
+                info!(flow = %self.context.shard, cluster, round_trip_ms, "more is kept in flight to a far cluster");
+            }
+            throughput.round_trip_ms = round_trip_ms;
+            throughput.on_tick(now_ms);
         }
     }
 
@@ -59,4 +111,19 @@ impl CopyTask {
         }
         self.context.refresh.notify_one();
     }
+}
+
+/// Opens the first connection to a broker, and measures its round trip.
+async fn open(cluster: &Cluster, id: i32) -> Result<Connected, ClientError> {
+    let connection = cluster.dedicated(id).await?;
+    let mut round_trip_ms = u64::MAX;
+    for _ in 0..PROBES {
+        let sent = Instant::now();
+        connection.call_at(&ApiVersionsRequest::default(), 0).await?;
+        round_trip_ms = round_trip_ms.min(u64::try_from(sent.elapsed().as_millis()).unwrap_or(u64::MAX));
+        if round_trip_ms < FAR_MS {
+            break;
+        }
+    }
+    Ok(Connected { connection, round_trip_ms })
 }

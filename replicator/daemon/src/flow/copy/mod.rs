@@ -26,6 +26,8 @@ mod offset_syncs;
 mod open_transactions;
 // One copied partition.
 mod partition;
+// Extra connections to far brokers.
+mod pool;
 // Produce requests and their responses.
 mod produce;
 // How long the target remembers a producer.
@@ -49,15 +51,17 @@ mod topic_rates;
 // The flow's transaction, for batches that sequences can't protect.
 mod transaction;
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::HashMap;
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
-use strait_replicator_core::lane::{FetchSession, Identities, Position, Settings};
+use strait_replicator_core::distance::{Bounds, Budget, Usage};
+use strait_replicator_core::lane::{Identities, Position, Settings, Side, Wants};
 use strait_replicator_core::shares::Shard;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::FetchResponse;
@@ -70,19 +74,21 @@ use super::live::LiveFlow;
 use super::losses::Losses;
 use super::ownership::Lease;
 use super::provenance::{Provenance, Verdicts};
-use crate::configuration::{Flow, Limits};
+use crate::configuration::Flow;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::flow::offsets::question::Question;
 use crate::internal_topic::{InternalTopic, InternalTopicError};
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
-use brokers::Brokers;
+use brokers::{Brokers, Connected};
 use connect_offsets::{HandOver, Handed};
+use fetch::{RangeFetch, SessionFetch, SourceSide};
 use loss_records::LossEvent;
 use losses::SourceRange;
 use map_chunks::{MapChunks, Stored};
 use offset_syncs::OffsetSyncs;
 use partition::CopiedPartition;
+use produce::TargetSide;
 pub(super) use publishing::stored;
 use requests::RequestDone;
 pub(super) use transaction::state::{TransactionError, coordinator, initialize};
@@ -96,6 +102,8 @@ use transaction::state::{Transaction, TransactionEvent};
 const TICK: Duration = Duration::from_millis(100);
 /// Ticks between these looks while nothing moves.
 const QUIET_TICKS: u32 = 5;
+/// After so much work on events, connections and the lease get their turn on the thread.
+const LONGEST_TURN: Duration = Duration::from_millis(2);
 /// For what is in flight when the flow stops; positions are written after it.
 const DRAIN: Duration = Duration::from_secs(2);
 
@@ -118,7 +126,7 @@ pub(super) struct CopyContext {
     pub(super) state: StateTopic,
     pub(super) generation: i64,
     pub(super) lease: watch::Receiver<Lease>,
-    pub(super) limits: Limits,
+    pub(super) bounds: Bounds,
     /// Age from which on records go in transactions.
     pub(super) old_after_ms: i64,
     pub(super) assignments: mpsc::Receiver<Vec<Assignment>>,
@@ -146,25 +154,6 @@ pub(super) enum CopyTaskEnd {
     MustReload,
 }
 
-#[derive(Default)]
-struct SourceSide {
-    session: FetchSession,
-    outstanding: bool,
-    /// When a fetch was answered last.
-    answered_at_ms: u64,
-    /// When an answer last told anything new.
-    news_at_ms: u64,
-}
-
-#[derive(Default)]
-struct TargetSide {
-    in_flight: usize,
-    ready: VecDeque<usize>,
-    /// Partitions whose tail shall be read.
-    recovering: BTreeSet<usize>,
-    is_reading_ends: bool,
-}
-
 /// A partition in a produce request.
 #[derive(Clone, Copy, Debug)]
 struct Taken {
@@ -173,10 +162,14 @@ struct Taken {
 }
 
 enum Event {
-    SourceConnected(i32, Result<Connection, ClientError>),
-    TargetConnected(i32, Result<Connection, ClientError>),
-    Fetched(i32, Result<FetchResponse, ConnectionError>),
-    Produced(i32, Vec<Taken>, Result<ProduceResponse, ConnectionError>),
+    Connected(Side, i32, Result<Connected, ClientError>),
+    ExtraConnected(Side, i32, Result<Connection, ConnectionError>),
+    Fetched(SessionFetch, Result<FetchResponse, ConnectionError>),
+    RangesFetched(RangeFetch, Result<FetchResponse, ConnectionError>),
+    /// With broker and pipeline.
+    Produced(i32, usize, Result<ProduceResponse, ConnectionError>),
+    /// Something can start that waited for its time.
+    Timer,
     Tails(i32, EndsRead),
     Classified(usize, Result<super::provenance::Classified, StateError>),
     Transaction(TransactionEvent),
@@ -212,8 +205,12 @@ pub(super) struct CopyTask {
     events: FuturesUnordered<LocalBoxFuture<'static, Event>>,
     verdicts: Verdicts,
     transaction: Transaction,
-    held_bytes: usize,
-    fetches_outstanding: usize,
+    budget: Budget,
+    usage: Usage,
+    /// Counts requests for ranges.
+    range_requests: u64,
+    /// Fetches must name topics.
+    has_topic_without_id: bool,
     /// In bytes a second at this time of the day; 0 is none.
     rate_limit: u64,
     /// Bytes that the rate limit allows now; below zero it is waited.
@@ -246,6 +243,7 @@ impl CopyTask {
     pub(super) fn new(context: CopyContext) -> Self {
         Self {
             traffic: context.status.traffic(&context.flow.id()),
+            budget: Budget::new(context.bounds),
             context,
             started: Instant::now(),
             copied: Vec::new(),
@@ -257,8 +255,9 @@ impl CopyTask {
             events: FuturesUnordered::new(),
             verdicts: Verdicts::default(),
             transaction: Transaction::default(),
-            held_bytes: 0,
-            fetches_outstanding: 0,
+            usage: Usage::default(),
+            range_requests: 0,
+            has_topic_without_id: false,
             rate_limit: 0,
             allowance: 0.0,
             topic_allowances: Vec::new(),
@@ -286,20 +285,24 @@ impl CopyTask {
         let mut lease = self.context.lease.clone();
         let mut live = self.context.live.clone();
         live.mark_changed();
+        let mut tick = pin!(sleep_until(ticked_at));
         while self.end.is_none() {
             self.advance();
             if self.stopping && (self.is_idle() || deadline.is_some_and(|at| Instant::now() >= at)) {
                 break;
             }
             let next_tick = ticked_at + self.until_next_tick();
+            if tick.deadline() != next_tick {
+                tick.as_mut().reset(next_tick);
+            }
             tokio::select! {
-                Some(event) = self.events.next(), if !self.events.is_empty() => self.on_event(event),
+                Some(event) = self.events.next(), if !self.events.is_empty() => self.on_events(event).await,
                 assignments = self.context.assignments.recv(), if !self.stopping => match assignments {
                     Some(assignments) => self.on_assignments(assignments),
                     None => { self.stopping = true; deadline = Some(Instant::now() + DRAIN); }
                 },
                 Some(question) = self.context.questions.recv() => self.on_question(question),
-                () = sleep_until(next_tick) => {
+                () = &mut tick => {
                     let passed = ticked_at.elapsed().as_millis() / TICK.as_millis();
                     ticked_at = Instant::now();
                     self.on_tick(u64::try_from(passed).unwrap_or(u64::MAX).max(1));
@@ -340,23 +343,38 @@ impl CopyTask {
 
     /// Starts everything that can start now.
     fn advance(&mut self) {
-        self.connect();
+        let now_ms = self.now_ms();
         if self.owns_flow() {
             self.read_target_ends();
-            self.advance_transaction();
-            self.produce();
+            self.advance_transaction(now_ms);
+            self.produce(now_ms);
         }
         if !self.stopping {
-            self.fetch();
+            self.fetch(now_ms);
+        }
+        self.connect(now_ms);
+    }
+
+    /// Handles events that are there together, so that the requests that follow them are fewer and fuller.
+    async fn on_events(&mut self, first: Event) {
+        let (mut next, begun) = (Some(first), Instant::now());
+        while let Some(event) = next {
+            self.on_event(event);
+            if self.end.is_some() || begun.elapsed() >= LONGEST_TURN {
+                return tokio::task::yield_now().await;
+            }
+            next = self.events.next().now_or_never().flatten();
         }
     }
 
     fn on_event(&mut self, event: Event) {
         match event {
-            Event::SourceConnected(id, result) => self.on_source_connected(id, result),
-            Event::TargetConnected(id, result) => self.on_target_connected(id, result),
-            Event::Fetched(id, result) => self.on_fetched(id, result),
-            Event::Produced(id, taken, result) => self.on_produced(id, &taken, result),
+            Event::Connected(side, id, result) => self.on_connected(side, id, result),
+            Event::ExtraConnected(side, id, result) => self.on_extra_connected(side, id, result),
+            Event::Fetched(fetch, result) => self.on_fetched(fetch, result),
+            Event::RangesFetched(fetch, result) => self.on_ranges_fetched(fetch, result),
+            Event::Produced(id, pipeline, result) => self.on_produced(id, pipeline, result),
+            Event::Timer => {}
             Event::Tails(id, read) => self.on_target_ends(id, read),
             Event::Classified(index, result) => self.on_classified(index, result),
             Event::Transaction(event) => self.on_transaction_event(event),
@@ -379,16 +397,17 @@ impl CopyTask {
     /// Nothing waits for time, but for looks at brokers that have nothing new.
     fn is_quiet(&mut self) -> bool {
         let News { status, positions, offset_syncs } = self.news;
-        let has_news = status || positions || offset_syncs || self.held_bytes > 0;
+        let has_news = status || positions || offset_syncs || self.usage.held > 0;
         !has_news
             && !self.stopping
             && (self.rate_limit == 0 || self.allowance >= 0.0)
             && self.topic_allowances.iter().all(|allowance| *allowance >= 0.0)
             && !self.transaction.is_needed()
             && self.sources.iter_mut().all(|(_, (broker, _))| broker.connection.is_some())
-            && self.targets.iter_mut().all(|(_, (broker, side))| {
-                broker.connection.is_some() && side.recovering.is_empty() && side.ready.is_empty()
-            })
+            && self
+                .targets
+                .iter_mut()
+                .all(|(_, (broker, side))| broker.connection.is_some() && side.recovering.is_empty())
     }
 
     /// Whether a multiple of so many ticks passed with the last one.
@@ -401,29 +420,33 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         self.news = News { status: true, positions: true, offset_syncs: true };
         let (_, source) = self.sources.get(copied.assignment.source.leader);
-        if source.session.wanted(index).is_some() {
+        if source.wanted(index).is_some() {
             copied.on_answered(source.answered_at_ms);
         }
+        copied.end_outdated_ranges();
+        let range_bytes = copied.ranges().map(|ahead| ahead.received_bytes());
+        if range_bytes.is_some() && !std::mem::replace(&mut copied.is_listed_behind, true) {
+            source.behind.push_back(index);
+        }
+        self.usage.out_of_order -=
+            std::mem::replace(&mut copied.counted_range_bytes, range_bytes.unwrap_or(0));
+        self.usage.out_of_order += copied.counted_range_bytes;
         let wanted = copied.wanted();
-        if source.session.wanted(index) != wanted {
-            source.session.want(index, wanted);
+        if source.wanted(index) != wanted {
+            source.want(index, wanted);
         }
         let (_, target) = self.targets.get(copied.assignment.target.leader);
         if copied.replicator.is_recovering() {
             target.recovering.insert(index);
         }
         match copied.replicator.wants() {
-            strait_replicator_core::lane::Wants::Nothing => {}
-            strait_replicator_core::lane::Wants::Produce => {
-                if !std::mem::replace(&mut copied.ready, true) {
-                    target.ready.push_back(index);
-                }
+            Wants::Nothing => {}
+            Wants::Transaction if !self.transaction.takes(index, copied.replicator.generation()) => {
+                self.transaction.want(index)
             }
-            strait_replicator_core::lane::Wants::Transaction => {
-                if !self.transaction.takes(index, copied.replicator.generation()) {
-                    self.transaction.want(index);
-                } else if !std::mem::replace(&mut copied.ready, true) {
-                    target.ready.push_back(index);
+            Wants::Produce | Wants::Transaction => {
+                if !std::mem::replace(&mut copied.ready, true) {
+                    target.push_ready(index, &mut copied.pipeline);
                 }
             }
         }
@@ -434,13 +457,15 @@ impl CopyTask {
         let copied = self.copied.get_mut(index)?.as_mut()?;
         let held = copied.replicator.held_bytes();
         let result = act(copied);
-        self.held_bytes = (self.held_bytes + copied.replicator.held_bytes()).saturating_sub(held);
+        self.usage.held = (self.usage.held + copied.replicator.held_bytes()).saturating_sub(held);
         self.touch(index);
         Some(result)
     }
 
     fn on_tick(&mut self, passed: u64) {
         (self.ticks, self.ticks_passed) = (self.ticks + passed, passed);
+        self.close_idle_connections();
+        self.follow_round_trips();
         self.refill_allowance();
         self.refill_topic_allowances();
         self.refresh_recovering();

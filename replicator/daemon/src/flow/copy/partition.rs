@@ -3,14 +3,16 @@
 use std::sync::Arc;
 
 use strait_replicator_core::coalesce::{CoalesceRules, coalesce};
+use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::lane::{
     FetchPosition, PartitionReplicator, PartitionState, Settings, StateName, TargetEnd,
 };
 use strait_replicator_core::rewrite::{
-    AbortedTransactions, Poison, Prepared, RewriteRules, Rewriter, SkipReason, Timestamps,
+    AbortedTransactions, Codec, Poison, Prepared, RewriteRules, Rewriter, Timestamps,
 };
-use strait_wire::batch::{BatchError, Entry, closed_batches};
+use strait_wire::batch::{BatchError, BatchIter, Entry, closed_batches};
 use strait_wire::message::fetch::PartitionData;
+use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
 use crate::configuration;
@@ -39,6 +41,16 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) high_watermark: i64,
     /// Stands in its target's list of partitions to produce.
     pub(in crate::flow) ready: bool,
+    /// Which connection to its target's leader it uses.
+    pub(super) pipeline: usize,
+    /// While it is fetched in ranges and not in a session.
+    ranges: Option<Box<Ranges>>,
+    /// Bytes of its ranges as they are in the task's usage.
+    pub(super) counted_range_bytes: usize,
+    /// It is in its source's list of partitions with ranges to fetch.
+    pub(super) is_listed_behind: bool,
+    /// The offset at which ranges brought nothing.
+    pub(super) stalled_at: Option<i64>,
     /// Something is being asked about it before it can be fetched again.
     pub(in crate::flow) is_asking: bool,
     /// What happens when records of it are lost or refused.
@@ -69,6 +81,12 @@ pub(in crate::flow) struct CopiedPartition {
     /// Source and target offset of the last offset sync.
     pub(in crate::flow) synced: Option<(i64, i64)>,
     pub(in crate::flow) traffic: Arc<PartitionTraffic>,
+}
+
+struct Ranges {
+    ahead: ReadAhead<PartitionData>,
+    /// Leader, leader epoch and generation in which the source's log was seen to continue ours.
+    valid_in: (i32, i32, u64),
 }
 
 /// A stop that was left behind to try again.
@@ -105,8 +123,6 @@ pub(in crate::flow) struct Intake<'a> {
     pub(in crate::flow) verdicts: &'a Verdicts,
     /// Batches whose newest record is older go into a transaction, milliseconds since 1970.
     pub(in crate::flow) old_before_ms: i64,
-    /// Milliseconds of the copy task's clock.
-    pub(in crate::flow) now_ms: u64,
 }
 
 impl CopiedPartition {
@@ -126,6 +142,11 @@ impl CopiedPartition {
             rewriter: Rewriter::new(rules(&assignment, flow)),
             replicator: PartitionReplicator::new(settings, position, assignment.adopt_sequences),
             ready: false,
+            pipeline: 0,
+            ranges: None,
+            counted_range_bytes: 0,
+            is_listed_behind: false,
+            stalled_at: None,
             is_asking: false,
             policies: flow.loss_policies(&assignment.name.topic),
             rate_limit: flow.rate_limit_of(&assignment.name.topic),
@@ -171,44 +192,93 @@ impl CopiedPartition {
         self.mode = Mode::Never;
     }
 
-    /// What to ask of the source's leader, if anything.
+    /// What to ask in the session with the source's leader, if anything.
     pub(in crate::flow) fn wanted(&self) -> Option<FetchPosition> {
-        if self.is_asking || self.is_paused || self.is_throttled || self.request.is_some() {
+        if self.is_paused || self.is_throttled || self.request.is_some() {
             return None;
         }
-        self.replicator.fetch_offset().map(|fetch_offset| FetchPosition {
+        self.session_offset().map(|fetch_offset| FetchPosition {
             fetch_offset,
             current_leader_epoch: self.assignment.source.leader_epoch,
             last_fetched_epoch: self.replicator.fetched_epoch(),
         })
     }
 
-    /// Takes in the records of an answer to a fetch at `fetch_offset`.
+    /// From where a session's response is taken in; `None` while it is dropped.
+    pub(super) fn session_offset(&self) -> Option<i64> {
+        self.replicator.fetch_offset().filter(|_| !self.is_asking && self.ranges.is_none())
+    }
+
+    pub(super) fn ranges(&mut self) -> Option<&mut ReadAhead<PartitionData>> {
+        Some(&mut self.ranges.as_mut()?.ahead)
+    }
+
+    pub(super) fn begin_ranges(&mut self, ahead: ReadAhead<PartitionData>) {
+        self.ranges = Some(Box::new(Ranges { ahead, valid_in: self.leadership() }));
+    }
+
+    pub(super) fn end_ranges(&mut self) {
+        self.ranges = None;
+    }
+
+    pub(super) fn end_outdated_ranges(&mut self) {
+        let (leadership, is_halted) = (self.leadership(), self.is_paused || self.request.is_some());
+        self.ranges.take_if(|ranges| is_halted || ranges.valid_in != leadership);
+    }
+
+    fn leadership(&self) -> (i32, i32, u64) {
+        (self.assignment.source.leader, self.assignment.source.leader_epoch, self.replicator.generation())
+    }
+
+    pub(super) fn next_range(&self, budget: &Budget) -> Option<Range> {
+        let ahead = &self.ranges.as_ref()?.ahead;
+        if self.is_throttled || self.replicator.queued_bytes() >= budget.partition_queue_bytes() {
+            return None;
+        }
+        ahead.next_range(
+            self.replicator.next_offset()?,
+            self.source_end,
+            budget.range_bytes(ahead.batch_bytes()),
+        )
+    }
+
+    pub(super) fn has_unsent_records(&self) -> bool {
+        self.replicator.queued_bytes() > 0
+            || self.replicator.next_offset().is_some_and(|next| next < self.source_end)
+    }
+
+    /// Takes in where the source's log begins and ends. Only a response that `is_current` can move the end back:
+    /// others may have been overtaken.
+    pub(super) fn on_source_ends(&mut self, data: &PartitionData, is_current: bool, now_ms: u64) {
+        let end = match self.rewriter.rules().read_committed && data.last_stable_offset >= 0 {
+            true => data.last_stable_offset,
+            false => data.high_watermark,
+        };
+        self.source_begin = self.source_begin.max(data.log_start_offset);
+        if is_current || end >= self.source_end {
+            (self.source_end, self.high_watermark, self.told_at_ms) =
+                (end, data.high_watermark, Some(now_ms));
+        }
+    }
+
+    /// Takes in the records of a response from `fetch_offset` on.
     pub(in crate::flow) fn take_in(
         &mut self,
         data: &PartitionData,
         fetch_offset: i64,
         intake: Intake<'_>,
     ) -> Result<(), IntakeError> {
-        self.told_at_ms = Some(intake.now_ms);
-        self.high_watermark = data.high_watermark;
-        self.source_begin = self.source_begin.max(data.log_start_offset);
-        self.source_end = match self.rewriter.rules().read_committed && data.last_stable_offset >= 0 {
-            true => data.last_stable_offset,
-            false => data.high_watermark,
-        };
-        let Some(records) = &data.records else { return Ok(()) };
         let mut read = Ok(());
         let mut entries = Vec::new();
-        for entry in closed_batches(records.clone().into_bytes()) {
+        for entry in entries_of(data) {
             match entry {
+                Ok(entry) if is_data_below(&entry, fetch_offset) => {}
                 Ok(entry) => entries.push(entry),
                 Err(error) => read = Err(error.into()),
             }
         }
-        let unknown = unknown_producers(&entries, intake.verdicts);
-        if !unknown.is_empty() {
-            return Err(IntakeError::UnknownProducers(unknown));
+        if entries.iter().any(|entry| unknown_producer(entry, intake.verdicts).is_some()) {
+            return Err(IntakeError::UnknownProducers(self.unknown_producers(data, intake.verdicts)));
         }
         let aborted = data.aborted_transactions.iter().flatten();
         self.rewriter.begin_fetch(AbortedTransactions::new(
@@ -221,10 +291,21 @@ impl CopiedPartition {
                 break;
             }
         }
-        let next = prepared.last().map_or(fetch_offset, |last| last.source_next.max(fetch_offset));
+        prepared.retain(|item| item.source_next > fetch_offset);
+        let next = prepared.last().map_or(fetch_offset, |last| last.source_next);
         let prepared = coalesce(prepared, &self.coalesce_rules());
         self.replicator.on_fetched(prepared, next);
         read
+    }
+
+    /// With those of ranges that wait, since each question takes a round trip.
+    fn unknown_producers(&self, data: &PartitionData, verdicts: &Verdicts) -> Vec<i64> {
+        let waiting = self.ranges.iter().flat_map(|ranges| ranges.ahead.responses());
+        let entries = waiting.chain([data]).flat_map(entries_of).flatten();
+        let mut unknown: Vec<i64> = entries.filter_map(|entry| unknown_producer(&entry, verdicts)).collect();
+        unknown.sort_unstable();
+        unknown.dedup();
+        unknown
     }
 
     fn prepare(
@@ -240,24 +321,22 @@ impl CopiedPartition {
             Entry::Legacy(_) => (-1, -1),
         };
         let verdict = intake.verdicts.of(producer_id).unwrap_or(Verdict::Copy(Default::default()));
-        let rewritten = self.rewriter.rewrite(entry, position, out);
+        let rewritten = match (verdict, entry) {
+            (Verdict::Return, Entry::Closed(batch)) => {
+                return self.rewriter.skip_returning(&batch, position, out);
+            }
+            (_, entry) => self.rewriter.rewrite(entry, position, out),
+        };
+        let Verdict::Copy(origin) = verdict else { return rewritten };
         let transactional = match self.mode {
             Mode::Always => true,
             Mode::WhenOld => newest < intake.old_before_ms,
             Mode::Never => false,
         };
         for item in &mut out[begin..] {
-            match verdict {
-                Verdict::Copy(origin) => {
-                    item.origin = origin;
-                    // A transactional producer writes the source's own records only.
-                    item.transactional = transactional && origin == Default::default();
-                }
-                Verdict::Return => {
-                    let (base, next) = (item.source_base, item.source_next);
-                    *item = Prepared::skipped(base, next, item.leader_epoch, SkipReason::Returning);
-                }
-            }
+            item.origin = origin;
+            // A transactional producer writes the source's own records only.
+            item.transactional = transactional && origin == Default::default();
         }
         rewritten
     }
@@ -265,7 +344,7 @@ impl CopiedPartition {
     fn coalesce_rules(&self) -> CoalesceRules {
         let rules = self.rewriter.rules();
         CoalesceRules {
-            small_batch_bytes: SMALL_BATCH_BYTES,
+            small_batch_bytes: rules.small_batch_bytes,
             max_batch_bytes: COALESCED_BATCH_BYTES.min(rules.target_max_message_bytes),
             decompression_limit: rules.decompression_limit,
         }
@@ -338,17 +417,32 @@ fn rules(assignment: &Assignment, flow: &Flow) -> RewriteRules {
             configuration::Timestamps::Source => Timestamps::Source,
             configuration::Timestamps::Producer => Timestamps::Producer,
         },
+        small_batch_bytes: SMALL_BATCH_BYTES,
+        recompression: flow
+            .compression
+            .codec()
+            .map(|compression| Codec { compression, level: flow.compression_level.map(i32::from) }),
         ..by_default
     }
 }
 
-fn unknown_producers(entries: &[Entry], verdicts: &Verdicts) -> Vec<i64> {
-    let producers = entries.iter().filter_map(|entry| match entry {
-        Entry::Closed(batch) => Some(batch.header().producer_id),
-        Entry::Legacy(_) => None,
-    });
-    let mut unknown: Vec<i64> = producers.filter(|id| verdicts.of(*id).is_none()).collect();
-    unknown.sort_unstable();
-    unknown.dedup();
-    unknown
+pub(super) fn record_bytes(data: &PartitionData) -> usize {
+    data.records.as_ref().map_or(0, RecordData::len)
+}
+
+fn entries_of(data: &PartitionData) -> BatchIter {
+    closed_batches(data.records.clone().unwrap_or_default().into_bytes())
+}
+
+/// Markers below the offset are still needed: they end aborted transactions. A damaged header proves nothing.
+fn is_data_below(entry: &Entry, offset: i64) -> bool {
+    let Entry::Closed(batch) = entry else { return false };
+    batch.header().next_offset() <= offset
+        && !batch.header().attributes.is_control()
+        && batch.verify_crc().is_ok()
+}
+
+fn unknown_producer(entry: &Entry, verdicts: &Verdicts) -> Option<i64> {
+    let Entry::Closed(batch) = entry else { return None };
+    Some(batch.header().producer_id).filter(|id| verdicts.of(*id).is_none())
 }

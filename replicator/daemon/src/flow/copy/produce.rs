@@ -1,8 +1,11 @@
 //! Produce requests and their answers.
 
+// The connections to one broker.
+mod pipelines;
+
 use std::collections::BTreeMap;
 
-use strait_client::{ConnectionError, TRANSACTIONAL_PRODUCE_VERSION};
+use strait_client::{Connection, ConnectionError, Pending, TRANSACTIONAL_PRODUCE_VERSION};
 use strait_replicator_core::lane::{BatchOutcome, Wants};
 use strait_wire::batch::StampedBatch;
 use strait_wire::error_code::ErrorCode;
@@ -10,32 +13,75 @@ use strait_wire::ids::Uuid;
 use strait_wire::message::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
 };
+use tokio::time::Instant;
 
 use super::{CopyTask, Event, Taken, counting};
 use crate::clock::unix_ms;
 use crate::flow::assignment::Assignment;
+use pipelines::InFlight;
+pub(super) use pipelines::TargetSide;
 
 const PRODUCE_TIMEOUT_MS: i32 = 30_000;
 
+/// The batches of one request.
+#[derive(Default)]
+struct Batches {
+    stamped: Vec<StampedBatch>,
+    taken: Vec<Taken>,
+    bytes: usize,
+    transactional: bool,
+}
+
 impl CopyTask {
-    pub(super) fn produce(&mut self) {
+    pub(super) fn produce(&mut self, now_ms: u64) {
         let ids: Vec<i32> = self.targets.iter_mut().map(|(id, _)| id).collect();
         for id in ids {
-            while self.produce_to(id) {}
+            self.move_busy_partitions(id, now_ms);
+            for at in 0..self.targets.get(id).1.pipelines.len() {
+                while self.produce_to(id, at, now_ms) {}
+            }
         }
     }
 
-    /// Sends one request to a broker; false when there is nothing to send or no room.
-    fn produce_to(&mut self, id: i32) -> bool {
+    /// Sends one request on a pipeline of a broker; false when there is nothing to send or no room.
+    fn produce_to(&mut self, id: i32, at: usize, now_ms: u64) -> bool {
         let (broker, side) = self.targets.get(id);
-        let Some(connection) = broker.connection.clone() else { return false };
-        if side.in_flight >= self.context.limits.requests_in_flight || side.ready.is_empty() {
+        let pipeline = &side.pipelines[at];
+        let window = pipeline.window.size(self.budget.bounds.requests_in_flight);
+        if pipeline.ready.is_empty() || pipeline.in_flight.len() >= window {
             return false;
         }
-        let (batches, taken, transactional) = self.take_batches(id);
-        if batches.is_empty() {
+        let Some(connection) = pipeline.extra.clone().or_else(|| broker.connection.clone()) else {
+            return false;
+        };
+        let Batches { stamped, taken, bytes, transactional } = self.take_batches(id, at);
+        if taken.is_empty() {
             return false;
         }
+        let response = Some(self.send_produce(&connection, stamped, &taken, transactional));
+        let sent = self.budget.target.on_request(now_ms);
+        let pipeline = &mut self.targets.get(id).1.pipelines[at];
+        pipeline.in_flight.push_back(InFlight { response, taken, bytes, sent, sent_at: Instant::now() });
+        pipeline.bytes_in_flight += bytes;
+        pipeline.used_at_ms = now_ms;
+        self.await_oldest(id, at);
+        true
+    }
+
+    fn await_oldest(&mut self, id: i32, at: usize) {
+        let oldest = self.targets.get(id).1.pipelines[at].in_flight.front_mut();
+        let Some(pending) = oldest.and_then(|oldest| oldest.response.take()) else { return };
+        let response = async { pending?.while_transferring().await };
+        self.events.push(Box::pin(async move { Event::Produced(id, at, response.await) }));
+    }
+
+    fn send_produce(
+        &self,
+        connection: &Connection,
+        batches: Vec<StampedBatch>,
+        taken: &[Taken],
+        transactional: bool,
+    ) -> Result<Pending<ProduceRequest>, ConnectionError> {
         let assignments = || {
             taken
                 .iter()
@@ -51,36 +97,21 @@ impl CopyTask {
         if transactional {
             request.transactional_id = self.transaction.id();
         }
-        self.targets.get(id).1.in_flight += 1;
-        let pending = connection.submit(&request, version);
-        let timer = self.traffic.produces.start_timer();
-        self.events.push(Box::pin(async move {
-            let result = match pending {
-                Ok(pending) => pending.await,
-                Err(error) => Err(error),
-            };
-            timer.observe_duration();
-            Event::Produced(id, taken, result)
-        }));
-        true
+        connection.submit(&request, version)
     }
 
     /// One batch of each ready partition up to a request's size, all in the transaction or all not.
-    fn take_batches(&mut self, id: i32) -> (Vec<strait_wire::batch::StampedBatch>, Vec<Taken>, bool) {
-        let (_, side) = self.targets.get(id);
-        let mut ready = std::mem::take(&mut side.ready);
-        let (mut batches, mut taken, mut bytes, mut kind) = (Vec::new(), Vec::new(), 0, None);
+    fn take_batches(&mut self, id: i32, at: usize) -> Batches {
+        let ready = &mut self.targets.get(id).1.pipelines[at].ready;
+        let (mut batches, mut kind) = (Batches::default(), None);
         let now_ms = unix_ms();
         for _ in 0..ready.len() {
-            if bytes >= self.context.limits.fetch_bytes {
+            if batches.bytes >= self.budget.bounds.fetch_bytes.value {
                 break;
             }
             let Some(index) = ready.pop_front() else { break };
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.ready = false;
-            if copied.assignment.target.leader != id {
-                continue;
-            }
             let wants = copied.replicator.wants();
             let in_transaction = self.transaction.takes(index, copied.replicator.generation());
             if wants == Wants::Nothing || (wants == Wants::Transaction && !in_transaction) {
@@ -93,53 +124,74 @@ impl CopyTask {
             }
             if let Some(outgoing) = copied.replicator.take_outgoing(&self.context.identities, in_transaction)
             {
-                bytes += outgoing.size;
-                taken.push(Taken { index, batch: counting::sent(&outgoing.batch, now_ms) });
-                batches.push(outgoing.batch);
-            }
-            if copied.replicator.wants() == wants {
-                copied.ready = true;
-                ready.push_back(index);
+                batches.bytes += outgoing.size;
+                batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, now_ms) });
+                batches.stamped.push(outgoing.batch);
             }
         }
-        let indexes: Vec<usize> = taken.iter().map(|taken: &Taken| taken.index).collect();
-        self.targets.get(id).1.ready.extend(ready);
-        for index in indexes {
-            self.touch(index);
+        for taken in &batches.taken {
+            self.touch(taken.index);
         }
-        (batches, taken, kind == Some(Wants::Transaction))
+        Batches { transactional: kind == Some(Wants::Transaction), ..batches }
     }
 
+    /// The response to the oldest request of a pipeline.
     pub(super) fn on_produced(
         &mut self,
         id: i32,
-        taken: &[Taken],
+        at: usize,
         result: Result<ProduceResponse, ConnectionError>,
     ) {
+        let response = match result {
+            Ok(response) => response,
+            Err(error) => return self.on_pipeline_failed(id, at, &error),
+        };
         let now_ms = self.now_ms();
         let (broker, side) = self.targets.get(id);
-        side.in_flight = side.in_flight.saturating_sub(1);
-        if let Err(error) = &result {
-            broker.on_failed(now_ms);
-            self.count_target_error(error);
-            self.report(format!("target broker {id}: {error}"));
-        }
-        let outcomes = result.as_ref().ok().map(Outcomes::new);
-        let acknowledged_ms = unix_ms();
-        for taken in taken {
-            let outcome = match (&outcomes, self.copied[taken.index].as_ref()) {
-                (Some(outcomes), Some(copied)) => outcomes.of(&copied.assignment),
-                _ => BatchOutcome::Ambiguous,
-            };
+        let pipeline = &mut side.pipelines[at];
+        let Some(request) = pipeline.in_flight.pop_front() else { return };
+        let elapsed = request.sent_at.elapsed();
+        let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
+        broker.on_response(elapsed_ms);
+        pipeline.bytes_in_flight -= request.bytes;
+        pipeline.window.on_response(pipeline.in_flight.len() + 1, elapsed_ms, broker.round_trip_ms);
+        self.budget.target.on_response(request.sent, request.bytes, now_ms);
+        self.traffic.produces.observe(elapsed.as_secs_f64());
+        self.await_oldest(id, at);
+        let (outcomes, acknowledged_ms) = (Outcomes::new(&response), unix_ms());
+        for taken in &request.taken {
+            let copied = self.copied[taken.index].as_ref();
+            let outcome = copied.map_or(BatchOutcome::Ambiguous, |copied| outcomes.of(&copied.assignment));
             if let BatchOutcome::Acked { .. } = outcome {
                 self.count_latency(taken, acknowledged_ms);
             }
-            self.on_outcome(taken.index, outcome);
+            self.on_outcome(taken.index, outcome, now_ms);
         }
     }
 
-    fn on_outcome(&mut self, index: usize, outcome: BatchOutcome) {
+    /// It is not known what became of any request on the connection.
+    fn on_pipeline_failed(&mut self, id: i32, at: usize, error: &ConnectionError) {
         let now_ms = self.now_ms();
+        let (broker, side) = self.targets.get(id);
+        let failed = std::mem::take(&mut side.pipelines[at]);
+        match failed.extra {
+            Some(_) => broker.pool.on_failed(),
+            None => broker.on_failed(now_ms),
+        }
+        self.count_target_error(error);
+        self.report(format!("target broker {id}: {error}"));
+        for request in failed.in_flight {
+            self.traffic.produces.observe(request.sent_at.elapsed().as_secs_f64());
+            for taken in request.taken {
+                self.on_outcome(taken.index, BatchOutcome::Ambiguous, now_ms);
+            }
+        }
+        for index in failed.ready {
+            self.with_partition(index, |copied| copied.ready = false);
+        }
+    }
+
+    fn on_outcome(&mut self, index: usize, outcome: BatchOutcome, now_ms: u64) {
         let was_stopped =
             self.copied[index].as_ref().is_none_or(|copied| copied.replicator.state().is_stopped());
         let progress = self.with_partition(index, |copied| {
@@ -209,15 +261,15 @@ fn build_request(batches: Vec<(&Assignment, StampedBatch)>, version: i16, timeou
 }
 
 /// The answer to each partition, found by name or id.
-struct Outcomes(BTreeMap<(String, Uuid, i32), BatchOutcome>);
+struct Outcomes<'a>(BTreeMap<(&'a str, Uuid, i32), BatchOutcome>);
 
-impl Outcomes {
-    fn new(response: &ProduceResponse) -> Self {
+impl<'a> Outcomes<'a> {
+    fn new(response: &'a ProduceResponse) -> Self {
         let mut outcomes = BTreeMap::new();
         for topic in &response.responses {
             for partition in &topic.partition_responses {
                 let outcome = outcome_of(ErrorCode(partition.error_code), partition.base_offset);
-                outcomes.insert((topic.name.clone(), topic.topic_id, partition.index), outcome);
+                outcomes.insert((topic.name.as_str(), topic.topic_id, partition.index), outcome);
             }
         }
         Self(outcomes)
@@ -227,8 +279,8 @@ impl Outcomes {
     fn of(&self, assignment: &Assignment) -> BatchOutcome {
         let target = &assignment.target;
         let index = assignment.name.partition;
-        let by_name = self.0.get(&(target.topic.clone(), Uuid::ZERO, index));
-        let found = by_name.or_else(|| self.0.get(&(String::new(), target.topic_id, index)));
+        let by_name = self.0.get(&(target.topic.as_str(), Uuid::ZERO, index));
+        let found = by_name.or_else(|| self.0.get(&("", target.topic_id, index)));
         found.copied().unwrap_or(BatchOutcome::Ambiguous)
     }
 }

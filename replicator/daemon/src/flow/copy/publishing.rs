@@ -15,7 +15,7 @@ use super::{CopyTask, Event, TICK};
 use crate::clock::unix_ms;
 use crate::flow::assignment::PartitionName;
 use crate::state_topic::StateError;
-use crate::status::{PartitionStatus, Subject};
+use crate::status::{Link, PartitionStatus, Subject};
 
 /// Ticks between updates of the shown status.
 const STATUS_TICKS: u64 = 5;
@@ -183,7 +183,12 @@ impl CopyTask {
         self.context.status.update_shard(&self.context.shard, |shard| {
             shard.records_total = self.totals.records;
             shard.bytes_total = self.totals.bytes;
-            shard.buffered_bytes = self.held_bytes;
+            shard.buffered_bytes = self.usage.held + self.usage.out_of_order;
+            shard.buffer_limit_bytes = Some(self.budget.memory_bytes());
+            shard.source_link =
+                Link { round_trip_ms: self.sources.round_trip_ms(), connections: self.sources.connections() };
+            shard.target_link =
+                Link { round_trip_ms: self.targets.round_trip_ms(), connections: self.targets.connections() };
             shard.records_per_second = records_per_second;
             shard.bytes_per_second = bytes_per_second;
             shard.set_answered(answered);

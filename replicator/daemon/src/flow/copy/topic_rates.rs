@@ -15,6 +15,13 @@ impl CopyTask {
         }
     }
 
+    /// Whether a partition's limit has room for more than the ranges in flight.
+    pub(super) fn topic_allows_more(&self, index: usize) -> bool {
+        let table = self.copied[index].as_ref().and_then(|copied| copied.rate_limit);
+        let allowance = table.and_then(|table| self.topic_allowances.get(table));
+        allowance.is_none_or(|allowance| *allowance >= self.usage.range_fetches as f64)
+    }
+
     /// A tick's part of each limit; at most a second's is saved up. Each share of the flow has its part of it.
     pub(super) fn refill_topic_allowances(&mut self) {
         let shares = f64::from(self.context.shard.share.map_or(1, |share| share.of));

@@ -4,7 +4,6 @@
 pub(super) mod state;
 
 use std::rc::Rc;
-use std::time::Duration;
 
 use strait_client::{ClientError, ProducerIdentity};
 use strait_replicator_core::lane::{Identity, PartitionState, Sequence};
@@ -12,34 +11,50 @@ use strait_wire::error_code::ErrorCode;
 use tracing::{debug, info, warn};
 
 use super::map_chunks;
+use super::partition::CopiedPartition;
 use super::{CopyTask, CopyTaskEnd, Event};
 use crate::configuration::Delivery;
 use crate::state_topic::STATE_PARTITION;
 use state::{Phase, TransactionError, TransactionEvent, commit, coordinator, initialize};
 
 /// How long a transaction takes batches in before it is committed.
-const OPEN_FOR: Duration = Duration::from_millis(200);
+const OPEN_MS: u64 = 200;
+/// Ending one and beginning the next takes four round trips. While batches wait it stays open for so many, up to a
+/// time that is well below its timeout.
+const BUSY_OPEN: (u64, u64) = (30, 4_000);
+
 impl CopyTask {
-    pub(super) fn advance_transaction(&mut self) {
-        let now_ms = self.now_ms();
+    pub(super) fn advance_transaction(&mut self, now_ms: u64) {
         match self.transaction.phase {
             Phase::Idle if self.transaction.wanting.is_empty() => {}
             Phase::Idle if self.transaction.identity.is_none() => self.initialize(),
             Phase::Idle => {
-                let until_ms = now_ms + OPEN_FOR.as_millis() as u64;
-                self.transaction.phase = Phase::Open { until_ms };
+                self.transaction.phase = Phase::Open { since_ms: None };
                 self.join();
             }
-            Phase::Open { until_ms }
-                if now_ms >= until_ms || self.stopping || self.transaction.has_failed =>
+            Phase::Open { since_ms: None } if self.transaction.joining.is_empty() => {
+                self.transaction.phase = Phase::Open { since_ms: Some(now_ms) };
+                self.advance_transaction(now_ms);
+            }
+            Phase::Open { since_ms }
+                if since_ms.is_some_and(|since_ms| self.is_open_long_enough(now_ms - since_ms))
+                    || self.stopping
+                    || self.transaction.has_failed =>
             {
                 self.transaction.phase = Phase::Draining;
-                self.advance_transaction();
+                self.advance_transaction(now_ms);
             }
             Phase::Open { .. } => self.join(),
             Phase::Draining if self.is_drained() => self.commit(),
             Phase::Draining | Phase::Initializing | Phase::Committing | Phase::Unavailable => {}
         }
+    }
+
+    fn is_open_long_enough(&self, open_ms: u64) -> bool {
+        let is_behind =
+            |index: &usize| self.copied[*index].as_ref().is_some_and(CopiedPartition::has_unsent_records);
+        let longest_ms = (self.budget.target.round_trip_ms * BUSY_OPEN.0).min(BUSY_OPEN.1);
+        open_ms >= OPEN_MS && (open_ms >= longest_ms || !self.transaction.members.keys().any(is_behind))
     }
 
     /// No batch of the transaction is on its way, and no partition is joining.
@@ -199,7 +214,7 @@ impl CopyTask {
         let is_refused = matches!(error, TransactionError::Client(ClientError::Broker { error, .. })
             if error.code == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
         if is_refused && self.context.flow.delivery == Delivery::Transactions {
-            self.wait_for_leave(&error.to_string());
+            self.wait_for_permission(&error.to_string());
             return;
         }
         if is_refused {
@@ -222,7 +237,7 @@ impl CopyTask {
     }
 
     /// The flow is to use transactions only: what wants one waits until the target allows it.
-    fn wait_for_leave(&mut self, reason: &str) {
+    fn wait_for_permission(&mut self, reason: &str) {
         let now_ms = self.now_ms();
         self.report(format!("target: {reason}; `delivery` asks for transactions"));
         self.transaction.phase = Phase::Idle;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
+use strait_replicator_core::distance::MOST_IN_FLIGHT;
 use strait_replicator_core::lane::{Identities, Position, Settings};
 use strait_replicator_core::state_record::RemoteTopic;
 use strait_wire::batch::DecompressionLimit;
@@ -109,13 +110,14 @@ impl Shared {
     ) -> Result<CopyTask, StartError> {
         let (live, limits) = (self.flow(), &self.context.limits);
         let flow = &live.flow;
+        let bounds = limits.bounds(self.context.shard.share.map_or(1, |share| share.of.into()));
         let FlowClusters { source, source_cluster_id, target, target_cluster_id } = self.clusters.clone();
         Ok(CopyTask::new(CopyContext {
             flow: flow.clone(),
             live: self.live(),
             shard: self.context.shard.clone(),
             settings: Settings {
-                window: limits.requests_in_flight,
+                window: bounds.requests_in_flight.raised_to(MOST_IN_FLIGHT),
                 queue_bytes: limits.partition_fetch_bytes.saturating_mul(2),
                 decompression_limit: DECOMPRESSION_LIMIT,
                 delivery: flow.delivery.into(),
@@ -126,7 +128,7 @@ impl Shared {
             state: self.state.clone(),
             generation: self.generation,
             lease: self.lease.clone(),
-            limits: limits.clone(),
+            bounds,
             old_after_ms: producer_expiry::old_after_ms(flow, &target).await,
             assignments,
             questions,

@@ -238,7 +238,9 @@ impl Run {
 }
 
 fn copy_through_faults(seed: u64, mix: Mix) {
-    let mut run = Run::new(seed, mix, SETTINGS);
+    // Also with more batches in flight than a broker remembers.
+    let window = if seed.is_multiple_of(2) { SETTINGS.window } else { 64 };
+    let mut run = Run::new(seed, mix, Settings { window, ..SETTINGS });
     run.run_to_the_end();
     let expected: Vec<String> = (0..200).map(|offset: i64| offset.to_string()).collect();
     let (offsets, values): (Vec<i64>, Vec<String>) = run.target.values.into_iter().unzip();

@@ -28,7 +28,8 @@ pub(in crate::flow) enum Phase {
     /// A new epoch of the producer is asked for; it ends what was open.
     Initializing,
     Open {
-        until_ms: u64,
+        /// When its first partitions had joined.
+        since_ms: Option<u64>,
     },
     /// Nothing more is taken in; what is in flight is waited for.
     Draining,
