@@ -124,6 +124,33 @@ fn stores_and_secrets() {
 }
 
 #[test]
+fn the_codec_of_the_producer_is_used() {
+    for (lines, codec, level, note) in [
+        ("b.producer.compression.type = LZ4", "lz4", None, ""),
+        (
+            "b.producer.compression.type = lz4\na->b.producer.override.compression.type = gzip",
+            "gzip",
+            None,
+            "",
+        ),
+        (
+            "b.producer.compression.type = zstd\nb.producer.compression.zstd.level = 19",
+            "zstd",
+            Some(9),
+            "level 9",
+        ),
+        ("b.producer.compression.type = none", "source", None, "keep the codec"),
+        ("b.producer.compression.type = brotli", "source", None, "`brotli` is not one of"),
+        ("a.producer.compression.type = zstd", "source", None, "producer.override"),
+    ] {
+        let (configuration, said) = imported(&[("mm2.properties", &format!("{TWO}{lines}\n"))]);
+        let flow = &configuration.flows[0];
+        assert_eq!((flow.compression.name(), flow.compression_level), (codec, level), "{lines}");
+        assert_has(&said, &[note]);
+    }
+}
+
+#[test]
 fn patterns_of_java() {
     import("look-ahead.properties", include_str!("mm2/look-ahead.toml"));
 }

@@ -1,5 +1,7 @@
 //! From a connector's keys to those of a flow.
 
+// The codec of the producer.
+mod compression;
 // What checkpoints, offset syncs and heartbeats are told.
 mod groups;
 // A transformation of Connect that renames topics.
@@ -60,6 +62,7 @@ pub(super) fn translate(
     topic_configs(reader, &mut draft);
     topic_acls(reader, &mut draft);
     consumer(reader, &mut draft);
+    compression::translate(reader, &mut draft);
     refresh(reader, &mut draft);
     groups::translate(reader, &mut draft);
     if let Some(way_back) = &settings.way_back {

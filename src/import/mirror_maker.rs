@@ -138,13 +138,14 @@ impl File<'_> {
         }
         if let Some((alias, name)) = self.cluster_key(key) {
             let reads = flows.iter().any(|flow| flow.source == alias);
-            if !reads && !flows.iter().any(|flow| flow.target == alias) {
+            let writes = flows.iter().any(|flow| flow.target == alias);
+            if !reads && !writes {
                 return report.note(key, NOT_USED);
             }
             if name == "alias" || self.repeats_cluster(alias, name, setting) {
                 return;
             }
-            return judge_cluster_key(name, setting, reads, report);
+            return judge_cluster_key(name, setting, (reads, writes), report);
         }
         judge_top(key, setting, report);
     }
@@ -188,12 +189,18 @@ fn is_for_connector(key: &str) -> bool {
     is_declared || key.starts_with("config.providers") || key.starts_with("replication.policy")
 }
 
-fn judge_cluster_key(name: &str, setting: &Setting, reads: bool, report: &mut Report) {
+fn judge_cluster_key(name: &str, setting: &Setting, (reads, writes): (bool, bool), report: &mut Report) {
     if let Some(effect) = names::client(name) {
         return judge(effect, setting, report);
     }
     if let Some((role @ ("consumer" | "producer" | "admin"), rest)) = name.split_once('.') {
-        return judge_client(role, rest, role == "producer" || role == "consumer" && reads, setting, report);
+        return judge_client(
+            role,
+            rest,
+            role == "producer" && writes || role == "consumer" && reads,
+            setting,
+            report,
+        );
     }
     match names::worker(name).or_else(|| names::admin(name)) {
         Some(effect) => judge(effect, setting, report),

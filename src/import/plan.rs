@@ -119,10 +119,10 @@ pub(super) fn judge_connector(name: &str, setting: &Setting, report: &mut Report
     if let Some(effect) = names::connector(name) {
         return judge(effect, setting, report);
     }
-    for (side, role_is_used) in [("source.", "consumer"), ("", "consumer"), ("target.", "producer")] {
+    for (side, unused_role) in [("source.", "producer"), ("", "admin"), ("target.", "consumer")] {
         if let Some((role, rest)) = client(side) {
             let rest = rest.strip_prefix("override.").unwrap_or(rest);
-            return judge_client(role, rest, role == role_is_used, setting, report);
+            return judge_client(role, rest, role != unused_role && role != "admin", setting, report);
         }
     }
     judge_unknown(setting, name, report);
@@ -141,6 +141,12 @@ pub(super) fn judge_client(role: &str, name: &str, is_used: bool, setting: &Sett
         _ => names::admin(name),
     };
     match effect {
+        Some(Effect::Taken) if !is_used && role == "producer" => {
+            report.note(
+                &setting.key,
+                "for copied records set it as `producer.override.KEY` of the flow or connector",
+            );
+        }
         Some(Effect::Taken) if !is_used => report.note(&setting.key, "no such client reads a source"),
         Some(effect) => judge(effect, setting, report),
         None => judge_unknown(setting, name, report),

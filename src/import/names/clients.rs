@@ -188,7 +188,10 @@ pub(crate) fn consumer(name: &str) -> Option<Effect> {
 
 /// A key of the producer that writes to the target.
 pub(crate) fn producer(name: &str) -> Option<Effect> {
-    interceptors(name).or_else(|| tuned(name))
+    match name {
+        "compression.type" | "compression.gzip.level" | "compression.zstd.level" => Some(Effect::Taken),
+        _ => interceptors(name).or_else(|| tuned(name)),
+    }
 }
 
 /// A key of the client that makes topics.
