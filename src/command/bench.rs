@@ -2,6 +2,8 @@
 
 // The broker beside Apache Kafka.
 mod broker;
+// Catch-up over a long line.
+mod distance;
 // Groups that move.
 mod groups;
 // The offset map.
@@ -30,6 +32,8 @@ pub(crate) struct Arguments {
 enum Action {
     /// Catch-up of a full backlog: rate, CPU and memory.
     Replicate(replicate::Arguments),
+    /// Catch-up and latency with one cluster behind a delay line.
+    Distance(distance::Arguments),
     /// Added latency and CPU at a fixed rate.
     Latency(steady::LatencyArguments),
     /// CPU and memory with nothing to copy.
@@ -70,6 +74,7 @@ enum Output {
 pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.action {
         Action::Replicate(arguments) => replicate::run(&arguments),
+        Action::Distance(arguments) => distance::run(&arguments),
         Action::Latency(arguments) => steady::latency(&arguments),
         Action::Idle(arguments) => steady::idle(&arguments),
         Action::Broker(arguments) => broker::run(&arguments),

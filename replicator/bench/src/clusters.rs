@@ -2,23 +2,43 @@
 
 use std::time::Duration;
 
+use serde::Serialize;
 use strait_client::{BrokerError, ClientConfig, Cluster};
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use strait_wire::message::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
+use crate::delay_line::DelayLine;
 use crate::error::BenchError;
 use crate::peers::{Peer, Peers, Site};
 use crate::process;
 
 const DELETE_TIMEOUT_MS: i32 = 30_000;
 
+/// The cluster that a copier reaches through a delay line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FarSide {
+    Source,
+    Target,
+}
+
+impl FarSide {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Source => "source",
+            Self::Target => "target",
+        }
+    }
+}
+
 /// One side: how to reach it, and its process when it is ours.
 pub(crate) struct Side<'a> {
     pub(crate) address: String,
     pub(crate) cluster: Cluster,
     peer: Option<Peer<'a>>,
+    line: Option<DelayLine>,
 }
 
 pub(crate) struct Clusters<'a> {
@@ -44,6 +64,37 @@ impl<'a> Clusters<'a> {
         })
     }
 
+    /// Two new clusters that can also be reached through delay lines.
+    pub(crate) async fn with_lines(peers: &'a Peers, window: usize) -> Result<Self, BenchError> {
+        let start = async |name| {
+            let (peer, address, line) = peers.start_with_line(name, window)?;
+            Side::open(address, Some(peer)).await.map(|side| Side { line: Some(line), ..side })
+        };
+        Ok(Self { source: start("source").await?, target: start("target").await? })
+    }
+
+    /// Of source and target, for a copier.
+    pub(crate) fn addresses(&self, far: Option<FarSide>) -> [String; 2] {
+        [(&self.source, FarSide::Source), (&self.target, FarSide::Target)].map(|(side, name)| {
+            match &side.line {
+                Some(line) if far == Some(name) => format!("127.0.0.1:{}", line.port()),
+                _ => side.address.clone(),
+            }
+        })
+    }
+
+    pub(crate) fn set_round_trip(&self, round_trip: Duration) {
+        self.lines().for_each(|line| line.set_round_trip(round_trip));
+    }
+
+    pub(crate) fn line_bytes(&self) -> u64 {
+        self.lines().map(DelayLine::bytes).sum()
+    }
+
+    fn lines(&self) -> impl Iterator<Item = &DelayLine> {
+        self.source.line.iter().chain(&self.target.line)
+    }
+
     /// Deletes what a copier made: every topic with `alias` in its name, on both sides.
     pub(crate) async fn clean(&self, alias: &str) -> Result<(), BenchError> {
         delete_containing(&self.source.cluster, alias).await?;
@@ -54,7 +105,7 @@ impl<'a> Clusters<'a> {
 impl<'a> Side<'a> {
     async fn open(address: String, peer: Option<Peer<'a>>) -> Result<Self, BenchError> {
         let cluster = connect(&address, Duration::from_secs(60)).await?;
-        Ok(Self { address, cluster, peer })
+        Ok(Self { address, cluster, peer, line: None })
     }
 
     /// CPU time of the broker's process so far, when it is ours.

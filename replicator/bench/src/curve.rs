@@ -5,36 +5,36 @@ use std::time::Duration;
 use crate::watch::Sample;
 
 /// From the last look without any records to the first one with all.
-pub(super) struct Curve {
+pub(crate) struct Curve {
     samples: Vec<Sample>,
     total: u64,
 }
 
 impl Curve {
-    pub(super) fn new(mut samples: Vec<Sample>, total: u64) -> Self {
+    pub(crate) fn new(mut samples: Vec<Sample>, total: u64) -> Self {
         let first = samples.iter().position(|sample| sample.records > 0).unwrap_or(samples.len());
         samples.drain(..first.saturating_sub(1));
         Self { samples, total }
     }
 
-    pub(super) fn last(&self) -> &Sample {
+    pub(crate) fn last(&self) -> &Sample {
         &self.samples[self.samples.len() - 1]
     }
 
-    pub(super) fn first_record(&self) -> Duration {
+    pub(crate) fn first_record(&self) -> Duration {
         self.samples.iter().find(|sample| sample.records > 0).map_or(Duration::MAX, |sample| sample.at)
     }
 
-    pub(super) fn copy_time(&self) -> Duration {
+    pub(crate) fn copy_time(&self) -> Duration {
         self.last().at - self.samples[0].at
     }
 
-    pub(super) fn copy_cpu_seconds(&self) -> f64 {
+    pub(crate) fn copy_cpu_seconds(&self) -> f64 {
         self.last().cpu_seconds - self.samples[0].cpu_seconds
     }
 
     /// Records a second between two parts of the whole.
-    pub(super) fn rate(&self, from: f64, to: f64) -> f64 {
+    pub(crate) fn rate(&self, from: f64, to: f64) -> f64 {
         let seconds = self.seconds_at(to) - self.seconds_at(from);
         self.total as f64 * (to - from) / seconds
     }

@@ -14,6 +14,7 @@ use crate::topic::Topic;
 
 const REQUESTS_IN_FLIGHT: usize = 5;
 const REQUEST_BYTES: usize = 4 << 20;
+const REPEATED_BYTES: usize = 16 << 20;
 /// Records of one millisecond.
 const RECORDS_PER_MILLISECOND: u64 = 8;
 
@@ -65,6 +66,21 @@ impl DataSet {
     /// Produces all batches, each next one to the next partition.
     pub(crate) async fn fill(&self, topic: &Topic) -> Result<Stored, BenchError> {
         let corpus = Corpus { seed: self.seed, record_size: self.record_size };
+        self.produce(topic, &mut |first| self.batch(&corpus, first)).await
+    }
+
+    /// The same with a few batches again and again, which is much faster. The last one may go beyond `records`.
+    pub(crate) async fn fill_repeating(&self, topic: &Topic) -> Result<Stored, BenchError> {
+        let records = self.records.min((REPEATED_BYTES / self.record_size.max(1)).max(1) as u64);
+        let mut batches = Self { records, ..self.clone() }.encode()?.into_iter().cycle();
+        self.produce(topic, &mut |first| Ok(batches.next().filter(|_| first < self.records))).await
+    }
+
+    async fn produce(
+        &self,
+        topic: &Topic,
+        batch_at: &mut (dyn FnMut(u64) -> Result<Option<ClosedBatch>, BenchError> + Send),
+    ) -> Result<Stored, BenchError> {
         let mut stored = Stored::default();
         let mut in_flight = VecDeque::new();
         let mut partitions = (0..self.partitions).cycle();
@@ -72,7 +88,7 @@ impl DataSet {
             let mut request: Vec<(i32, RecordData)> = Vec::new();
             let mut bytes = 0;
             while request.len() < self.partitions as usize && bytes < REQUEST_BYTES {
-                let Some(batch) = self.batch(&corpus, stored.records)? else { break };
+                let Some(batch) = batch_at(stored.records)? else { break };
                 let Some(partition) = partitions.next() else { break };
                 bytes += batch.size();
                 stored.add(&batch);

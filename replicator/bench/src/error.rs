@@ -33,6 +33,8 @@ pub enum BenchError {
     Decode(#[from] DecodeError),
     #[error("{address}: {source}")]
     RawConnection { address: String, source: io::Error },
+    #[error("the delay line can't be started: {0}")]
+    DelayLine(io::Error),
     #[error("a driver ended early")]
     DriverEnded,
     #[error("{api} of {topic}: {error}")]

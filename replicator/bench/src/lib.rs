@@ -7,6 +7,7 @@ mod peers;
 mod ports;
 // The two clusters of a run.
 mod clusters;
+mod delay_line;
 // One topic on one broker: made, read, written, deleted.
 mod topic;
 // What goes into the source.
@@ -19,6 +20,7 @@ mod process;
 mod copier;
 mod floor;
 // The target's growth while a copier runs.
+mod curve;
 mod watch;
 // Medians and percentiles.
 mod statistics;
@@ -26,6 +28,7 @@ mod statistics;
 mod session;
 // One file for each benchmark.
 mod broker;
+mod distance;
 mod groups;
 mod idle;
 mod latency;
@@ -37,8 +40,13 @@ pub use broker::{
     BrokerKind, BrokerMedians, BrokerOptions, BrokerReport, BrokerRun, BrokerStart, Driver, Figures, Line,
     Task, Work, measure as measure_broker,
 };
+pub use clusters::FarSide;
 pub use copier::CopierKind;
 pub use dataset::DataSet;
+pub use delay_line::{DelayLine, LARGE_WINDOW};
+pub use distance::{
+    DistanceCase, DistanceFigures, DistanceOptions, DistanceReport, measure as measure_distance,
+};
 pub use error::BenchError;
 pub use floor::{FloorOptions, copy as copy_raw};
 pub use groups::{GroupsMedians, GroupsOptions, GroupsReport, GroupsRound, measure as measure_groups};

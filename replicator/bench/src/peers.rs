@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
+use crate::delay_line::DelayLine;
 use crate::error::BenchError;
 use crate::ports;
 
@@ -57,11 +58,35 @@ impl Peers {
 
     /// Starts a one-node cluster; gives its address too.
     pub(crate) fn start_broker(&self, name: &str) -> Result<(Peer<'_>, String), BenchError> {
-        let [port, side_port] = ports::free()?;
+        self.start_at(name, ports::free()?, &[])
+    }
+
+    /// The same with a second listener, whose clients go through a delay line.
+    pub(crate) fn start_with_line(
+        &self,
+        name: &str,
+        window: usize,
+    ) -> Result<(Peer<'_>, String, DelayLine), BenchError> {
+        let [port, side_port, far_port] = ports::free()?;
+        let line = DelayLine::start(far_port, window).map_err(BenchError::DelayLine)?;
+        let properties = [
+            format!("secure.listeners=FAR:PLAINTEXT:{far_port}"),
+            format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port},FAR://127.0.0.1:{}", line.port()),
+        ];
+        let (peer, address) = self.start_at(name, [port, side_port], &properties)?;
+        Ok((peer, address, line))
+    }
+
+    fn start_at(
+        &self,
+        name: &str,
+        [port, side_port]: [u16; 2],
+        properties: &[String],
+    ) -> Result<(Peer<'_>, String), BenchError> {
         let port_text = port.to_string();
         let mut command = self.command();
         command.env("HEAP", BROKER_HEAP).env("HEAP_MIN", BROKER_HEAP).env("SIDE_PORT", side_port.to_string());
-        command.args(["start", name, &port_text]).args(BROKER_PROPERTIES);
+        command.args(["start", name, &port_text]).args(BROKER_PROPERTIES).args(properties);
         output(command)?;
         Ok((self.peer(name)?, format!("127.0.0.1:{port}")))
     }

@@ -49,6 +49,9 @@ impl<'a> Session<'a> {
             codec: "none",
             program: &self.setup.program,
             groups: None,
+            far: None,
+            second_topic: None,
+            flow_settings: "",
         }
     }
 

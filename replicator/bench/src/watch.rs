@@ -31,13 +31,20 @@ pub(crate) struct Sample {
 pub(crate) struct Watcher {
     cluster: Cluster,
     partitions: Vec<(String, i32)>,
+    /// After the first record.
+    longest: Duration,
 }
 
 impl Watcher {
     pub(crate) async fn new(address: &str, topic: &str, partitions: i32) -> Result<Self, BenchError> {
         let cluster = clusters::connect(address, LOOK_TIMEOUT).await?;
         let partitions = (0..partitions).map(|partition| (topic.to_owned(), partition)).collect();
-        Ok(Self { cluster, partitions })
+        Ok(Self { cluster, partitions, longest: Duration::MAX })
+    }
+
+    /// Ends this long after the first record, even if not all are there.
+    pub(crate) fn for_at_most(self, longest: Duration) -> Self {
+        Self { longest, ..self }
     }
 
     /// Offsets that the topic spans, all partitions together; none while it is not there.
@@ -58,11 +65,14 @@ impl Watcher {
     ) -> Result<Vec<Sample>, BenchError> {
         let mut samples =
             vec![Sample { at: begun.elapsed(), records: 0, cpu_seconds: running.cpu_seconds()? }];
+        let mut first_at = None;
         loop {
             let records = self.records().await;
             running.check()?;
             samples.push(Sample { at: begun.elapsed(), records, cpu_seconds: running.cpu_seconds()? });
-            if records >= total {
+            if records >= total
+                || records > 0 && first_at.get_or_insert_with(Instant::now).elapsed() >= self.longest
+            {
                 return Ok(samples);
             }
             if begun.elapsed() > limit {

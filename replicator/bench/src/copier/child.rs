@@ -60,9 +60,10 @@ pub(super) fn start_floor(
     peers: &Peers,
     clusters: &Clusters<'_>,
 ) -> Result<Child, BenchError> {
+    let [source, target] = clusters.addresses(job.far);
     let mut command = Command::new(job.program);
-    command.args(["bench", "floor", "--source", &clusters.source.address]);
-    command.args(["--target", &clusters.target.address, "--topic", job.topic]);
+    command.args(["bench", "floor", "--source", &source]);
+    command.args(["--target", &target, "--topic", job.topic]);
     command.args(["--remote-topic", &job.remote_topic(), "--partitions", &job.partitions.to_string()]);
     Child::start(command, peers, &job.alias)
 }

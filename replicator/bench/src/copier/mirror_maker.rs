@@ -31,7 +31,8 @@ pub(super) fn start<'p>(
     clusters: &Clusters<'_>,
 ) -> Result<Peer<'p>, BenchError> {
     let path = peers.folder().join(format!("{}.properties", job.alias));
-    fs::write(&path, properties(job, &clusters.source.address, &clusters.target.address))
+    let [source, target] = clusters.addresses(job.far);
+    fs::write(&path, properties(job, &source, &target))
         .map_err(|source| BenchError::File { path: path.clone(), source })?;
     peers.start_mirror_maker(&job.alias, &path)
 }

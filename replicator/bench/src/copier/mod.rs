@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use crate::clusters::Clusters;
+use crate::clusters::{Clusters, FarSide};
 use crate::error::BenchError;
 use crate::peers::{Peer, Peers};
 use crate::process;
@@ -65,6 +65,10 @@ pub(crate) struct Job<'a> {
     pub(crate) program: &'a Path,
     /// Groups to follow each second; none are followed otherwise than by default.
     pub(crate) groups: Option<&'a str>,
+    pub(crate) far: Option<FarSide>,
+    /// For Strait: another topic of its flow, and lines of TOML.
+    pub(crate) second_topic: Option<&'a str>,
+    pub(crate) flow_settings: &'a str,
 }
 
 impl Job<'_> {

@@ -20,8 +20,9 @@ pub(super) fn start(job: &Job<'_>, peers: &Peers, clusters: &Clusters<'_>) -> Re
 
 /// Everything that is not named keeps its default.
 fn configuration(job: &Job<'_>, clusters: &Clusters<'_>) -> String {
-    let (alias, topic) = (&job.alias, job.topic);
-    let (source, target) = (&clusters.source.address, &clusters.target.address);
+    let (alias, settings) = (&job.alias, job.flow_settings);
+    let topics: Vec<&str> = [job.topic].into_iter().chain(job.second_topic).collect();
+    let [source, target] = clusters.addresses(job.far);
     let groups = job.groups.map(|groups| format!("groups = [\"{groups}\"]\ngroup_interval_ms = 100\n"));
     let groups = groups.unwrap_or_default();
     format!(
@@ -34,7 +35,7 @@ bootstrap = ["{target}"]
 [[flows]]
 source = "{alias}"
 target = "target"
-topics = ["{topic}"]
-{groups}"#,
+topics = {topics:?}
+{groups}{settings}"#,
     )
 }

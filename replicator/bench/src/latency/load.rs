@@ -1,13 +1,14 @@
 //! Numbered records, each a batch and a request of its own, sent at a fixed rate whatever the answers do.
 
 use std::collections::VecDeque;
+use std::pin::Pin;
 use std::time::Duration;
 
 use bytes::Bytes;
 use strait_client::Pending;
 use strait_wire::message::produce::{ProduceRequest, ProduceResponse};
 use strait_wire::record_data::RecordData;
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::LatencyOptions;
 use crate::copier::Running;
@@ -20,12 +21,14 @@ use crate::topic::{Topic, answered};
 const IN_FLIGHT: usize = 256;
 const WAITING: usize = 100_000;
 
+/// Ready when a load is to end.
+pub(super) type End<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+
 pub(super) struct Load {
     topic: Topic,
     corpus: Corpus,
     period: Duration,
     warm_up: Duration,
-    duration: Duration,
     /// When each numbered record was due.
     pub(super) sent: Vec<Instant>,
     waiting: VecDeque<(i32, RecordData)>,
@@ -46,7 +49,6 @@ impl Load {
             corpus: Corpus { seed: options.seed, record_size: options.record_size },
             period: Duration::from_secs(1) / options.rate,
             warm_up: options.warm_up,
-            duration: options.duration,
             sent: Vec::new(),
             waiting: VecDeque::new(),
             in_flight: VecDeque::new(),
@@ -62,10 +64,10 @@ impl Load {
         Ok(())
     }
 
-    pub(super) async fn run(&mut self, running: &Running<'_>) -> Result<Window, BenchError> {
-        self.send_for(self.warm_up).await?;
+    pub(super) async fn run(&mut self, running: &Running<'_>, end: End<'_>) -> Result<Window, BenchError> {
+        self.send_until(Box::pin(sleep(self.warm_up))).await?;
         let (first_number, begun, cpu) = (self.sent.len(), Instant::now(), running.cpu_seconds()?);
-        self.send_for(self.duration).await?;
+        self.send_until(end).await?;
         let used = running.cpu_seconds()? - cpu;
         let window = Window {
             first_number,
@@ -79,17 +81,16 @@ impl Load {
         Ok(window)
     }
 
-    async fn send_for(&mut self, time: Duration) -> Result<(), BenchError> {
+    async fn send_until(&mut self, mut end: End<'_>) -> Result<(), BenchError> {
         let mut clock = interval(self.period);
         clock.set_missed_tick_behavior(MissedTickBehavior::Burst);
-        let end = Instant::now() + time;
-        while Instant::now() < end {
+        loop {
             tokio::select! {
+                () = &mut end => return Ok(()),
                 _ = clock.tick() => self.add()?,
                 response = answered(self.in_flight.front_mut()) => self.on_answer(response?)?,
             }
         }
-        Ok(())
     }
 
     fn on_answer(&mut self, response: ProduceResponse) -> Result<(), BenchError> {

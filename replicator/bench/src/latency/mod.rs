@@ -8,7 +8,7 @@ mod probe;
 use std::time::Duration;
 
 use serde::Serialize;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 
 use crate::copier::{CopierKind, Job};
@@ -17,7 +17,7 @@ use crate::peers::Peers;
 use crate::session::{Session, Setup};
 use crate::statistics::percentile;
 use crate::topic::Topic;
-use load::{Load, Window};
+use load::{End, Load, Window};
 use probe::Probe;
 
 /// For the last records to arrive.
@@ -86,7 +86,7 @@ pub async fn measure(options: &LatencyOptions) -> Result<LatencyReport, BenchErr
     Ok(LatencyReport { partitions: options.partitions, rate: options.rate, seconds, copiers })
 }
 
-async fn measure_copier(
+pub(crate) async fn measure_copier(
     session: &Session<'_>,
     name: &str,
     kind: CopierKind,
@@ -94,16 +94,19 @@ async fn measure_copier(
 ) -> Result<LatencyRun, BenchError> {
     let topic = format!("bench-{name}-{kind}-{}", std::process::id());
     let job = session.job(name, kind, &topic, options.partitions);
-    let measured = measure_job(session, &job, options).await;
+    let end = async { sleep(options.duration).await };
+    let measured = measure_job(session, &job, options, Box::pin(end)).await;
     session.clusters.clean(&job.alias).await?;
     session.clusters.clean(&topic).await?;
     measured
 }
 
-async fn measure_job(
+/// Measures from the end of the warm-up until `end`.
+pub(crate) async fn measure_job(
     session: &Session<'_>,
     job: &Job<'_>,
     options: &LatencyOptions,
+    end: End<'_>,
 ) -> Result<LatencyRun, BenchError> {
     let (source, target) = (&session.clusters.source.cluster, &session.clusters.target.cluster);
     let mut load = Load::new(Topic::create(source, job.topic, job.partitions).await?, options);
@@ -113,7 +116,7 @@ async fn measure_job(
     let mut at_source = Probe::new(Topic::open(source, job.topic, job.partitions).await?);
     let mut at_target = Probe::new(Topic::open(target, &job.remote_topic(), job.partitions).await?);
     let window = tokio::select! {
-        window = load.run(&running) => window?,
+        window = load.run(&running, end) => window?,
         Err(error) = at_source.run(usize::MAX) => return Err(error),
         Err(error) = at_target.run(usize::MAX) => return Err(error),
     };

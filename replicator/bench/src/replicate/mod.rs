@@ -1,7 +1,5 @@
 //! Catch-up of a full backlog: rounds of copiers on the same brokers, each into topics of its own.
 
-// Records at the target over time.
-mod curve;
 // The figures of one copy.
 mod run;
 // Medians and ratios over all copies.

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use super::Bench;
-use super::curve::Curve;
 use crate::copier::{CopierKind, Job};
+use crate::curve::Curve;
 use crate::dataset::Stored;
 use crate::error::BenchError;
 use crate::process;

@@ -1,0 +1,147 @@
+//! `strait bench distance`: arguments in, table or JSON out.
+
+use std::time::Duration;
+
+use bytesize::ByteSize;
+use clap::ValueEnum;
+use comfy_table::Table;
+use strait_bench::{
+    DataSet, DistanceCase, DistanceOptions, DistanceReport, FarSide, LARGE_WINDOW, measure_distance,
+};
+
+use super::options::{Codec, Copier, SetupArguments};
+use super::replicate::milliseconds_before_now;
+use super::{complete, mebibytes, print};
+use crate::Failure;
+
+#[derive(clap::Args)]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    setup: SetupArguments,
+    /// Round trip of the delay line, up to 2s.
+    #[arg(long, default_value = "100ms", value_parser = round_trip)]
+    rtt: Duration,
+    /// Bytes that one connection carries in a round trip; about 100KiB with Kafka's default socket buffers.
+    #[arg(long, default_value = "64MiB", value_parser = window)]
+    window: usize,
+    /// Which cluster is behind the line.
+    #[arg(long, value_enum, value_delimiter = ',', default_value = "source,target")]
+    far: Vec<Far>,
+    /// Partitions of each backlog. With 1, the latency of 99 small partitions beside it is measured too.
+    #[arg(long, value_delimiter = ',', default_value = "6,30,1", value_parser = clap::value_parser!(i32).range(1..))]
+    partitions: Vec<i32>,
+    /// Records of each backlog; 400000, with --quick 40000.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    records: Option<u64>,
+    /// Bytes of a record's value.
+    #[arg(long, default_value_t = 10_240)]
+    record_size: usize,
+    /// Bytes of a source batch before compression.
+    #[arg(long, default_value_t = 131_072)]
+    batch_bytes: usize,
+    #[arg(long, value_enum, default_value_t = Codec::None)]
+    codec: Codec,
+    /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
+    #[arg(long = "set", value_name = "KEY=VALUE")]
+    settings: Vec<String>,
+    /// A copy is ended this long after its first record.
+    #[arg(long = "for", default_value = "10s", value_parser = humantime::parse_duration)]
+    duration: Duration,
+    #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
+    copiers: Vec<Copier>,
+    /// Copies by Strait with and without the delay; 3, with --quick 1.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    rounds: Option<u32>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Far {
+    Source,
+    Target,
+}
+
+const COLUMNS: [&str; 9] = [
+    "far",
+    "partitions",
+    "copier",
+    "MiB/s",
+    "CPU-s/GiB",
+    "peak RSS MiB",
+    "bytes on the line",
+    "no delay: MiB/s",
+    "no delay: RSS MiB",
+];
+
+fn round_trip(text: &str) -> Result<Duration, &'static str> {
+    let parsed = humantime::parse_duration(text).ok();
+    parsed.filter(|time| *time <= Duration::from_secs(2)).ok_or("expected a time from 0ms to 2s")
+}
+
+fn window(text: &str) -> Result<usize, &'static str> {
+    let bytes = text.parse::<ByteSize>().ok().and_then(|size| usize::try_from(size.as_u64()).ok());
+    bytes
+        .filter(|bytes| (16 << 10..=LARGE_WINDOW).contains(bytes))
+        .ok_or("expected a size from 16KiB to 64MiB")
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let setup = arguments.setup.setup(&arguments.copiers)?;
+    if setup.site.running.is_some() {
+        let message = "error: --source and --target can't be used: this benchmark starts brokers that advertise its delay line";
+        return Err(Failure::WrongInput(message.to_owned()));
+    }
+    let side = |far: &Far| match far {
+        Far::Source => FarSide::Source,
+        Far::Target => FarSide::Target,
+    };
+    let options = DistanceOptions {
+        setup,
+        data: DataSet {
+            records: arguments.setup.choose(arguments.records, 400_000, 40_000),
+            partitions: 1,
+            compression: arguments.codec.into(),
+            record_size: arguments.record_size,
+            batch_bytes: arguments.batch_bytes,
+            batch_records: None,
+            keys: false,
+            seed: 1,
+            newest_timestamp: milliseconds_before_now(Duration::ZERO),
+        },
+        partitions: arguments.partitions.clone(),
+        far: arguments.far.iter().map(side).collect(),
+        round_trip: arguments.rtt,
+        window: arguments.window,
+        duration: arguments.duration,
+        rounds: arguments.setup.choose(arguments.rounds, 3, 1),
+        flow_settings: arguments.settings.join("\n"),
+    };
+    print(&complete(measure_distance(&options))?, arguments.setup.output, text)
+}
+
+fn text(report: &DistanceReport) -> String {
+    let mut table = Table::new();
+    table.set_header(COLUMNS).add_rows(report.cases.iter().map(row));
+    let Some(run) = &report.latency else { return table.to_string() };
+    format!(
+        "{table}\n99 small partitions beside one that catches up, from producer to target: p50 {:.0} ms, p99 {:.0} ms \
+         ({} records, peak RSS {} MiB)",
+        run.target.p50,
+        run.target.p99,
+        run.records,
+        run.peak_resident_bytes >> 20
+    )
+}
+
+fn row(case: &DistanceCase) -> [String; 9] {
+    [
+        case.far.name().to_owned(),
+        case.partitions.to_string(),
+        case.copier.to_string(),
+        format!("{:.1}", mebibytes(case.delayed.bytes_per_second)),
+        format!("{:.2}", case.delayed.cpu_seconds_per_gib),
+        (case.delayed.peak_resident_bytes >> 20).to_string(),
+        case.delayed.line_ratio.map(|ratio| format!("x{ratio:.2}")).unwrap_or_default(),
+        case.undelayed.map(|near| format!("{:.1}", mebibytes(near.bytes_per_second))).unwrap_or_default(),
+        case.undelayed.map(|near| (near.peak_resident_bytes >> 20).to_string()).unwrap_or_default(),
+    ]
+}
