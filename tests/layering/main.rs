@@ -34,7 +34,8 @@ const ARROWS: &[(&str, &[&str])] = &[
         ],
     ),
     ("strait-bench", &["strait-client", "strait-replicator-core", "strait-wire"]),
-    ("strait-cluster-tests", &[]),
+    // For its delay line only: what judges a copy shares no code with it.
+    ("strait-cluster-tests", &["strait-bench"]),
     ("strait-sim", &["strait-broker-core", "strait-replicator-core", "strait-failover", "strait-wire"]),
 ];
 

@@ -1,4 +1,5 @@
-//! One-node clusters of a real Apache Kafka, through `tests/peers/kafka`.
+//! One-node clusters of a real Apache Kafka, through `tests/peers/kafka`. `STRAIT_ROUND_TRIP_MS` puts those without
+//! listeners of their own behind delay lines.
 
 use std::env;
 use std::fs;
@@ -9,10 +10,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use rdkafka::consumer::{BaseConsumer, Consumer};
+use strait_bench::{DelayLine, LARGE_WINDOW};
 
 use crate::own_broker::OwnBroker;
 use crate::wait::Attempt;
-use crate::{access, ports, topic, wait, world};
+use crate::{access, ports, settings, topic, wait, world};
 
 /// A release of Apache Kafka, and how it keeps its metadata.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,6 +75,7 @@ pub struct Kafka {
     /// Of the listener for people with names, where there is one.
     secured_port: Option<u16>,
     own: Option<OwnBroker>,
+    line: Option<DelayLine>,
 }
 
 impl Kafka {
@@ -83,8 +86,28 @@ impl Kafka {
 
     /// Starts a cluster with more broker properties, each `key=value`.
     pub fn start_with(release: Release, properties: &[&str]) -> Result<Self> {
+        let mut broker = Self::new(release);
+        let mut advertised = None;
+        let round_trip = Duration::from_millis(settings::number("STRAIT_ROUND_TRIP_MS", 0));
+        if !round_trip.is_zero() && !properties.iter().any(|property| property.contains("listeners=")) {
+            let line = broker.line.insert(DelayLine::start(broker.port, LARGE_WINDOW)?);
+            line.set_round_trip(round_trip);
+            advertised = Some(format!("advertised.listeners=PLAINTEXT://127.0.0.1:{}", line.port()));
+        }
+        broker.launch(&[properties, advertised.as_deref().as_slice()].concat())?;
+        Ok(broker)
+    }
+
+    /// Starts a KRaft cluster with a second listener, which clients reach at another address.
+    pub fn start_with_far_listener(release: Release, listen: &str, advertised: &str) -> Result<Self> {
         let broker = Self::new(release);
-        broker.launch(properties)?;
+        let (near, side_port) = (broker.open_address(), broker.side_port);
+        broker.launch(&[
+            &format!("listeners=PLAINTEXT://{near},FAR://{listen},CONTROLLER://127.0.0.1:{side_port}"),
+            &format!("advertised.listeners=PLAINTEXT://{near},FAR://{advertised}"),
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "controller.listener.names=CONTROLLER",
+        ])?;
         Ok(broker)
     }
 
@@ -130,7 +153,7 @@ impl Kafka {
         let name = format!("test-{}-{number}-{}-{}", std::process::id(), release.version, release.mode);
         let (port, side_port) = (ports::free(), ports::free());
         let own = (release == OURS).then(|| OwnBroker::new(port));
-        Self { name, release, port, side_port, secured_port: None, own }
+        Self { name, release, port, side_port, secured_port: None, own, line: None }
     }
 
     fn launch(&self, properties: &[&str]) -> Result<()> {
