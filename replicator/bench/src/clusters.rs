@@ -15,6 +15,13 @@ use crate::peers::{Peer, Peers, Site};
 use crate::process;
 
 const DELETE_TIMEOUT_MS: i32 = 30_000;
+/// Records are deleted before the page cache fills up.
+const SHORT_LOGS: [&str; 4] = [
+    "log.segment.bytes=16777216",
+    "log.retention.bytes=16777216",
+    "log.retention.check.interval.ms=100",
+    "log.initial.task.delay.ms=0",
+];
 
 /// The cluster that a copier reaches through a delay line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -66,11 +73,11 @@ impl<'a> Clusters<'a> {
 
     /// Two new clusters that can also be reached through delay lines.
     pub(crate) async fn with_lines(peers: &'a Peers, window: usize) -> Result<Self, BenchError> {
-        let start = async |name| {
-            let (peer, address, line) = peers.start_with_line(name, window)?;
+        let start = async |name, properties: &[&str]| {
+            let (peer, address, line) = peers.start_with_line(name, window, properties)?;
             Side::open(address, Some(peer)).await.map(|side| Side { line: Some(line), ..side })
         };
-        Ok(Self { source: start("source").await?, target: start("target").await? })
+        Ok(Self { source: start("source", &[]).await?, target: start("target", &SHORT_LOGS).await? })
     }
 
     /// Of source and target, for a copier.

@@ -66,13 +66,15 @@ impl Peers {
         &self,
         name: &str,
         window: usize,
+        more: &[&str],
     ) -> Result<(Peer<'_>, String, DelayLine), BenchError> {
         let [port, side_port, far_port] = ports::free()?;
         let line = DelayLine::start(far_port, window).map_err(BenchError::DelayLine)?;
-        let properties = [
+        let mut properties = vec![
             format!("secure.listeners=FAR:PLAINTEXT:{far_port}"),
             format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port},FAR://127.0.0.1:{}", line.port()),
         ];
+        properties.extend(more.iter().map(|property| (*property).to_owned()));
         let (peer, address) = self.start_at(name, [port, side_port], &properties)?;
         Ok((peer, address, line))
     }
