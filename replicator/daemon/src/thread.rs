@@ -4,10 +4,12 @@ use std::io;
 use std::pin::Pin;
 use std::thread::{Builder, JoinHandle};
 
+use tokio::task::{JoinSet, LocalSet};
+
 use crate::status::DaemonStatus;
 
 /// Runs the future that `run` makes on a new thread; `status` shows if it hangs.
-pub(crate) fn spawn<T: Send + 'static, F: Future<Output = T>>(
+pub(crate) fn spawn<T: Send + 'static, F: Future<Output = T> + 'static>(
     name: String,
     status: &DaemonStatus,
     run: impl FnOnce() -> F + Send + 'static,
@@ -19,6 +21,13 @@ pub(crate) fn spawn<T: Send + 'static, F: Future<Output = T>>(
         runtime.spawn(entry.report());
         // Boxed, so that the event loop is compiled once for each result and not for each task.
         let task: Pin<Box<dyn Future<Output = T>>> = Box::pin(run());
-        runtime.block_on(task)
+        LocalSet::new().block_on(&runtime, own_task(task))
     })
+}
+
+/// Runs a future as a task of its own on this thread, so that waking it polls nothing else. Dropping the result ends it.
+pub(crate) async fn own_task<T: 'static>(future: Pin<Box<dyn Future<Output = T>>>) -> T {
+    let mut task = JoinSet::new();
+    task.spawn_local(future);
+    task.join_all().await.pop().expect("one task was spawned")
 }

@@ -220,7 +220,7 @@ impl Running {
         };
         let copy = async {
             tokio::select! {
-                (_, end) = async { tokio::join!(plan, self.lane.run()) } => end,
+                (_, end) = async { tokio::join!(plan, thread::own_task(Box::pin(self.lane.run()))) } => end,
                 () = self.beside => CopyTaskEnd::MustReload,
             }
         };

@@ -170,6 +170,8 @@ enum Event {
     Produced(i32, usize, Result<ProduceResponse, ConnectionError>),
     /// Something can start that waited for its time.
     Timer,
+    SettingsChanged,
+    LeaseChanged,
     Tails(i32, EndsRead),
     Classified(usize, Result<super::provenance::Classified, StateError>),
     Transaction(TransactionEvent),
@@ -282,9 +284,8 @@ impl CopyTask {
     pub(super) async fn run(mut self) -> CopyTaskEnd {
         let mut ticked_at = Instant::now();
         let mut deadline = None;
-        let mut lease = self.context.lease.clone();
-        let mut live = self.context.live.clone();
-        live.mark_changed();
+        self.watch_lease();
+        self.follow_settings();
         let mut tick = pin!(sleep_until(ticked_at));
         while self.end.is_none() {
             self.advance();
@@ -296,7 +297,7 @@ impl CopyTask {
                 tick.as_mut().reset(next_tick);
             }
             tokio::select! {
-                Some(event) = self.events.next(), if !self.events.is_empty() => self.on_events(event).await,
+                Some(event) = self.events.next() => self.on_events(event).await,
                 assignments = self.context.assignments.recv(), if !self.stopping => match assignments {
                     Some(assignments) => self.on_assignments(assignments),
                     None => { self.stopping = true; deadline = Some(Instant::now() + DRAIN); }
@@ -307,9 +308,6 @@ impl CopyTask {
                     ticked_at = Instant::now();
                     self.on_tick(u64::try_from(passed).unwrap_or(u64::MAX).max(1));
                 }
-                Ok(()) = live.changed() => self.on_settings(&live.borrow_and_update().clone()),
-                // Fenced: seen at once.
-                Ok(()) = lease.changed() => {}
             }
         }
         self.show_status();
@@ -319,6 +317,18 @@ impl CopyTask {
             self.hand_over_at_end().await;
         }
         self.end.unwrap_or(CopyTaskEnd::Stopped)
+    }
+
+    fn follow_settings(&mut self) {
+        let live = self.context.live.borrow_and_update().clone();
+        self.events.push(when_changed(self.context.live.clone(), Event::SettingsChanged));
+        self.on_settings(&live);
+    }
+
+    /// So that it is seen at once when this instance is fenced.
+    fn watch_lease(&mut self) {
+        self.context.lease.mark_unchanged();
+        self.events.push(when_changed(self.context.lease.clone(), Event::LeaseChanged));
     }
 
     /// Milliseconds of a clock that only goes forward.
@@ -375,6 +385,8 @@ impl CopyTask {
             Event::RangesFetched(fetch, result) => self.on_ranges_fetched(fetch, result),
             Event::Produced(id, pipeline, result) => self.on_produced(id, pipeline, result),
             Event::Timer => {}
+            Event::SettingsChanged => self.follow_settings(),
+            Event::LeaseChanged => self.watch_lease(),
             Event::Tails(id, read) => self.on_target_ends(id, read),
             Event::Classified(index, result) => self.on_classified(index, result),
             Event::Transaction(event) => self.on_transaction_event(event),
@@ -483,4 +495,14 @@ impl CopyTask {
             self.touch(index);
         }
     }
+}
+
+/// As an event it is polled only when the value changes, and not with each response.
+fn when_changed<T: 'static>(mut value: watch::Receiver<T>, event: Event) -> LocalBoxFuture<'static, Event> {
+    Box::pin(async move {
+        match value.changed().await {
+            Ok(()) => event,
+            Err(_) => std::future::pending().await,
+        }
+    })
 }

@@ -34,8 +34,8 @@ struct Batches {
 
 impl CopyTask {
     pub(super) fn produce(&mut self, now_ms: u64) {
-        let ids: Vec<i32> = self.targets.iter_mut().map(|(id, _)| id).collect();
-        for id in ids {
+        let ready = self.targets.iter_mut().filter(|(_, (_, side))| side.has_ready());
+        for id in ready.map(|(id, _)| id).collect::<Vec<i32>>() {
             self.move_busy_partitions(id, now_ms);
             for at in 0..self.targets.get(id).1.pipelines.len() {
                 while self.produce_to(id, at, now_ms) {}
@@ -103,7 +103,8 @@ impl CopyTask {
     /// One batch of each ready partition up to a request's size, all in the transaction or all not.
     fn take_batches(&mut self, id: i32, at: usize) -> Batches {
         let ready = &mut self.targets.get(id).1.pipelines[at].ready;
-        let (mut batches, mut kind) = (Batches::default(), None);
+        let (stamped, taken) = (Vec::with_capacity(ready.len()), Vec::with_capacity(ready.len()));
+        let (mut batches, mut kind) = (Batches { stamped, taken, ..Batches::default() }, None);
         let now_ms = unix_ms();
         for _ in 0..ready.len() {
             if batches.bytes >= self.budget.bounds.fetch_bytes.value {

@@ -72,6 +72,10 @@ impl TargetSide {
         self.moving.retain(|moving| *moving != index);
     }
 
+    pub(super) fn has_ready(&self) -> bool {
+        !self.moving.is_empty() || self.pipelines.iter().any(|pipeline| !pipeline.ready.is_empty())
+    }
+
     /// For a response.
     pub(in crate::flow::copy) fn is_waiting(&self) -> bool {
         self.is_reading_ends || self.pipelines.iter().any(|pipeline| !pipeline.in_flight.is_empty())
