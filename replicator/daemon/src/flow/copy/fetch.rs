@@ -66,9 +66,6 @@ impl CopyTask {
         let intake = Intake { verdicts: &verdicts, old_before_ms };
         let taken = self.with_partition(index, |copied| {
             let taken = copied.take_in(data, offset, intake);
-            if copied.lag_records() == 0 {
-                copied.caught_up_at_ms = now_ms;
-            }
             copied.note_progress(now_ms);
             taken
         });

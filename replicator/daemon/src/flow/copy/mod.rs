@@ -4,6 +4,8 @@
 mod assignments;
 // Connections to the brokers of one side.
 mod brokers;
+// Up to what time a partition is copied.
+mod caught_up;
 // Positions in the format of Kafka Connect, for MirrorMaker 2.
 mod connect_offsets;
 // Opening connections, and errors of them.
@@ -435,6 +437,7 @@ impl CopyTask {
         if source.wanted(index).is_some() {
             copied.on_answered(source.answered_at_ms);
         }
+        copied.update_caught_up();
         copied.end_outdated_ranges();
         let range_bytes = copied.ranges().map(|ahead| ahead.received_bytes());
         if range_bytes.is_some() && !std::mem::replace(&mut copied.is_listed_behind, true) {

@@ -15,6 +15,7 @@ use strait_wire::message::fetch::PartitionData;
 use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
+use super::caught_up::CaughtUp;
 use crate::configuration;
 use crate::configuration::{Delivery, Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
@@ -69,8 +70,7 @@ pub(in crate::flow) struct CopiedPartition {
     mode: Mode,
     /// What the target last said, when the partition stopped for it.
     pub(in crate::flow) last_target_end: TargetEnd,
-    /// When everything readable was copied, milliseconds of the copy task's clock.
-    pub(in crate::flow) caught_up_at_ms: u64,
+    caught_up: CaughtUp,
     /// Since when an open transaction is all that is ahead, and the state that says so.
     pub(in crate::flow) blocked_since_ms: Option<u64>,
     pub(in crate::flow) blocked: Option<PartitionState>,
@@ -156,7 +156,7 @@ impl CopiedPartition {
             request: None,
             mode: mode_of(&assignment, flow),
             last_target_end: TargetEnd::default(),
-            caught_up_at_ms: now_ms,
+            caught_up: CaughtUp::new(now_ms),
             blocked_since_ms: None,
             blocked: None,
             is_setting_aside: false,
@@ -364,9 +364,13 @@ impl CopiedPartition {
     pub(in crate::flow) fn on_answered(&mut self, at_ms: u64) {
         if let Some(told_at_ms) = self.told_at_ms.as_mut() {
             *told_at_ms = at_ms.max(*told_at_ms);
-            if self.lag_records() == 0 {
-                self.caught_up_at_ms = self.caught_up_at_ms.max(at_ms);
-            }
+        }
+        self.update_caught_up();
+    }
+
+    pub(super) fn update_caught_up(&mut self) {
+        if let Some(told_at_ms) = self.told_at_ms {
+            self.caught_up.update(self.replicator.position().source_offset, (self.source_end, told_at_ms));
         }
     }
 
@@ -379,7 +383,7 @@ impl CopiedPartition {
         let (name, state) = (&self.assignment.name, self.state());
         let end = self.told_at_ms.map(|told_at_ms| SourceEnd { offset: self.source_end, at: at(told_at_ms) });
         let position = Some(self.replicator.position().source_offset);
-        let level_at = at(self.caught_up_at_ms);
+        let level_at = at(self.caught_up.at_ms);
         let place = (name.topic.as_str(), name.partition);
         let mut status = PartitionStatus::new(place, &self.assignment.target.topic, position, end, level_at);
         status.target_offset = Some(self.replicator.position().target_offset);

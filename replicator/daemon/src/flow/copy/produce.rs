@@ -195,13 +195,7 @@ impl CopyTask {
     fn on_outcome(&mut self, index: usize, outcome: BatchOutcome, now_ms: u64) {
         let was_stopped =
             self.copied[index].as_ref().is_none_or(|copied| copied.replicator.state().is_stopped());
-        let progress = self.with_partition(index, |copied| {
-            let progress = copied.replicator.on_outcome(outcome, now_ms);
-            if copied.lag_records() == 0 {
-                copied.caught_up_at_ms = now_ms;
-            }
-            progress
-        });
+        let progress = self.with_partition(index, |copied| copied.replicator.on_outcome(outcome, now_ms));
         self.count_copied(index, progress.unwrap_or_default());
         if !matches!(outcome, BatchOutcome::Acked { .. }) {
             self.transaction.on_failure(index);

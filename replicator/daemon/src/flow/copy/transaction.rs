@@ -256,15 +256,8 @@ impl CopyTask {
             self.end = Some(CopyTaskEnd::MustReload);
             return;
         }
-        let now_ms = self.now_ms();
         for (index, _) in std::mem::take(&mut self.transaction.members) {
-            let progress = self.with_partition(index, |copied| {
-                let progress = copied.replicator.on_committed();
-                if copied.lag_records() == 0 {
-                    copied.caught_up_at_ms = now_ms;
-                }
-                progress
-            });
+            let progress = self.with_partition(index, |copied| copied.replicator.on_committed());
             self.count_copied(index, progress.unwrap_or_default());
         }
         self.transaction.phase = Phase::Idle;
