@@ -195,7 +195,7 @@ fn message(path: &Path, problems: &[Problem], origins: &Origins, name_of: impl F
             Some(variable) => format!("{variable} ({})", problem.key),
             None => name_of(&problem.key),
         };
-        let _ = write!(message, "\n  {name} = {}: allowed is {}", problem.value, problem.allowed);
+        let _ = write!(message, "\n  {name} = {}: expected {}", problem.value, problem.allowed);
         if let Some(nearest) = &problem.nearest {
             let _ = write!(message, "; did you mean `{nearest}`?");
         }
@@ -211,6 +211,6 @@ fn format_of(path: &Path) -> Result<FileFormat, Failure> {
     match ending(path).as_str() {
         "toml" => Ok(FileFormat::Toml),
         "yaml" | "yml" => Ok(FileFormat::Yaml),
-        other => Err(wrong(path, &format!("its ending is `{other}`, allowed are toml, yaml and yml"))),
+        other => Err(wrong(path, &format!("unknown file extension `{other}`, expected toml, yaml or yml"))),
     }
 }

@@ -89,7 +89,7 @@ enum Command {
     Health(command::health::Arguments),
     /// Check, import and explain configuration files; show and reload that of a running replicator.
     Config(command::config::Arguments),
-    /// List who changed what of a running replicator.
+    /// Show the audit log of a running replicator.
     Audit(command::audit::Arguments),
     /// Print what happens on a running replicator, until Ctrl-C.
     Events(command::events::Arguments),

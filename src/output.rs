@@ -8,7 +8,7 @@ pub(crate) const READER_GONE: u8 = 128 + 13;
 
 /// Nobody reads standard output any more.
 #[derive(Debug, thiserror::Error)]
-#[error("nobody reads standard output any more")]
+#[error("standard output was closed")]
 struct ReaderGone;
 
 /// Writes a text to standard output. Its error ends the program without a word where the reader went away.

@@ -72,7 +72,7 @@ fn an_unknown_key_is_named_with_the_nearest_valid_one() {
         ("[[flow]]\n", "flow", "flows"),
     ] {
         let meant = format!("did you mean `{nearest}`?");
-        assert_refused(&format!("{GOOD}{text}"), &[&format!("  {key} = unknown key: allowed is "), &meant]);
+        assert_refused(&format!("{GOOD}{text}"), &[&format!("  {key} = unknown key: expected "), &meant]);
     }
 }
 
@@ -96,7 +96,7 @@ fn what_the_rest_means_is_said_beside_wrong_types() {
             "flows[0].sync_groups = \"yes\"",
             "flows[0].target = north",
             "flows[0].topics[0] = orders(",
-            "http.listen = nonsense: allowed is host:port",
+            "http.listen = nonsense: expected host:port",
         ],
     );
     assert_refused(&GOOD.replace("\"east\"", "5"), &["1 error\n", "flows[0].source = 5"]);
@@ -111,7 +111,7 @@ fn addresses_stand_in_one_text_or_several() {
     }
     assert_refused(
         &GOOD.replace("127.0.0.1:9092", "a:1;b:2"),
-        &["clusters.east.bootstrap[0] = a:1;b:2: allowed is host:port"],
+        &["clusters.east.bootstrap[0] = a:1;b:2: expected host:port"],
     );
 }
 
@@ -120,26 +120,23 @@ fn a_wrong_type_is_named() {
     for (text, expected) in [
         (
             "replication_factor = \"three\"",
-            "flows[0].replication_factor = \"three\": allowed is -1 (the target's",
+            "flows[0].replication_factor = \"three\": expected -1 (the target's",
         ),
-        ("replication_factor = 40000", "flows[0].replication_factor = 40000: allowed is -1 (the target's"),
-        ("topics = \"orders\"", "flows[0].topics = \"orders\": allowed is regular expressions"),
-        ("topics = [1]", "flows[0].topics = [1]: allowed is regular expressions"),
-        ("sync_topic_configs = \"yes\"", "flows[0].sync_topic_configs = \"yes\": allowed is true, false"),
-        ("rate_limit_bytes = -1", "flows[0].rate_limit_bytes = -1: allowed is bytes a second"),
-        ("rename = \"upper\"", "flows[0].rename = \"upper\": allowed is default, identity, template, regex"),
-        (
-            "isolation = \"none\"",
-            "flows[0].isolation = \"none\": allowed is read_committed, read_uncommitted",
-        ),
-        ("start = \"yesterday\"", "flows[0].start = \"yesterday\": allowed is earliest, latest, or a time"),
-        ("topic_starts = { a = 5 }", "flows[0].topic_starts = {\"a\":5}: allowed is regular expressions"),
+        ("replication_factor = 40000", "flows[0].replication_factor = 40000: expected -1 (the target's"),
+        ("topics = \"orders\"", "flows[0].topics = \"orders\": expected regular expressions"),
+        ("topics = [1]", "flows[0].topics = [1]: expected regular expressions"),
+        ("sync_topic_configs = \"yes\"", "flows[0].sync_topic_configs = \"yes\": expected true, false"),
+        ("rate_limit_bytes = -1", "flows[0].rate_limit_bytes = -1: expected bytes a second"),
+        ("rename = \"upper\"", "flows[0].rename = \"upper\": expected default, identity, template, regex"),
+        ("isolation = \"none\"", "flows[0].isolation = \"none\": expected read_committed, read_uncommitted"),
+        ("start = \"yesterday\"", "flows[0].start = \"yesterday\": expected earliest, latest, or a time"),
+        ("topic_starts = { a = 5 }", "flows[0].topic_starts = {\"a\":5}: expected regular expressions"),
     ] {
         assert_refused(&format!("{GOOD}{text}\n"), &[expected]);
     }
     assert_refused(
         "clusters = 5\nflows = 6\n",
-        &["clusters = 5: allowed is a table", "flows = 6: allowed is a list"],
+        &["clusters = 5: expected a table", "flows = 6: expected a list"],
     );
 }
 
@@ -154,43 +151,37 @@ fn a_missing_key_is_named() {
 #[test]
 fn an_impossible_pattern_is_named() {
     for key in ["topics", "topics_exclude", "topic_configs_exclude"] {
-        let name = format!("flows[0].{key}[1] = orders(: allowed is a regular expression");
+        let name = format!("flows[0].{key}[1] = orders(: expected a regular expression");
         assert_refused(&format!("{GOOD}{key} = ['a', 'orders(']\n"), &[&name]);
     }
     let text = "rename = \"regex\"\nrename_pattern = '*'\nrename_replacement = \"x\"\n";
-    assert_refused(
-        &format!("{GOOD}{text}"),
-        &["flows[0].rename_pattern = *: allowed is a regular expression"],
-    );
+    assert_refused(&format!("{GOOD}{text}"), &["flows[0].rename_pattern = *: expected a regular expression"]);
 }
 
 #[test]
 fn an_unknown_cluster_is_named_with_the_known_ones() {
     assert_refused(
         &GOOD.replace("target = \"west\"", "target = \"north\""),
-        &["flows[0].target = north: allowed is a cluster under [clusters]: east, west"],
+        &["flows[0].target = north: expected a cluster under [clusters]: east, west"],
     );
     assert_refused(
         &GOOD.replace("\"west\"", "\"east\""),
-        &["flows[0].target = east: allowed is another cluster"],
+        &["flows[0].target = east: expected a cluster other"],
     );
 }
 
 #[test]
 fn a_value_out_of_range_is_named() {
     for (text, expected) in [
-        ("[limits]\nrequests_in_flight = 6", "limits.requests_in_flight = 6: allowed is 1 to 5"),
+        ("[limits]\nrequests_in_flight = 6", "limits.requests_in_flight = 6: expected 1 to 5"),
         (
             "replication_factor = 0",
-            "flows[0].replication_factor = 0: allowed is -1 (the target's default), or 1 and more",
+            "flows[0].replication_factor = 0: expected -1 (the target's default), or 1 and more",
         ),
-        ("refresh_interval_ms = 1", "flows[0].refresh_interval_ms = 1: allowed is 100 to 3600000"),
-        ("separator = \"/\"", "flows[0].separator = /: allowed is letters, digits"),
-        ("[clusters.\"a b\"]\nbootstrap = [\"a:1\"]", "clusters.a b = a b: allowed is letters, digits"),
-        (
-            "[clusters.c]\nbootstrap = [\"nowhere\"]",
-            "clusters.c.bootstrap[0] = nowhere: allowed is host:port",
-        ),
+        ("refresh_interval_ms = 1", "flows[0].refresh_interval_ms = 1: expected 100 to 3600000"),
+        ("separator = \"/\"", "flows[0].separator = /: expected letters, digits"),
+        ("[clusters.\"a b\"]\nbootstrap = [\"a:1\"]", "clusters.a b = a b: expected letters, digits"),
+        ("[clusters.c]\nbootstrap = [\"nowhere\"]", "clusters.c.bootstrap[0] = nowhere: expected host:port"),
     ] {
         assert_refused(&format!("{GOOD}{text}\n"), &[expected]);
     }
@@ -276,8 +267,8 @@ fn broken_syntax_is_named_with_its_line() {
 
 #[test]
 fn a_file_with_another_ending_is_named() {
-    assert_said(validate_as("strait.ini", GOOD, &[]), &["strait.ini", "`ini`", "toml, yaml and yml"]);
-    assert_said(validate_as("strait", GOOD, &[]), &["`none`", "toml, yaml and yml"]);
+    assert_said(validate_as("strait.ini", GOOD, &[]), &["strait.ini", "`ini`", "toml, yaml or yml"]);
+    assert_said(validate_as("strait", GOOD, &[]), &["`none`", "toml, yaml or yml"]);
 }
 
 #[test]
@@ -306,7 +297,7 @@ fn the_environment_wins_over_the_file() {
         ("STRAIT_LIMITS__MEMORY", "5", "STRAIT_LIMITS__MEMORY (limits.memory) = unknown key"),
         ("STRAIT_FLOWS__0__RENAME", "upper", "STRAIT_FLOWS__0__RENAME (flows[0].rename) = \"upper\""),
     ] {
-        assert_said(validate_as("strait.toml", GOOD, &[(variable, value)]), &[expected, "allowed is"]);
+        assert_said(validate_as("strait.toml", GOOD, &[(variable, value)]), &[expected, "expected"]);
     }
 }
 
@@ -330,9 +321,9 @@ fn former_names_of_keys_work() {
 #[test]
 fn an_error_has_the_name_that_the_file_has() {
     for (line, expected) in [
-        ("group_interval_ms = 1", "flows[0].group_interval_ms = 1: allowed is 100 to 3600000"),
-        ("sync_group_offsets_interval_ms = 1", "flows[0].sync_group_offsets_interval_ms = 1: allowed is 100"),
-        ("topic_starts = { 'a(' = \"latest\" }", "flows[0].topic_starts[0] = a(: allowed is a regular"),
+        ("group_interval_ms = 1", "flows[0].group_interval_ms = 1: expected 100 to 3600000"),
+        ("sync_group_offsets_interval_ms = 1", "flows[0].sync_group_offsets_interval_ms = 1: expected 100"),
+        ("topic_starts = { 'a(' = \"latest\" }", "flows[0].topic_starts[0] = a(: expected a regular"),
         ("principal_intervl_ms = 1", "did you mean `sync_quotas_and_users_interval_ms`?"),
     ] {
         assert_refused(&format!("{GOOD}{line}\n"), &[expected]);
@@ -347,7 +338,7 @@ fn an_error_has_the_name_that_the_file_has() {
 fn both_names_of_a_key_together_are_refused() {
     assert_refused(
         &format!("{GOOD}shards = 2\nshares = 2\n"),
-        &["1 error\n", "flows[0].shards = given twice: allowed is only one of `shards` and `shares`"],
+        &["1 error\n", "flows[0].shards = given twice: expected only one of `shards` and `shares`"],
     );
     let variables = [("STRAIT_INSTANCE", "a"), ("STRAIT_INSTANCE_ID", "a")];
     assert_said(validate_as("strait.toml", GOOD, &variables), &["STRAIT_INSTANCE and STRAIT_INSTANCE_ID"]);

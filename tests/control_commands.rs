@@ -211,7 +211,7 @@ fn exit_codes_tell_what_failed() {
         (&["flow", "restart", "east--west"], 0, "restarted"),
         (&["config", "plan"], 0, "rate_limit_bytes"),
         (&["config", "plan", "--check"], 8, "another configuration"),
-        (&["config", "plan", file], 2, "flows[0].topcs = unknown key: allowed is topics"),
+        (&["config", "plan", file], 2, "flows[0].topcs = unknown key: expected topics"),
         (&["config", "reload"], 0, "topic added"),
         (
             &["flow", "topic", "skip", "east--west", "orders", "--partition", "3", "--reason", "x", "--yes"],

@@ -29,7 +29,7 @@ fn orders_and_their_group_arrive_though_a_cluster_is_killed() {
     assert_eq!(second.status.code(), Some(2), "{}", said(&second));
     let unknown = demo(folder.path(), &["kill", "north"]).output().expect("it ends");
     assert_eq!(unknown.status.code(), Some(2));
-    assert!(said(&unknown).contains("allowed are east, strait, west"), "{}", said(&unknown));
+    assert!(said(&unknown).contains("expected east, strait, west"), "{}", said(&unknown));
     let killed = demo(folder.path(), &["kill", "east"]).output().expect("it ends");
     assert_eq!(killed.status.code(), Some(0), "{}", said(&killed));
     let ended = running.wait_with_output().expect("it ends");

@@ -116,7 +116,7 @@ fn stores_and_secrets() {
     assert_has(
         &said,
         &[
-            "east.ssl.key.password: the secret stands open",
+            "east.ssl.key.password: the secret is in plain text",
             "config.providers.mounted.param.allowed.paths: what a provider may read is not limited",
             "ssl.truststore.location, ssl.truststore.password: not used with security.protocol SASL_PLAINTEXT",
         ],
@@ -180,37 +180,31 @@ fn what_cannot_be_honoured_is_refused() {
         ),
         ("a->b.transforms = mask", "a->b.transforms = mask: records can't be transformed"),
         ("a.consumer.interceptor.classes = com.example.I", "interceptors are Java classes"),
-        ("a.security.protocol = SASL_SSL", "sasl.mechanism = missing: allowed are PLAIN"),
-        ("a.security.protocol = TLS", "a.security.protocol = TLS: allowed are PLAINTEXT, SSL"),
+        ("a.security.protocol = SASL_SSL", "sasl.mechanism = missing: expected PLAIN"),
+        ("a.security.protocol = TLS", "a.security.protocol = TLS: expected PLAINTEXT, SSL"),
         (
             "a.consumer.security.protocol = SSL",
             "a.consumer.security.protocol = SSL: all clients of a cluster",
         ),
         ("a->b.source.cluster.bootstrap.servers = c:1", "a cluster is the same for all its flows"),
-        ("a->b.replication.factor = 0", "a->b.replication.factor = 0: allowed are -1"),
-        ("a->b.replication.factor = two", "a->b.replication.factor = two: allowed is a whole number"),
-        (
-            "a->b.sync.topic.configs.enabled = yes",
-            "sync.topic.configs.enabled = yes: allowed are true and false",
-        ),
+        ("a->b.replication.factor = 0", "a->b.replication.factor = 0: expected -1"),
+        ("a->b.replication.factor = two", "a->b.replication.factor = two: expected an integer"),
+        ("a->b.sync.topic.configs.enabled = yes", "sync.topic.configs.enabled = yes: expected true or false"),
         (
             "a->b.sync.topic.acls.interval.seconds = 0",
-            "a->b.sync.topic.acls.interval.seconds = 0: allowed is 1 and more",
+            "a->b.sync.topic.acls.interval.seconds = 0: expected at least 1",
         ),
-        ("b->a.enabled = on", "b->a.enabled = on: allowed are true and false"),
+        ("b->a.enabled = on", "b->a.enabled = on: expected true or false"),
         (
             "a->b.consumer.auto.offset.reset = none",
-            "a->b.consumer.auto.offset.reset = none: allowed are earliest",
+            "a->b.consumer.auto.offset.reset = none: expected earliest",
         ),
-        ("a->b.use.defaults.from = both", "a->b.use.defaults.from = both: allowed are source and target"),
+        ("a->b.use.defaults.from = both", "a->b.use.defaults.from = both: expected source or target"),
         (
             "a->b.key.converter = com.example.C",
             "a->b.key.converter = com.example.C: records are copied as bytes",
         ),
-        (
-            "config.providers = vault\nconfig.providers.vault.class = com.example.V",
-            "com.example.V: allowed are",
-        ),
+        ("config.providers = vault\nconfig.providers.vault.class = com.example.V", "com.example.V: expected"),
         (
             "a->b.topics = ${vault:a:b}",
             "a->b.topics = ${vault:a:b}: `${vault:a:b}` names the provider `vault`",
@@ -224,8 +218,8 @@ fn what_cannot_be_honoured_is_refused() {
 fn logins_that_strait_does_not_have_are_refused() {
     let secured = "a.security.protocol = SASL_SSL\na.sasl.";
     for (lines, part) in [
-        ("mechanism = GSSAPI", "a.sasl.mechanism = GSSAPI: allowed are PLAIN"),
-        ("mechanism = AWS_MSK_IAM", "a.sasl.mechanism = AWS_MSK_IAM: allowed are PLAIN"),
+        ("mechanism = GSSAPI", "a.sasl.mechanism = GSSAPI: expected PLAIN"),
+        ("mechanism = AWS_MSK_IAM", "a.sasl.mechanism = AWS_MSK_IAM: expected PLAIN"),
         ("mechanism = PLAIN", "sasl.jaas.config = missing: a login must be given"),
         (
             "mechanism = PLAIN\na.sasl.jaas.config = x.Y required a=\"canary\";",
@@ -237,7 +231,7 @@ fn logins_that_strait_does_not_have_are_refused() {
         ),
         (
             "mechanism = PLAIN\na.sasl.client.callback.handler.class = x.Y",
-            "handler.class = x.Y: a class of others",
+            "handler.class = x.Y: custom classes",
         ),
         ("mechanism = OAUTHBEARER", "token.endpoint.url = missing: tokens are read from a file only"),
     ] {
@@ -252,9 +246,9 @@ fn logins_that_strait_does_not_have_are_refused() {
 fn values_of_strait_are_named_by_the_imported_key() {
     let (code, said) = import_text("mm2.properties", &format!("{TWO}a->b.topics = orders(\n"));
     assert_eq!(code, Some(2));
-    assert_has(&said, &["a->b.topics (flows[0].topics[0]) = orders(: allowed is a regular expression"]);
+    assert_has(&said, &["a->b.topics (flows[0].topics[0]) = orders(: expected a regular expression"]);
     let (_, said) = import_text("mm2.properties", &TWO.replace("b:1", "nowhere"));
-    assert_has(&said, &["b.bootstrap.servers (clusters.b.bootstrap[0]) = nowhere: allowed is host:port"]);
+    assert_has(&said, &["b.bootstrap.servers (clusters.b.bootstrap[0]) = nowhere: expected host:port"]);
 }
 
 #[test]
@@ -269,11 +263,8 @@ fn files_without_a_flow_are_refused() {
         assert_eq!(code, Some(2), "{text}");
         assert_has(&said, &[part]);
     }
-    assert_has(&import_text("mm2.txt", TWO).1, &["`txt`", "properties, json, yaml and yml"]);
-    assert_has(
-        &import_text("x.yaml", "kind: Kafka\n").1,
-        &["kind = \"Kafka\": allowed is KafkaMirrorMaker2"],
-    );
+    assert_has(&import_text("mm2.txt", TWO).1, &["`txt`", "properties, json, yaml or yml"]);
+    assert_has(&import_text("x.yaml", "kind: Kafka\n").1, &["kind = \"Kafka\": expected KafkaMirrorMaker2"]);
 }
 
 #[test]
@@ -282,8 +273,7 @@ fn replicate_reads_the_same_file() {
     let file = folder.path().join("mm2.conf");
     std::fs::write(&file, format!("{TWO}b->a.enabled = true\ntasks.max = 3\n")).expect("written");
     let file = file.to_str().expect("UTF-8");
-    for (targets, part) in
-        [("c", "--clusters = c: allowed are a, b"), ("a,d", "--clusters = d: allowed are a, b")]
+    for (targets, part) in [("c", "--clusters = c: expected a, b"), ("a,d", "--clusters = d: expected a, b")]
     {
         let output = strait(&["replicate", "--mm2", file, "--clusters", targets]);
         assert_eq!(output.status.code(), Some(2));
@@ -345,13 +335,13 @@ fn patterns_that_match_no_topic_are_named() {
         ("orders;payments", "no name has `;`"),
         ("orders payments", "no name has ` `"),
         ("${TOPICS}", "no name has `{`"),
-        ("[a-z]{2,8}-events", "the comma parts it"),
+        ("[a-z]{2,8}-events", "the comma splits it"),
     ] {
         for key in ["a->b.topics", "a->b.topics.exclude"] {
             assert_refused_with(&format!("{key} = {value}"), &[key, value, part]);
         }
     }
-    assert_refused_with("groups = .*   # all", &["groups = .*   # all: no comment can stand behind a value"]);
+    assert_refused_with("groups = .*   # all", &["groups = .*   # all: a comment can't follow a value"]);
     assert_has(&flow_of("topics =").1, &["topics: it is empty and matches nothing"]);
 }
 
@@ -359,7 +349,7 @@ fn patterns_that_match_no_topic_are_named() {
 fn keys_that_are_given_twice_are_named() {
     let (flow, said) = flow_of("topics = orders\na->b.topics = payments\na->b.topics = bills");
     assert_eq!(flow.topics, ["bills"]);
-    assert_has(&said, &["a->b.topics: given more than once, in lines 6, 7: the last one counts"]);
+    assert_has(&said, &["a->b.topics: given more than once, in lines 6, 7: the last one applies"]);
     assert!(!said.contains("  topics"), "{said}");
 }
 
@@ -407,8 +397,8 @@ fn other_connectors_stay_in_connect() {
     );
     let (configuration, said) = imported(&[("all.json", &all)]);
     assert_eq!(configuration.flows[0].mirror_maker_connector, "copy");
-    assert_has(&said, &["search: it is no connector of MirrorMaker 2 and stays in Connect"]);
-    assert_has(&import_text("sink.json", sink).1, &["connector.class = com.example.SearchSink: allowed is"]);
+    assert_has(&said, &["search: it is not a MirrorMaker 2 connector and stays in Connect"]);
+    assert_has(&import_text("sink.json", sink).1, &["connector.class = com.example.SearchSink: expected"]);
 }
 
 #[test]
@@ -460,11 +450,11 @@ fn keys_of_strimzi_without_a_value_have_their_defaults() {
         let (configuration, said) = imported(&[(name, text)]);
         let flow = &configuration.flows[0];
         assert_eq!((&flow.topics, &flow.groups), (&vec![".*".to_owned()], &vec![".*".to_owned()]), "{name}");
-        assert_has(&said, &["spec.mirrors[0].topicsPattern: it has no value, so its default counts"]);
+        assert_has(&said, &["spec.mirrors[0].topicsPattern: it has no value, so its default applies"]);
     }
     let (code, said) = import_text("one.json", &resource(r#", "topicsPattern": ["a"]"#, ""));
     assert_eq!(code, Some(2));
-    assert_has(&said, &[r#"topicsPattern = ["a"]: allowed is a text"#]);
+    assert_has(&said, &[r#"topicsPattern = ["a"]: expected a string"#]);
 }
 
 #[test]
@@ -480,7 +470,7 @@ fn resources_stand_among_others() {
         assert_eq!(configuration.flows.len(), 1, "{text}");
     }
     let (_, said) = imported(&[("all.yaml", &format!("{namespace}---\n{one}"))]);
-    assert_has(&said, &["kind Namespace: it is no KafkaMirrorMaker2"]);
+    assert_has(&said, &["kind Namespace: it is not a KafkaMirrorMaker2"]);
     let second = one.replace(r#""alias": "a""#, r#""alias": "c""#);
     let (configuration, _) = imported(&[("all.yaml", &format!("{one}\n---\n{second}"))]);
     assert_eq!(configuration.flows.iter().map(Flow::id).collect::<Vec<_>>(), ["a--b", "c--b"]);
@@ -519,7 +509,7 @@ fn trusted_certificates_may_be_several() {
     assert_eq!(files(&format!("{one}, {two}")), "/etc/strait/ca/ca.crt /etc/strait/old/*.crt");
     let (code, said) = import_text("one.json", &resource("", &tls(&two.replace("*.crt", "{a,b}.crt"))));
     assert_eq!(code, Some(2));
-    assert_has(&said, &["trustedCertificates = {a,b}.crt: allowed are names of files"]);
+    assert_has(&said, &["trustedCertificates = {a,b}.crt: expected names of files"]);
 }
 
 #[test]

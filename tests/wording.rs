@@ -21,6 +21,17 @@ const BANNED: &[(&str, &str)] = &[
     ("falls silent", "stops answering"),
     ("is no topic name", "invalid topic name"),
     ("nothing wrong", "valid"),
+    ("allowed is", "expected"),
+    ("allowed are", "expected"),
+    ("class of others", "custom class"),
+    ("classes of others", "custom classes"),
+    ("stands in place of", "overrides"),
+    ("stands open", "is in plain text"),
+    ("is no json", "is not JSON"),
+    ("parted by commas", "separated by commas"),
+    ("can't be brought in line", "can't be synced"),
+    ("further on at the target", "ahead at the target"),
+    ("ended badly", "failed"),
 ];
 
 /// What others wrote or a program made, and this file.

@@ -36,7 +36,7 @@ impl Problem {
         let (kind, title, detail) = match status {
             StatusCode::NOT_FOUND => ("not-found", "Not found", format!("there is nothing at {path}")),
             StatusCode::METHOD_NOT_ALLOWED => {
-                let detail = format!("{path} does not take {method}; the header Allow has what it takes");
+                let detail = format!("{path} does not support {method}; see the Allow header");
                 ("method-not-allowed", "Method not allowed", detail)
             }
             StatusCode::PAYLOAD_TOO_LARGE => {

@@ -97,7 +97,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
                 state.value = Arc::new(value);
                 info!("{} read again, as the file changed", self.name);
             }
-            Err(error) => error!(%error, "{} can't be used, the previous ones stay in force", self.name),
+            Err(error) => error!(%error, "{} can't be used, keeping the previous ones", self.name),
         }
     }
 

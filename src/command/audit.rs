@@ -6,7 +6,7 @@ use crate::Failure;
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Only the last entries, this many.
+    /// Show only the last COUNT entries.
     #[arg(long, value_name = "COUNT")]
     last: Option<usize>,
     #[command(flatten)]

@@ -41,7 +41,7 @@ pub(crate) struct Arguments {
     /// Send clients to the cluster whose name is in this file, or to none where it is empty. It is read again on SIGHUP.
     #[arg(long, value_name = "FILE")]
     active_file: Option<PathBuf>,
-    /// Most clients that are served at once.
+    /// Maximum number of concurrent clients.
     #[arg(long, value_name = "NUMBER", default_value_t = 1_000)]
     max_connections: usize,
     #[command(flatten)]

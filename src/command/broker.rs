@@ -44,7 +44,7 @@ pub(crate) struct Arguments {
     /// Address for health and metrics over HTTP.
     #[arg(long, value_name = "HOST:PORT")]
     http: Option<String>,
-    /// The smallest thing that has metrics of its own.
+    /// Level of detail of metrics.
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t = Detail::Topic)]
     metrics_detail: Detail,
     /// Kafka's `server.properties`; the options above take precedence.
@@ -73,7 +73,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     let stop = systemd::stopping(daemon_stop_requested(
         arguments.stop_after,
-        "ignored, the configuration is read at a start only",
+        "ignored, the configuration is read only at startup",
     ));
     let served = async {
         tokio::spawn(systemd::keep_watchdog(Vec::new));

@@ -107,7 +107,7 @@ fn tell_beginning(arguments: &Arguments) {
     let (topic, all) = (&arguments.topic, "--from beginning reads what is there already");
     output::tell(&match &arguments.group {
         Some(group) => {
-            format!("reading {topic} from where group {group} stands, or else from its end; {all}")
+            format!("reading {topic} from the offsets of group {group}, or else from its end; {all}")
         }
         None => format!("reading {topic} from its end; {all}"),
     });

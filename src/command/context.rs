@@ -65,7 +65,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.action {
         Action::Add { name, address, token_file, ca_file, replace, is_used } => {
             if contexts::read()?.contexts.contains_key(&name) && !replace {
-                let message = format!("there is a context `{name}` already: --replace replaces it");
+                let message = format!("context `{name}` already exists: --replace replaces it");
                 return Err(Failure::known(Cause::Conflict, message));
             }
             let address = checked_address(&address)?;
@@ -118,7 +118,7 @@ fn existing(option: &str, file: &std::path::Path) -> Result<PathBuf, Failure> {
 /// A name that can be typed and shown.
 fn name(text: &str) -> Result<String, String> {
     match text.is_empty() || text.starts_with('-') || text.contains(char::is_control) {
-        true => Err("allowed is a name that does not begin with `-`".to_owned()),
+        true => Err("expected a name that does not begin with `-`".to_owned()),
         false => Ok(text.to_owned()),
     }
 }

@@ -50,7 +50,7 @@ enum Action {
     Change(change::Action),
     #[command(flatten)]
     Failover(failover::Action),
-    /// Show whether a flow can fail over now, with the fix for what is in the way, and what would be lost. Exit code 3: it can't.
+    /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exit code 3: it can't.
     Readiness(readiness::Arguments),
     /// Pause, resume and reset single topics of a flow, and skip records.
     Topic(topic::Arguments),

@@ -34,7 +34,7 @@ struct Shown;
 impl Drop for Shown {
     fn drop(&mut self) {
         if let Err(error) = screen::show("") {
-            tracing::debug!(%error, "the table can't be taken away");
+            tracing::debug!(%error, "the table can't be cleared");
         }
     }
 }

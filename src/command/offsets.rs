@@ -70,7 +70,7 @@ fn position(text: &str) -> Result<Position, String> {
         (Some(topic), Some(Ok(partition)), Some(Ok(offset))) => {
             Ok(Position { topic: topic.to_owned(), partition, offset })
         }
-        _ => Err("allowed is TOPIC:PARTITION:OFFSET".to_owned()),
+        _ => Err("expected TOPIC:PARTITION:OFFSET".to_owned()),
     }
 }
 

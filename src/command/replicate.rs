@@ -38,8 +38,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         .enable_all()
         .build()
         .map_err(|error| Failure::Failed(error.into()))?;
-    let stop =
-        systemd::stopping(daemon_stop_requested(arguments.stop_after, "the configuration is read again"));
+    let stop = systemd::stopping(daemon_stop_requested(arguments.stop_after, "reloading the configuration"));
     let status = DaemonStatus::default();
     let daemon =
         strait_replicator::run_with(configuration, Some(reload), status.clone(), systemd::ready, stop);

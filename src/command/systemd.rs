@@ -59,6 +59,6 @@ pub(super) async fn keep_watchdog(hanging: impl Fn() -> Vec<String>) {
 
 fn send(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
-        tracing::warn!(%error, "systemd can't be told how the daemon is");
+        tracing::warn!(%error, "systemd can't be notified");
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn translate(reader: &mut Reader<'_>, alias: &str, purpose: Purpose) 
     match protocol.as_str() {
         "" | "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL" => {}
         _ => {
-            reader.refuse("security.protocol", "allowed are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL");
+            reader.refuse("security.protocol", "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
         }
     }
     for (is_on, prefix) in [(protocol.ends_with("SSL"), "ssl."), (protocol.starts_with("SASL"), "sasl.")] {

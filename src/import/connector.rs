@@ -29,8 +29,8 @@ pub(super) fn plan(roots: &[Value], report: &mut Report) -> Plan {
     join(&mut plan, beside, report);
     for (name, class) in &others {
         match plan.flows.is_empty() {
-            true => report.refuse("connector.class", class, format!("allowed is {PACKAGE}{SOURCE}")),
-            false => report.note(name, "it is no connector of MirrorMaker 2 and stays in Connect"),
+            true => report.refuse("connector.class", class, format!("expected {PACKAGE}{SOURCE}")),
+            false => report.note(name, "it is not a MirrorMaker 2 connector and stays in Connect"),
         }
     }
     if plan.flows.is_empty() && report.refusals.is_empty() {
@@ -200,11 +200,11 @@ pub(super) fn given(table: &Map<String, Value>, prefix: &str, report: &mut Repor
 pub(super) fn setting(key: &str, value: &Value, report: &mut Report) -> Option<Setting> {
     let value = match value {
         Value::Null => {
-            report.note(key, "it has no value, so its default counts");
+            report.note(key, "it has no value, so its default applies");
             return None;
         }
         Value::Array(_) | Value::Object(_) => {
-            report.refuse(key, &value.to_string(), "allowed is a text, a number, true or false");
+            report.refuse(key, &value.to_string(), "expected a string, a number, true or false");
             return None;
         }
         Value::String(text) => text.clone(),

@@ -97,7 +97,7 @@ fn topics(reader: &mut Reader<'_>, draft: &mut Draft) {
                 reader.note(name, "it is empty and matches nothing, as in MirrorMaker 2");
             }
             if key.starts_with("groups") && patterns.iter().any(|pattern| pattern.contains(" #")) {
-                reader.refuse(name, "no comment can stand behind a value: it would be part of the pattern");
+                reader.refuse(name, "a comment can't follow a value: it would be part of the pattern");
             }
             draft.set(reader, key, name, patterns);
         }
@@ -111,7 +111,7 @@ fn policy(reader: &mut Reader<'_>, draft: &mut Draft) {
         draft.set(reader, "rename", "replication.policy.class", "identity");
     } else if class != DEFAULT_POLICY && !class.is_empty() {
         let reason = format!(
-            "a class of others can't be used: allowed are {DEFAULT_POLICY} and {}; `rename = \"template\"` and \
+            "custom classes are not supported: expected {DEFAULT_POLICY} or {}; `rename = \"template\"` and \
              `rename = \"regex\"` make other names",
             IDENTITY_POLICIES[0]
         );
@@ -137,7 +137,7 @@ fn topic_configs(reader: &mut Reader<'_>, draft: &mut Draft) {
         Ok(factor) if factor == -1 || factor > 0 => {
             draft.set(reader, "replication_factor", "replication.factor", factor);
         }
-        _ => reader.refuse("replication.factor", "allowed are -1 (the target's default), and 1 to 32767"),
+        _ => reader.refuse("replication.factor", "expected -1 (the target's default), or 1 to 32767"),
     }
     if let Some(sync) = reader.boolean("sync.topic.configs.enabled") {
         draft.set(reader, "sync_topic_configs", "sync.topic.configs.enabled", sync);
@@ -147,7 +147,7 @@ fn topic_configs(reader: &mut Reader<'_>, draft: &mut Draft) {
         Some(side @ ("source" | "target")) => {
             draft.set(reader, "topic_defaults_from", "use.defaults.from", side);
         }
-        Some(_) => reader.refuse("use.defaults.from", "allowed are source and target"),
+        Some(_) => reader.refuse("use.defaults.from", "expected source or target"),
     }
 }
 
@@ -172,13 +172,13 @@ fn consumer(reader: &mut Reader<'_>, draft: &mut Draft) {
     match reader.text(&name).map(|text| text.to_ascii_lowercase()).as_deref() {
         None => {}
         Some(start @ ("earliest" | "latest")) => draft.set(reader, "start", &name, start),
-        Some(_) => reader.refuse(&name, "allowed are earliest and latest; `start` may be a time as well"),
+        Some(_) => reader.refuse(&name, "expected earliest or latest; `start` may be a time as well"),
     }
     let name = consumer_key(reader, "isolation.level");
     match reader.text(&name).map(|text| text.to_ascii_lowercase()).as_deref() {
         None => draft.set(reader, "isolation", &name, "read_uncommitted"),
         Some(level @ ("read_committed" | "read_uncommitted")) => draft.set(reader, "isolation", &name, level),
-        Some(_) => reader.refuse(&name, "allowed are read_committed and read_uncommitted"),
+        Some(_) => reader.refuse(&name, "expected read_committed or read_uncommitted"),
     }
 }
 
@@ -186,7 +186,7 @@ fn refresh(reader: &mut Reader<'_>, draft: &mut Draft) {
     const NAME: &str = "refresh.topics.interval.seconds";
     match reader.number(NAME) {
         None => {}
-        Some(seconds) if seconds < 1 => reader.refuse(NAME, "allowed is 1 and more"),
+        Some(seconds) if seconds < 1 => reader.refuse(NAME, "expected at least 1"),
         Some(seconds) => {
             if seconds > LONGEST_REFRESH_SECONDS {
                 reader.note(
@@ -204,6 +204,6 @@ fn tolerance(reader: &mut Reader<'_>, draft: &mut Draft) {
     match reader.text("errors.tolerance").as_deref() {
         None | Some("none") => {}
         Some("all") => draft.set(reader, "on_refused", "errors.tolerance", "skip"),
-        Some(_) => reader.refuse("errors.tolerance", "allowed are none and all"),
+        Some(_) => reader.refuse("errors.tolerance", "expected none or all"),
     }
 }

@@ -27,10 +27,10 @@ pub(super) fn plan(entries: Vec<Entry>, targets: &[String], report: &mut Report)
     let mut reader = Reader { settings: &all, providers: &providers, report };
     let aliases = reader.list("clusters").unwrap_or_default();
     if aliases.is_empty() {
-        reader.refuse("clusters", "allowed are aliases of clusters, parted by commas");
+        reader.refuse("clusters", "expected aliases of clusters, separated by commas");
     }
     for target in targets.iter().filter(|target| !aliases.contains(target)) {
-        report.refuse("--clusters", target, format!("allowed are {}", aliases.join(", ")));
+        report.refuse("--clusters", target, format!("expected {}", aliases.join(", ")));
     }
     let file = File { all: &all, aliases: &aliases };
     let flows = file.flows(targets, &providers, report);

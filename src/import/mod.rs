@@ -70,7 +70,8 @@ pub(crate) fn any(paths: &[PathBuf], purpose: Purpose) -> Result<Imported, Failu
             }
             "yaml" | "yml" => values.extend(load::yaml_documents(&load::text(path)?).map_err(wrong)?),
             other => {
-                let reason = format!("its ending is `{other}`, allowed are properties, json, yaml and yml");
+                let reason =
+                    format!("unknown file extension `{other}`, expected properties, json, yaml or yml");
                 return Err(wrong(reason));
             }
         }

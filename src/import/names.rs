@@ -17,15 +17,15 @@ pub(super) enum Effect {
 }
 
 const EXACT: &str = "offsets are translated exactly, whatever distance syncs have";
-const GROUPS_LISTED: &str = "groups are listed anew each time their offsets are translated";
+const GROUPS_LISTED: &str = "groups are listed each time their offsets are translated";
 const TASKS: &str = "a flow needs no tasks: each runs on one thread";
 const OWN_TOPICS: &str = "internal topics have three replicas, or as many as the cluster has brokers";
 const CONNECT: &str = "Strait runs without Kafka Connect";
 const METRICS: &str = "metrics are at /metrics";
 const TOPIC_CONFIGS: &str = "settings are compared each time topics are listed";
-const LISTED: &str = "topics are always listed anew, at refresh.topics.interval.seconds";
+const LISTED: &str = "topics are always refreshed, at refresh.topics.interval.seconds";
 const BYTES: &str = "records are copied as bytes; converters can't be used";
-const CLASS: &str = "classes of others can't be used: write patterns in their place";
+const CLASS: &str = "custom classes are not supported: write patterns in their place";
 const CONVERTER: &[&str] = &["", "org.apache.kafka.connect.converters.ByteArrayConverter"];
 
 const TAKEN: &[&str] = &[
@@ -111,7 +111,7 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     (
         "forwarding.admin.class",
         &["", "org.apache.kafka.clients.admin.ForwardingAdmin"],
-        "topics are made by Strait itself",
+        "Strait creates topics itself",
     ),
     ("group.filter.class", &["", "org.apache.kafka.connect.mirror.DefaultGroupFilter"], CLASS),
     ("header.converter", CONVERTER, BYTES),

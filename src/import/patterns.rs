@@ -4,7 +4,7 @@
 /// Why a list is none that MirrorMaker 2 can read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the comma parts it, and MirrorMaker 2 fails at `{part}`: write what is repeated without a comma, such as \
+    "the comma splits it, and MirrorMaker 2 fails at `{part}`: write what is repeated without a comma, such as \
      x{{2}}|x{{3}}"
 )]
 pub(super) struct PartedError {

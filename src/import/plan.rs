@@ -114,7 +114,7 @@ pub(super) fn judge_connector(name: &str, setting: &Setting, report: &mut Report
         return;
     }
     if name.starts_with("topic.creation.") {
-        return report.note(&setting.key, "Strait makes remote topics itself, as MirrorMaker 2 does");
+        return report.note(&setting.key, "Strait creates remote topics itself, as MirrorMaker 2 does");
     }
     if let Some(effect) = names::connector(name) {
         return judge(effect, setting, report);

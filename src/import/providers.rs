@@ -26,7 +26,7 @@ impl Providers {
                 }
                 None => {
                     let known: Vec<&str> = PROVIDER_CLASSES.iter().map(|(class, _)| *class).collect();
-                    reader.refuse(&key, format!("allowed are {}", known.join(", ")));
+                    reader.refuse(&key, format!("expected {}", known.join(", ")));
                 }
             }
         }

@@ -18,12 +18,12 @@ pub(super) fn plans(values: Vec<Value>, report: &mut Report) -> Vec<Plan> {
     let is_empty = found.mirrors.is_empty() && found.connectors.is_empty();
     for kind in &found.others {
         match is_empty {
-            true => report.refuse("kind", &format!("{kind:?}"), format!("allowed is {MIRROR}")),
-            false => report.note(&format!("kind {kind}"), format!("it is no {MIRROR}")),
+            true => report.refuse("kind", &format!("{kind:?}"), format!("expected {MIRROR}")),
+            false => report.note(&format!("kind {kind}"), format!("it is not a {MIRROR}")),
         }
     }
     if is_empty && found.others.is_empty() {
-        report.refuse("kind", MISSING, format!("allowed is {MIRROR}"));
+        report.refuse("kind", MISSING, format!("expected {MIRROR}"));
     }
     let mut plans: Vec<Plan> = found.mirrors.iter().map(|resource| strimzi::plan(resource, report)).collect();
     if !found.connectors.is_empty() {

@@ -22,7 +22,8 @@ pub(super) type Settings = BTreeMap<String, Setting>;
 pub(super) fn of_file(entries: Vec<Entry>, report: &mut Report) -> Settings {
     for (key, lines) in properties::repeated(&entries) {
         let lines: Vec<String> = lines.iter().map(usize::to_string).collect();
-        report.note(key, format!("given more than once, in lines {}: the last one counts", lines.join(", ")));
+        report
+            .note(key, format!("given more than once, in lines {}: the last one applies", lines.join(", ")));
     }
     let setting = |Entry { key, value, .. }: Entry| (key.clone(), Setting { key, value });
     entries.into_iter().map(setting).collect()
@@ -83,7 +84,7 @@ impl<'a> Reader<'a> {
             "true" => Some(true),
             "false" => Some(false),
             _ => {
-                self.refuse(name, "allowed are true and false");
+                self.refuse(name, "expected true or false");
                 None
             }
         }
@@ -94,7 +95,7 @@ impl<'a> Reader<'a> {
         match text.parse() {
             Ok(number) => Some(number),
             Err(_) => {
-                self.refuse(name, "allowed is a whole number");
+                self.refuse(name, "expected an integer");
                 None
             }
         }

@@ -129,7 +129,7 @@ fn connector_settings(connector: &Value, path: &str, report: &mut Report) -> Set
         match name.as_str() {
             "config" | "pause" => {}
             "state" if value == "running" || is_held(&value) => {}
-            "state" => report.refuse(&key, &value.to_string(), "allowed are running, paused and stopped"),
+            "state" => report.refuse(&key, &value.to_string(), "expected running, paused or stopped"),
             "tasksMax" => report.note(&key, "a flow needs no tasks: each runs on one thread"),
             _ => report.note(&key, KUBERNETES),
         }

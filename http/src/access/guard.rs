@@ -118,7 +118,7 @@ async fn read(request: Request) -> Result<Request, Problem> {
     let body = body.map_err(|_| too_large())?;
     // Routes take objects; a list would be read as one by the order of its values.
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
-        let detail = "the body is a list; allowed is an object".to_owned();
+        let detail = "the body is a list; expected an object".to_owned();
         return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "wrong-body", "Wrong body", detail));
     }
     if !body.is_empty() {

@@ -163,7 +163,7 @@ async fn reload_on_signal(control: &Control) {
                 control.reload_and_log().await;
             }
         }
-        Err(error) => warn!(%error, "SIGHUP can't be listened for"),
+        Err(error) => warn!(%error, "the SIGHUP handler can't be installed"),
     }
     std::future::pending().await
 }
@@ -297,7 +297,7 @@ async fn open_store(folder: &Path) -> Option<Store> {
             Ok(store) => return Some(store),
             Err(_) if Instant::now() < deadline => tokio::time::sleep(STORE_BACKOFF).await,
             Err(error) => {
-                warn!(%error, "starts read all of their state topics");
+                warn!(%error, "the cache is unavailable, state topics are read in full");
                 return None;
             }
         }

@@ -186,7 +186,7 @@ fn refused(flow: &str, error: &AskError) -> Problem {
         AskError::NotRunning(_) => not_running(flow),
         AskError::Failed(reason) => {
             let detail = format!("flow {flow}: {reason}");
-            Problem::new(StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster did not do it", detail)
+            Problem::new(StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed", detail)
         }
     }
 }

@@ -24,7 +24,7 @@ pub(crate) enum StoreError {
     Database(#[from] sled::Error),
     #[error("data folder, a copied record: {0}")]
     Record(#[from] StateRecordError),
-    #[error("data folder: {found} bytes say where the copy ends, 12 or 13 are right")]
+    #[error("data folder: {found} bytes say where the copy ends, expected 12 or 13")]
     Progress { found: usize },
 }
 

@@ -24,7 +24,7 @@ pub(super) fn is_of_provider(key: &str) -> bool {
 pub(super) enum ProviderError {
     #[error("{PREFIX}{name}.class = {class}: must be one of {}", classes())]
     UnknownClass { name: String, class: String },
-    #[error("{PREFIX}{name}.{PATTERN} = {pattern}: no regular expression")]
+    #[error("{PREFIX}{name}.{PATTERN} = {pattern}: invalid regular expression")]
     Pattern { name: String, pattern: String },
     #[error("{text}: {PREFIX}{name} does not allow it")]
     NotAllowed { name: String, text: String },

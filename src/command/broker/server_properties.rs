@@ -78,7 +78,7 @@ impl Taking<'_> {
     fn take(&mut self, Entry { key, value, line }: &Entry) -> Result<(), String> {
         let line = Some(*line).filter(|line| *line > 0);
         if self.listens_by_option && key == "listeners" {
-            tracing::warn!(line, "the option --listen stands in place of listeners");
+            tracing::warn!(line, "the option --listen overrides listeners");
             return Ok(());
         }
         if providers::is_of_provider(key) {
@@ -88,7 +88,7 @@ impl Taking<'_> {
             tracing::warn!(
                 line,
                 key,
-                "a value with ${{...}} is taken as it stands: config.providers names nobody to read it"
+                "a value with ${{...}} is used literally: config.providers has no provider for it"
             );
         }
         let value = self.providers.resolved(value).map_err(|error| format!("{key}: {error}"))?;

@@ -20,7 +20,7 @@ struct Asked {
 
 #[derive(clap::Args)]
 pub(super) struct ShowArguments {
-    /// Only keys that begin so, such as limits or flows[0].
+    /// Only keys with this prefix, such as limits or flows[0].
     #[arg(default_value = "", hide_default_value = true)]
     key: String,
     /// Only values that are not the default.

@@ -39,7 +39,7 @@ pub(super) fn parse(text: &str) -> Result<Format, String> {
             ('\\', Some('\\')) => Part::Text("\\".to_owned()),
             ('%' | '\\', other) => {
                 let found = other.map(String::from).unwrap_or_default();
-                return Err(format!("`{letter}{found}` stands for nothing"));
+                return Err(format!("`{letter}{found}` is not a placeholder"));
             }
             (letter, _) => Part::Text(letter.to_string()),
         };

@@ -48,9 +48,7 @@ fn use_group(config: &mut ConsumerConfig, group: Option<&str>) {
             ));
         }
         (Some(group), Some(id)) if group != id => {
-            output::tell(&format!(
-                "--group {group} stands in place of group.id {id} of the client's properties"
-            ));
+            output::tell(&format!("--group {group} overrides group.id {id} of the client's properties"));
         }
         _ => {}
     }

@@ -69,7 +69,7 @@ impl Given {
         match named {
             Some(name) if self.context == Origin::CommandLine && self.address == Origin::CommandLine => {
                 let message =
-                    format!("error: --address {address} and --context {name}: allowed is one of them");
+                    format!("error: --address {address} and --context {name}: use only one of them");
                 Err(Failure::WrongInput(message))
             }
             Some(name) if self.context > self.address => contexts::read()?.find(name).cloned().map(Some),
@@ -97,11 +97,11 @@ pub(in crate::command) fn checked_address(address: &str) -> Result<String, Failu
     match authority {
         Some(authority) if !authority.as_str().contains('@') => Ok(whole),
         Some(_) => Err(Failure::WrongInput(
-            "error: --address: allowed is an address without a password; --token-file has the secret"
+            "error: --address: expected an address without a password; --token-file has the secret"
                 .to_owned(),
         )),
         None => Err(Failure::WrongInput(format!(
-            "error: --address {address}: allowed is host:port, or http://host:port"
+            "error: --address {address}: expected host:port, or http://host:port"
         ))),
     }
 }

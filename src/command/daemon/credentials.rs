@@ -42,7 +42,7 @@ impl Credentials {
         let token = token.expose().trim();
         if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
             let message =
-                format!("error: --token-file {}: allowed is a file with one token only", file.display());
+                format!("error: --token-file {}: expected a file with one token only", file.display());
             return Err(Failure::WrongInput(message));
         }
         Ok(Some(Secret::new(format!("Bearer {token}"))))

@@ -116,7 +116,7 @@ impl Server {
         let header = |name: &str| head.headers.get(name)?.to_str().ok().map(str::to_owned);
         let operation = header("Location").filter(|_| head.status == StatusCode::ACCEPTED);
         let url = request.url(&self.address);
-        let no_json = |_| anyhow!("{url}: what answers is no replicator: it does not send JSON");
+        let no_json = |_| anyhow!("{url}: the server is not a replicator: it does not send JSON");
         let body = serde_json::from_str(&text).map_err(no_json).map_err(Failure::Failed)?;
         Ok(Answer { body, etag: header("ETag"), operation })
     }
@@ -212,7 +212,7 @@ fn unanswered(address: &str, agent: &ureq::Agent, error: &ureq::Error) -> Failur
         ureq::Error::Io(error) => error.to_string(),
         ureq::Error::Timeout(_) => "it takes too long".to_owned(),
         ureq::Error::BadUri(_) | ureq::Error::Http(_) | ureq::Error::TlsRequired => {
-            let message = format!("error: --address {address}: allowed is host:port, or http://host:port");
+            let message = format!("error: --address {address}: expected host:port, or http://host:port");
             return Failure::WrongInput(message);
         }
         other => other.to_string(),

@@ -30,7 +30,7 @@ fn wrong_values(problem: &Value) -> String {
         };
         let _ = match wrong {
             Value::String(line) => write!(lines, "\n  {line}"),
-            _ => write!(lines, "\n  {} = {}: allowed is {}", text("key"), text("value"), text("allowed")),
+            _ => write!(lines, "\n  {} = {}: expected {}", text("key"), text("value"), text("allowed")),
         };
         if let Some(nearest) = wrong["nearest"].as_str() {
             let _ = write!(lines, "; did you mean `{nearest}`?");
@@ -70,8 +70,7 @@ mod tests {
         let Failure::Failed(error) = failure(422, "strait.toml".to_owned(), &problem) else {
             panic!("the replicator found it");
         };
-        let expected =
-            "strait.toml\n  flows[0].topcs = unknown key: allowed is topics; did you mean `topics`?";
+        let expected = "strait.toml\n  flows[0].topcs = unknown key: expected topics; did you mean `topics`?";
         assert_eq!(error.to_string(), expected);
     }
 }

@@ -67,7 +67,7 @@ pub(super) fn operation(server: &Server, location: &str) -> Result<Answer, Failu
             _ => return Err(failed(id, &answer.body["error"])),
         }
         if !is_told {
-            output::tell(&format!("operation {id} is running; Ctrl-C ends only the waiting for it"));
+            output::tell(&format!("operation {id} is running; Ctrl-C stops waiting, not the operation"));
             is_told = true;
         }
         if begun.elapsed() > OPERATION_WITHIN {

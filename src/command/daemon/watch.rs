@@ -43,7 +43,7 @@ impl WatchArguments {
 fn interval(text: &str) -> Result<Duration, String> {
     let interval = humantime::parse_duration(text).map_err(|error| error.to_string())?;
     match interval < SHORTEST {
-        true => Err("allowed is 100ms and more".to_owned()),
+        true => Err("expected at least 100ms".to_owned()),
         false => Ok(interval),
     }
 }

@@ -88,7 +88,7 @@ impl Folder {
         };
         let Some(id) = running.processes.get(name) else {
             let names: Vec<&str> = running.processes.keys().map(String::as_str).collect();
-            let message = format!("error: {name}: allowed are {}", names.join(", "));
+            let message = format!("error: {name}: expected {}", names.join(", "));
             return Err(Failure::WrongInput(message));
         };
         let killed = Command::new("kill").args(["-KILL", &id.to_string()]).status();

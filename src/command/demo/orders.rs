@@ -36,7 +36,7 @@ impl Orders {
         self.stop.send_replace(true);
         for task in self.tasks {
             if let Err(error) = task.await {
-                tracing::warn!(%error, "a task of the demo ended badly");
+                tracing::warn!(%error, "a task of the demo failed");
             }
         }
     }

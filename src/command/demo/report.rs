@@ -181,7 +181,7 @@ impl fmt::Display for Summary {
         )?;
         write!(
             out,
-            "group {GROUP} is {}: it would go on at west with its very next order",
+            "group {GROUP} is {}: it would resume at west with its very next order",
             self.group_state
         )?;
         for place in &self.group {

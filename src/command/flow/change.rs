@@ -106,7 +106,7 @@ fn flow_settings(settings: &[Setting], unset: &[&'static str]) -> Result<Map<Str
 /// Source and target by the flow's id. Where an alias has `--` in it, the settings must say them.
 fn ends(flow: &str, settings: &Map<String, Value>) -> Result<Vec<(&'static str, Value)>, Failure> {
     let given = |key: &str| settings.get(key).and_then(Value::as_str);
-    let wrong = |allowed: &str| Failure::WrongInput(format!("error: flow {flow}: allowed is {allowed}"));
+    let wrong = |allowed: &str| Failure::WrongInput(format!("error: flow {flow}: expected {allowed}"));
     match (given("source"), given("target")) {
         (Some(source), Some(target)) if flow == format!("{source}--{target}") => Ok(Vec::new()),
         (None, None) => match flow.split("--").collect::<Vec<_>>().as_slice() {

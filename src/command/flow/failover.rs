@@ -30,7 +30,7 @@ pub(super) enum Action {
     Failback {
         #[command(flatten)]
         begun: Begun,
-        /// What becomes of records that the source took before the failover and never sent.
+        /// What to do with records that the source accepted before the failover and never sent.
         #[arg(long, value_parser = ["drop", "export", "replay"])]
         unsent: Option<String>,
     },
@@ -44,7 +44,7 @@ pub(super) enum Action {
     },
     /// Approve an operation that somebody else asked for.
     Approve(Told),
-    /// Take back what an operation has done, while clients have not moved.
+    /// Roll back an operation, while clients have not moved.
     Abort(Told),
     /// Show the report of an operation: text for people, or all of it with -o json.
     Report {
@@ -66,7 +66,7 @@ pub(super) enum Action {
         #[arg(default_value = "latest")]
         id: String,
     },
-    /// Show at which side clients of a flow are to work.
+    /// Show which cluster clients of a flow should use.
     Active {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
@@ -95,13 +95,13 @@ pub(super) struct Begun {
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Begin although a check of readiness failed.
+    /// Start even if a readiness check failed.
     #[arg(long)]
     force: bool,
     /// Do not deny writes by ACLs: somebody else stops the producers.
     #[arg(long)]
     no_deny_writes: bool,
-    /// A side is quiet when it took no record for so long.
+    /// A side is quiet after this long without a new record.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
     /// Time limit of each step. Until clients can move, the operation is then aborted.

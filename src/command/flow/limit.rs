@@ -19,10 +19,10 @@ pub(super) struct LimitArguments {
     /// Bytes per second, such as 1048576, 10MiB or 10MB; none for no limit.
     #[arg(value_parser = rate)]
     limit: Option<u64>,
-    /// Another limit for hours of the day in UTC; can be repeated, and replaces those that there were.
+    /// Another limit for hours of the day in UTC; can be repeated, and replaces the previous ones.
     #[arg(long, value_name = "08:00-18:00=LIMIT", value_parser = hours)]
     hours: Vec<(String, u64)>,
-    /// Have the same limit at all hours.
+    /// Use the same limit at all hours.
     #[arg(long, conflicts_with = "hours")]
     all_hours: bool,
 }
@@ -62,7 +62,7 @@ impl LimitArguments {
 }
 
 pub(super) fn rate(text: &str) -> Result<u64, String> {
-    let allowed = || "allowed are bytes per second, such as 1048576, 10MiB or 10MB, and none".to_owned();
+    let allowed = || "expected bytes per second, such as 1048576, 10MiB or 10MB, or none".to_owned();
     if text == "none" {
         return Ok(0);
     }
@@ -72,7 +72,7 @@ pub(super) fn rate(text: &str) -> Result<u64, String> {
 }
 
 fn hours(text: &str) -> Result<(String, u64), String> {
-    let (hours, limit) = text.split_once('=').ok_or("allowed is HOURS=LIMIT, such as 08:00-18:00=10MiB")?;
+    let (hours, limit) = text.split_once('=').ok_or("expected HOURS=LIMIT, such as 08:00-18:00=10MiB")?;
     Ok((hours.trim().to_owned(), rate(limit.trim())?))
 }
 

@@ -29,7 +29,7 @@ pub(super) fn body(settings: &[Setting], unset: &[&'static str]) -> Result<Map<S
 
 /// Reads `KEY=VALUE`.
 pub(super) fn setting(text: &str) -> Result<Setting, String> {
-    let (name, value) = text.split_once('=').ok_or("allowed is KEY=VALUE")?;
+    let (name, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
     let key = key_named(name.trim())?;
     let value = value.trim();
     if matches!(key.kind, Kind::Secret | Kind::Secrets) && !value.contains("${") {
@@ -47,7 +47,7 @@ pub(super) fn setting(text: &str) -> Result<Setting, String> {
     let is_word = matches!(key.kind, Kind::Enum(_) | Kind::Boolean);
     let meant = keys::nearest(&value.to_lowercase(), words.iter().copied()).filter(|_| is_word);
     let offer = meant.map_or_else(String::new, |meant| format!("; did you mean `{meant}`?"));
-    Err(format!("{} = {value}: allowed is {allowed}{offer}", key.name()))
+    Err(format!("{} = {value}: expected {allowed}{offer}", key.name()))
 }
 
 /// The current name of a key.

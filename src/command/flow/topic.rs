@@ -36,7 +36,7 @@ struct Partitions {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Pause a topic of a flow; the others are copied on.
+    /// Pause a topic of a flow; other topics continue.
     Pause {
         #[command(flatten)]
         of: Topic,
@@ -54,7 +54,7 @@ enum Action {
         #[command(flatten)]
         wait: WaitArguments,
     },
-    /// Copy a topic from another offset: what is before it is skipped, what is behind it copied again.
+    /// Copy a topic from another offset: earlier records are skipped, later ones copied again.
     Reset {
         #[command(flatten)]
         of: Topic,
@@ -66,7 +66,7 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Skip records of a partition, which are then never copied; by default the refused one at which it stands.
+    /// Skip records of a partition, which are then never copied; by default the refused record that blocks it.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
     Skip {
         #[command(flatten)]
@@ -130,7 +130,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
             if let Some(first) = *first_offset {
                 let last = last_offset.unwrap_or(first);
                 if last < first {
-                    let message = format!("error: --last-offset {last}: allowed is {first} and more");
+                    let message = format!("error: --last-offset {last}: expected at least {first}");
                     return Err(Failure::WrongInput(message));
                 }
                 body["first_offset"] = first.into();

@@ -48,7 +48,7 @@ struct ScopeArguments {
     /// With --sample: a number that chooses the same records again.
     #[arg(long, requires = "sample")]
     seed: Option<u32>,
-    /// Read at most so many bytes per second from each side, such as 10MiB. Default: no limit, but a copy that is behind goes first.
+    /// Read at most this many bytes per second from each side, such as 10MiB. Default: no limit, but a copy that is behind goes first.
     #[arg(long, value_name = "BYTES", value_parser = rate)]
     limit: Option<u64>,
 }
@@ -171,7 +171,7 @@ fn result(output: Output, answer: &Value) -> Result<(), Failure> {
     match (state, differences) {
         ("failed", _) => {
             let error = answer["error"].as_str().unwrap_or_default();
-            Err(Failure::Failed(anyhow::Error::msg(format!("{summary}; it can't go on: {error}"))))
+            Err(Failure::Failed(anyhow::Error::msg(format!("{summary}; it can't continue: {error}"))))
         }
         (_, 0) => {
             output::tell(&summary);
@@ -222,7 +222,7 @@ impl ScopeArguments {
 fn share(text: &str) -> Result<f64, String> {
     let (number, parts) = text.strip_suffix('%').map_or((text, 1.0), |number| (number, 100.0));
     let share = number.trim().parse::<f64>().ok().map(|number| number / parts);
-    let allowed = "allowed is a share above 0 and at most 1, such as 0.01 or 1%";
+    let allowed = "expected a fraction above 0 and at most 1, such as 0.01 or 1%";
     share.filter(|share| *share > 0.0 && *share <= 1.0).ok_or_else(|| allowed.to_owned())
 }
 

@@ -98,7 +98,7 @@ async fn partitions(
         let (topic, partition) = match text.rsplit_once(':') {
             Some((topic, index)) => {
                 let index: i32 = index.parse().map_err(|_| {
-                    Failure::WrongInput(format!("error: --topic {text}: `{index}` is no partition"))
+                    Failure::WrongInput(format!("error: --topic {text}: `{index}` is not a partition number"))
                 })?;
                 (topic.to_owned(), Some(index))
             }

@@ -10,7 +10,7 @@ pub(crate) fn confirm(what: &str, yes: bool) -> Result<(), Failure> {
         return Ok(());
     }
     if !io::stdin().is_terminal() {
-        return Err(Failure::WrongInput(format!("error: {what}: nobody can be asked here, give --yes")));
+        return Err(Failure::WrongInput(format!("error: {what}: no terminal to confirm on, use --yes")));
     }
     let mut answer = String::new();
     let asked = write!(io::stderr(), "{what}? [y/N] ").and_then(|()| io::stderr().flush());

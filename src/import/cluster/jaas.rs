@@ -15,7 +15,7 @@ pub(super) struct Login {
 pub(super) enum JaasError {
     #[error("it ends in the middle; it must be MODULE required KEY=\"VALUE\" ..;")]
     EndsEarly,
-    #[error("`{found}` stands where {expected} is expected")]
+    #[error("found `{found}`, expected {expected}")]
     Unexpected { found: String, expected: &'static str },
     #[error("it has more than one module")]
     SeveralModules,

@@ -36,17 +36,17 @@ pub(super) fn translate(reader: &mut Reader<'_>, alias: &str, purpose: Purpose) 
     let mut sasl = Map::new();
     for name in HANDLERS {
         if reader.text(name).is_some_and(|class| !class.is_empty()) {
-            reader.refuse(name, "a class of others can't be used");
+            reader.refuse(name, "custom classes are not supported");
         }
     }
     if reader.text(LOGIN_HANDLER).is_some_and(|class| !KAFKAS_LOGIN_HANDLERS.contains(&class.as_str())) {
-        reader.refuse(LOGIN_HANDLER, "a class of others can't be used");
+        reader.refuse(LOGIN_HANDLER, "custom classes are not supported");
     }
     let mechanism = reader.text("sasl.mechanism").unwrap_or_else(|| "GSSAPI".to_owned());
     let Some((_, modules)) = MECHANISMS.iter().find(|(name, _)| *name == mechanism) else {
         let known: Vec<&str> = MECHANISMS.iter().map(|(name, _)| *name).collect();
         let missing = if reader.raw("sasl.mechanism").is_none() { " (GSSAPI without it)" } else { "" };
-        reader.refuse("sasl.mechanism", format!("allowed are {}{missing}", known.join(", ")));
+        reader.refuse("sasl.mechanism", format!("expected {}{missing}", known.join(", ")));
         return Value::Object(sasl);
     };
     sasl.insert("mechanism".to_owned(), mechanism.as_str().into());
@@ -151,7 +151,7 @@ fn token(reader: &mut Reader<'_>, sasl: &mut Map<String, Value>) {
         }
         None => reader.refuse(
             TOKEN_URL,
-            "tokens are read from a file only: file:///PATH, which something else keeps fresh",
+            "tokens are read from a file only: file:///PATH, which another process refreshes",
         ),
     }
 }

@@ -7,7 +7,7 @@ use crate::references::{self, Provider, Reference};
 use super::super::providers::Providers;
 use super::super::settings::Reader;
 
-const STANDS_OPEN: &str = "the secret stands open in the file, and in what is written from it";
+const STANDS_OPEN: &str = "the secret is in plain text in the file, and in what is written from it";
 
 /// Puts the password of `name` under `key`, or under `key` with `_file` when it is a file of its own.
 pub(super) fn put(reader: &mut Reader<'_>, name: &str, table: &mut Map<String, Value>, key: &str) {

@@ -23,7 +23,7 @@ pub(super) fn translate(reader: &mut Reader<'_>) -> Value {
         let kind = format!("{prefix}.type");
         let store = reader.text(&kind).unwrap_or_default().to_ascii_uppercase();
         if !matches!(store.as_str(), "" | "JKS" | "PKCS12" | "PEM") {
-            reader.refuse(&kind, "allowed are JKS, PKCS12 and PEM; keytool -importkeystore converts others");
+            reader.refuse(&kind, "expected JKS, PKCS12 or PEM; keytool -importkeystore converts others");
         }
         let Some(file) = reader.text(&format!("{prefix}.location")) else { continue };
         tls.insert(file_key.to_owned(), file.into());
@@ -43,12 +43,12 @@ pub(super) fn translate(reader: &mut Reader<'_>) -> Value {
     for name in INLINE.iter().filter(|name| reader.settings.contains_key(**name)) {
         reader.refuse(
             name,
-            "certificates and keys can't stand in the file: write them to a PEM file and name it as \
+            "certificates and keys can't be inline: write them to a PEM file and name it as \
                              ssl.truststore.location or ssl.keystore.location",
         );
     }
     if reader.text("ssl.engine.factory.class").is_some_and(|class| !class.is_empty()) {
-        reader.refuse("ssl.engine.factory.class", "a class of others can't be used");
+        reader.refuse("ssl.engine.factory.class", "custom classes are not supported");
     }
     match reader
         .text("ssl.endpoint.identification.algorithm")
@@ -59,7 +59,7 @@ pub(super) fn translate(reader: &mut Reader<'_>) -> Value {
         Some("") => {
             tls.insert("verify_hostname".to_owned(), false.into());
         }
-        Some(_) => reader.refuse("ssl.endpoint.identification.algorithm", "allowed are https and nothing"),
+        Some(_) => reader.refuse("ssl.endpoint.identification.algorithm", "expected https or an empty value"),
     }
     Value::Object(tls)
 }

@@ -42,7 +42,7 @@ fn offset_syncs(reader: &mut Reader<'_>, draft: &mut Draft) {
     match reader.text(LOCATION).as_deref() {
         None | Some("source") => draft.set(reader, "offset_syncs", LOCATION, "source"),
         Some("target") => draft.set(reader, "offset_syncs", LOCATION, "target"),
-        Some(_) => reader.refuse(LOCATION, "allowed are source and target"),
+        Some(_) => reader.refuse(LOCATION, "expected source or target"),
     }
 }
 
@@ -70,7 +70,7 @@ pub(super) fn heartbeats_back(reader: &mut Reader<'_>, draft: &mut Draft) {
 pub(super) fn interval_ms(reader: &mut Reader<'_>, name: &str) -> Option<i64> {
     let seconds = reader.number(name)?;
     if seconds < 1 {
-        reader.refuse(name, "allowed is 1 and more");
+        reader.refuse(name, "expected at least 1");
         return None;
     }
     if seconds > LONGEST_SECONDS {

@@ -4,8 +4,8 @@ use super::Effect;
 
 const TUNING: &str = "it tunes Java's clients; Strait's bounds are under [limits] and clusters.ALIAS";
 const WORKER: &str = "it is for Connect workers; Strait runs without Kafka Connect";
-const FIXED: &str = "Strait has no choice there";
-const OTHER_MECHANISM: &str = "it belongs to a way of logging in that Strait does not have";
+const FIXED: &str = "it is not configurable in Strait";
+const OTHER_MECHANISM: &str = "it belongs to an authentication method that Strait lacks";
 
 /// Who a client is and how its stream is encrypted: the same for all clients of a cluster.
 const COMMON_TAKEN: &[&str] = &[

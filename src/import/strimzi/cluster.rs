@@ -82,7 +82,7 @@ impl Draft<'_> {
             let file = file.unwrap_or_else(|| "ca.crt".to_owned());
             if file.contains(['[', ']', '{', '}', ',', '\\']) {
                 let key = format!("{}.{KEY}", self.path);
-                self.report.refuse(&key, &file, "allowed are names of files, also with `*` and `?`");
+                self.report.refuse(&key, &file, "expected names of files, also with `*` and `?`");
             }
             files.extend(self.mounted(KEY, certificate, &file));
         }
@@ -110,7 +110,7 @@ impl Draft<'_> {
             }
             _ => {
                 let key = format!("{}.authentication.type", self.path);
-                self.report.refuse(&key, &kind, "allowed are tls, plain, scram-sha-256 and scram-sha-512");
+                self.report.refuse(&key, &kind, "expected tls, plain, scram-sha-256 or scram-sha-512");
                 false
             }
         }

@@ -211,7 +211,7 @@ impl Strait {
 
 impl Drop for Strait {
     fn drop(&mut self) {
-        // In good order, so that the next one need not wait until this one's hold on the flow has run out.
+        // In good order, so that the next one need not wait until this one's lease on the flow has expired.
         if self.child.is_some() && self.stop(STOP_LIMIT).is_err() {
             eprintln!("strait did not end after SIGTERM");
         }

@@ -152,7 +152,7 @@ fn pair(kind: Kind, name: &str, address: &str) -> [Application; 2] {
     })
 }
 
-/// Lets applications make their client anew, from the same address, where it does not find the other cluster itself.
+/// Lets applications recreate their client, from the same address, where it does not find the other cluster itself.
 fn renew(applications: &mut [(Kind, String, Application)]) {
     for (kind, address, application) in applications {
         if *kind != Kind::Java {

@@ -233,7 +233,7 @@ fn judge(counts: &Counts, target: &TargetGroup) -> (GroupState, String) {
         ),
         _ if outside == all => because(GroupState::NotCopied, "no partition of it is copied".to_owned()),
         TargetGroup::Active { state } => {
-            because(GroupState::ActiveAtTarget, format!("members are in it at the target ({state})"))
+            because(GroupState::ActiveAtTarget, format!("it has active members at the target ({state})"))
         }
         TargetGroup::OtherProtocol { protocol_type } => because(
             GroupState::OtherProtocol,
@@ -251,10 +251,9 @@ fn judge(counts: &Counts, target: &TargetGroup) -> (GroupState, String) {
                 "in {behind} partitions it is ahead of the copy: its offset at the target is the end of the copy"
             ),
         ),
-        TargetGroup::Idle { .. } if ahead > 0 => because(
-            GroupState::AheadAtTarget,
-            format!("in {ahead} partitions it is further on at the target"),
-        ),
+        TargetGroup::Idle { .. } if ahead > 0 => {
+            because(GroupState::AheadAtTarget, format!("in {ahead} partitions it is ahead at the target"))
+        }
         TargetGroup::Idle { .. } if rough > 0 => because(
             GroupState::Synced,
             format!(

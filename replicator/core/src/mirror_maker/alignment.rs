@@ -11,7 +11,7 @@ pub type Fingerprint = u64;
 pub enum Alignment {
     /// The copy ends with the record before this offset.
     At(i64),
-    /// It may end at several places, as its records are alike: this is the first of them, and up to so many records
+    /// It may end at several places, as its records are identical: this is the first of them, and up to so many records
     /// behind it are copied twice.
     Ambiguous { first: i64, repeated: u64 },
     /// Its last records are not in the source where they should be.

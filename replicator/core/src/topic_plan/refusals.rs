@@ -145,7 +145,7 @@ impl UnmadeChanges {
                 return false;
             }
             if unmade.writes == MOST_WRITES {
-                unmade.reason = "the target accepts the change and does not make it".to_owned();
+                unmade.reason = "the target accepted the change but did not apply it".to_owned();
                 unmade.until_ms = Some(now_ms + IGNORED_FOR_MS);
                 return false;
             }

@@ -3,7 +3,7 @@
 use super::key::{choice, keys};
 
 choice! {
-    /// The smallest thing that has series of its own.
+    /// Level of detail of the series.
     pub enum Detail {
         Flow = "flow",
         Topic = "topic",
@@ -15,7 +15,7 @@ keys! {
     /// What the daemon shows at `/metrics`.
     pub struct Metrics in "metrics." {
         "Metrics" {
-            /// The smallest thing that has series of its own. Each partition has 3: with thousands of them, `topic` makes
+            /// Level of detail of the series. Each partition has 3: with thousands of them, `topic` makes
             /// scrapes small, and `flow` has the same size for any number of topics.
             detail: Detail = Detail::Partition, example: "\"topic\"";
             /// Adds the metrics of MirrorMaker 2 under the names that dashboards of Strimzi expect. Each partition has 12,

@@ -153,7 +153,7 @@ impl Configuration {
             }
         }
         if flow.source == flow.target {
-            problems.push(problem(&format!("{key}.target"), &flow.target, "another cluster than source"));
+            problems.push(problem(&format!("{key}.target"), &flow.target, "a cluster other than source"));
         }
     }
 }

@@ -157,7 +157,7 @@ impl Control {
                     known.is_some_and(|known| known.state == StateName::Refused)
                 };
                 if let Some(other) = numbers.iter().find(|partition| !is_refused(partition)) {
-                    let allowed = format!("offsets, as partition {other} does not stand at a refused record");
+                    let allowed = format!("offsets, as partition {other} is not stopped at a refused record");
                     return Err(wrong("first_offset", "", &allowed));
                 }
                 numbers.into_iter().map(|partition| (partition, Asked::SkipRefused)).collect()

@@ -51,7 +51,7 @@ const FOLLOWED_CHANGES: usize = 64;
 pub(crate) enum ControlError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
-    #[error("there is a flow `{0}` already")]
+    #[error("flow `{0}` already exists")]
     Exists(String),
     #[error("{}", told(.0))]
     Settings(Vec<Problem>),
@@ -68,7 +68,7 @@ pub(crate) enum ControlError {
 fn told(problems: &[Problem]) -> String {
     let problems = problems.iter().map(|problem| {
         let Problem { key, value, allowed, .. } = problem;
-        format!("{key} = {value}: allowed is {allowed}")
+        format!("{key} = {value}: expected {allowed}")
     });
     problems.collect::<Vec<_>>().join("; ")
 }
@@ -172,7 +172,7 @@ impl Control {
             {
                 warn!(
                     flow = id,
-                    problems, "what was changed of the flow can't be used with this configuration"
+                    problems, "stored changes of the flow can't be used with this configuration"
                 );
             }
         }

@@ -47,9 +47,9 @@ impl Control {
         join_all(asked).await;
         if !dry_run {
             for key in &new_start {
-                warn!(key, "this key changed, and counts after a restart of the process");
+                warn!(key, "this key changed and takes effect after a restart");
             }
-            info!(changes = changes.len(), "configuration is read again");
+            info!(changes = changes.len(), "configuration reloaded");
             let mut known = self.known();
             // What the process began with stays until it starts anew.
             let Configuration { data_dir, instance, worker_group, http, metrics, .. } =
@@ -80,7 +80,7 @@ impl Control {
     /// As `reload`, for a signal: the log tells what is wrong.
     pub(crate) async fn reload_and_log(&self) {
         if let Err(error) = self.reload(None, false).await {
-            error!(%error, "the configuration is not read again, all flows continue as before");
+            error!(%error, "the configuration was not reloaded, all flows continue as before");
         }
     }
 }

@@ -24,7 +24,7 @@ pub(super) struct LiveFlow {
 /// Keys that can't be used.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LiveFlowError {
-    #[error("{} = {}: allowed is {}", .0.key, .0.value, .0.allowed)]
+    #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]
     Configuration(Problem),
     #[error(transparent)]
     Pattern(#[from] PatternError),

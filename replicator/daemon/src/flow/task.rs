@@ -98,7 +98,7 @@ async fn run(parts: ShardContext, shutdown: watch::Receiver<bool>) -> Ended {
             warn!(
                 flow = %parts.shard,
                 "a cluster did not answer within {STOP_LIMIT:?} of the stop: the last positions may not be written, and \
-                 another instance waits until this one's hold on the flow has run out"
+                 another instance waits until this one's lease on the flow has expired"
             );
             Ended::Stopped
         }
@@ -186,7 +186,7 @@ impl ShardContext {
     fn show_failure(&self, error: &StartError) {
         self.status.update_shard(&self.shard, |shard| shard.state = error.state());
         if let Some(error) = self.status.report(&self.shard, Subject::Start, error) {
-            warn!(flow = %self.shard, error, "flow can't start, retrying each {RESTART_BACKOFF:?}");
+            warn!(flow = %self.shard, error, "flow can't start, retrying every {RESTART_BACKOFF:?}");
         }
     }
 }
@@ -252,7 +252,7 @@ fn follow(shard: &Shard, live: &watch::Sender<Arc<LiveFlow>>, newest: &FlowSetti
             live.send_replace(Arc::new(changed));
         }
         Err(error) => {
-            warn!(flow = %shard, %error, "new settings can't be used, the flow continues with those of before")
+            warn!(flow = %shard, %error, "new settings can't be used, the flow keeps the previous ones")
         }
     }
 }

@@ -12,7 +12,7 @@ pub(super) fn collect(
 ) {
     let id = ("flow", flow);
     let is_moved = operation.is_some_and(|operation| operation.is_open(Side::Target));
-    let help = "1 while clients of the flow are to work at its target.";
+    let help = "1 while clients of the flow should use its target.";
     families.add("strait_failover_moved", help, Kind::Gauge, &[id], f64::from(u8::from(is_moved)));
     if let Some(operation) = operation {
         let labels = [id, ("kind", operation.kind.as_str()), ("state", operation.state.as_str())];

@@ -51,7 +51,7 @@ pub(super) async fn edit(
 }
 
 pub(super) fn not_allowed(key: &str, allowed: &str) -> Problem {
-    let detail = format!("{key}: allowed is {allowed}");
+    let detail = format!("{key}: expected {allowed}");
     Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "setting-not-allowed", "A value is not allowed", detail)
 }
 
@@ -70,7 +70,7 @@ pub(super) fn unchanged(error: &ControlError) -> Problem {
             (StatusCode::PRECONDITION_FAILED, "flow-changed", "The flow was changed meanwhile")
         }
         ControlError::Target { .. } | ControlError::Source { .. } => {
-            (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster did not do it")
+            (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed")
         }
     };
     Problem::new(status, kind, title, error.to_string())

@@ -209,7 +209,7 @@ struct AuditLog {
 /// Shows who changed what, when, from where and why
 #[utoipa::path(
     get, path = "/v1/audit", tag = "daemon",
-    responses((status = 200, description = "The last 1,000 calls that were not only reading.", body = AuditLog))
+    responses((status = 200, description = "The last 1,000 calls that may have changed something.", body = AuditLog))
 )]
 async fn list_audit_log(State(audit): State<strait_http::Audit>) -> Json<AuditLog> {
     Json(AuditLog { entries: audit.entries() })

@@ -32,7 +32,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         (status = 200, description = "The report.", body = Drill),
         (status = 202, description = "It takes longer; `Location` tells where to ask."),
         (status = 409, description = "A drill of the flow runs."),
-        (status = 502, description = "The target can't keep the report."),
+        (status = 502, description = "The target can't store the report."),
     )
 )]
 async fn rehearse(

@@ -59,7 +59,7 @@ async fn begin(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
         (status = 409, description = "Another operation runs, clients have moved already, or the flow is not ready."),
-        (status = 502, description = "The target can't keep the operation."),
+        (status = 502, description = "The target can't store the operation."),
     )
 )]
 async fn promote(
@@ -83,7 +83,7 @@ async fn promote(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
         (status = 409, description = "Another operation runs, or clients have moved already."),
-        (status = 502, description = "The target can't keep the operation."),
+        (status = 502, description = "The target can't store the operation."),
     )
 )]
 async fn failover(
@@ -106,7 +106,7 @@ async fn failover(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
         (status = 409, description = "Another operation runs, or clients have not moved."),
-        (status = 502, description = "The target can't keep the operation."),
+        (status = 502, description = "The target can't store the operation."),
     )
 )]
 async fn reverse(
@@ -130,7 +130,7 @@ async fn reverse(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
         (status = 409, description = "Another operation runs, or clients have not moved."),
-        (status = 502, description = "The target can't keep the operation."),
+        (status = 502, description = "The target can't store the operation."),
     )
 )]
 async fn failback(
@@ -163,7 +163,7 @@ async fn get_failover_operation(
     responses(
         (status = 200, description = "The operation begins.", body = Operation),
         (status = 409, description = "Nothing waits for an approval, or who approves asked for it."),
-        (status = 502, description = "The target can't keep the operation."),
+        (status = 502, description = "The target can't store the operation."),
     )
 )]
 async fn approve(
@@ -183,7 +183,7 @@ async fn approve(
     responses(
         (status = 202, description = "It is being aborted.", body = Operation),
         (status = 409, description = "It has ended, or clients may have moved."),
-        (status = 502, description = "The target can't keep the operation."),
+        (status = 502, description = "The target can't store the operation."),
     )
 )]
 async fn abort(

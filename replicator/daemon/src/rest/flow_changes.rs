@@ -32,7 +32,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         (status = 200, description = "What would be created.", body = Change),
         (status = 201, description = "The flow is created.", body = Change),
         (status = 409, description = "There is a flow between these clusters."),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn create_flow(
@@ -60,7 +60,7 @@ async fn create_flow(
     responses(
         (status = 200, description = "What changed.", body = Change),
         (status = 412, description = "The flow was changed meanwhile."),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn change_flow(
@@ -80,7 +80,7 @@ async fn change_flow(
     responses(
         (status = 200, description = "What is no longer copied.", body = Change),
         (status = 412, description = "The flow was changed meanwhile."),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn delete_flow(
@@ -97,7 +97,7 @@ async fn delete_flow(
     responses(
         (status = 200, description = "What changed.", body = Change),
         (status = 412, description = "The flow was changed meanwhile."),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn pause_flow(
@@ -114,7 +114,7 @@ async fn pause_flow(
     responses(
         (status = 200, description = "What changed.", body = Change),
         (status = 412, description = "The flow was changed meanwhile."),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn resume_flow(
@@ -133,9 +133,9 @@ pub(super) fn paused(is_paused: bool) -> Edit {
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/restart", tag = "flows", params(ChangeQuery), security(("token" = ["operator"])),
     responses(
-        (status = 200, description = "The flow starts anew, on all workers.", body = Change),
+        (status = 200, description = "The flow restarts, on all workers.", body = Change),
         (status = 412, description = "The flow was changed meanwhile."),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn restart_flow(

@@ -137,7 +137,7 @@ async fn translate_offsets(
             of_time(handle, direction, &names, &time).await.map_err(|error| refused(&id, &error))
         }
         _ => {
-            let detail = "one of offsets, groups, all_groups and time is to be given".to_owned();
+            let detail = "one of offsets, groups, all_groups and time is required".to_owned();
             return Err(Problem::new(StatusCode::BAD_REQUEST, "bad-question", "Bad question", detail));
         }
     };

@@ -85,7 +85,7 @@ impl Operations {
         work: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Response {
         let Some(number) = self.begin(kind) else {
-            let detail = format!("{MOST_RUNNING} operations run, no more are begun until one ends");
+            let detail = format!("{MOST_RUNNING} operations run, no more are started until one ends");
             return Problem::new(
                 StatusCode::TOO_MANY_REQUESTS,
                 "too-many-operations",

@@ -45,7 +45,7 @@ impl Partitions {
     request_body = Partitions,
     responses(
         (status = 200, description = "What changed.", body = Change),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn pause_topic(
@@ -65,7 +65,7 @@ async fn pause_topic(
     request_body = Partitions,
     responses(
         (status = 200, description = "What changed.", body = Change),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn resume_topic(
@@ -113,9 +113,9 @@ async fn edit_partitions(
     changed.map(|partitions| Json(ChangedPartitions { partitions })).map_err(|error| unchanged(&error))
 }
 
-/// Lets a topic go on at other offsets
+/// Resets a topic to other offsets
 ///
-/// Records behind an earlier offset are copied once more, and follow those that are at the target. Records before a later offset are not
+/// Records after an earlier offset are copied once more, and follow those that are at the target. Records before a later offset are not
 /// copied, and are in the ledger.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/topics/{topic}/reset", tag = "topics", params(ChangeQuery),
@@ -172,7 +172,7 @@ async fn skip_records(
     Json(skip): Json<Skip>,
 ) -> Result<Json<ChangedPartitions>, Problem> {
     if asked.0.author.reason.trim().is_empty() && !asked.0.dry_run {
-        return Err(not_allowed("reason", "a text, as records are left out"));
+        return Err(not_allowed("reason", "a reason, since records are skipped"));
     }
     let range = match (skip.first_offset, skip.last_offset) {
         (Some(first), last) => Some((first, last.unwrap_or(first))),

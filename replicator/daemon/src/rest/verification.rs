@@ -96,7 +96,7 @@ struct DifferingRecord {
     responses(
         (status = 201, description = "It runs; `Location` shows how far it is.", body = Verification),
         (status = 409, description = "Another verification of the flow is running."),
-        (status = 502, description = "The target can't keep it."),
+        (status = 502, description = "The target can't store it."),
     )
 )]
 async fn verify_flow(
@@ -151,7 +151,7 @@ async fn get_verification(
     security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The verification.", body = Verification),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn pause_verification(
@@ -167,7 +167,7 @@ async fn pause_verification(
     security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The verification.", body = Verification),
-        (status = 502, description = "The target can't keep the change."),
+        (status = 502, description = "The target can't store the change."),
     )
 )]
 async fn resume_verification(
@@ -187,7 +187,7 @@ fn refused(error: VerifyError) -> Problem {
         }
         VerifyError::Busy(_) => (StatusCode::CONFLICT, "verification-running", "A verification is running"),
         VerifyError::TooMuch => (StatusCode::TOO_MANY_REQUESTS, "too-many-verifications", "Too much at once"),
-        _ => (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster did not do it"),
+        _ => (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed"),
     };
     Problem::new(status, kind, title, error.to_string())
 }

@@ -122,7 +122,7 @@ async fn drain_worker(
 
 fn failed(target: &str, error: &dyn std::fmt::Display) -> Problem {
     let detail = format!("target {target}: {error}");
-    Problem::new(StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster did not do it", detail)
+    Problem::new(StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed", detail)
 }
 
 /// All members of all groups that this daemon is in, with the state topics beside them.

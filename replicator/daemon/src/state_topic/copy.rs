@@ -17,12 +17,12 @@ impl StateTopic {
     pub(super) fn first_view(&self, topic_id: Uuid) -> StateView {
         let copy = self.copy(topic_id).map(|(store, topic)| store.load(&topic)).transpose();
         let copy = copy.unwrap_or_else(|error| {
-            warn!(%error, "the copy of the state topic can't be read, all of the topic is");
+            warn!(%error, "the copy of the state topic can't be read, reading the whole topic");
             None
         });
         match copy.flatten() {
             Some((state, progress)) => {
-                debug!(topic = self.name(), ?progress, "the topic is read behind its copy");
+                debug!(topic = self.name(), ?progress, "reading the topic from the end of its cache");
                 StateView::copied(topic_id, state, progress)
             }
             None => StateView::new(topic_id),
@@ -52,8 +52,8 @@ impl StateTopic {
         let caught_up = self.catch_up(&mut view, Isolation::Committed);
         match tokio::time::timeout(REFRESH_LIMIT, caught_up).await {
             Ok(Ok(())) => self.keep_copy(&view),
-            Ok(Err(error)) => debug!(%error, "the copy of the state topic is not brought up to date"),
-            Err(_) => debug!("the copy of the state topic is not brought up to date in time"),
+            Ok(Err(error)) => debug!(%error, "the copy of the state topic was not updated"),
+            Err(_) => debug!("the copy of the state topic was not updated in time"),
         }
     }
 

@@ -317,7 +317,7 @@ fn apply(
             Err(error) if error.is_of_newer_strait() => return Err(wrong(error)),
             Err(error) => {
                 let partition = STATE_PARTITION;
-                error!(topic, partition, offset, ?key, %error, "a record of the state topic can't be read, the one before it counts");
+                error!(topic, partition, offset, ?key, %error, "a record of the state topic can't be read, using the previous one");
                 view.unreadable.insert(key, (offset, error));
             }
         }
@@ -330,11 +330,11 @@ impl StateView {
     fn leave_out(&mut self, topic: &str, offset: i64) {
         if self.foreign < SAID_RECORDS {
             let partition = STATE_PARTITION;
-            warn!(topic, partition, offset, "a record's key is not ours, it is left out");
+            warn!(topic, partition, offset, "skipping a record with an unknown key");
         }
         self.foreign = self.foreign.saturating_add(1);
         if self.foreign == SAID_RECORDS {
-            warn!(topic, "more records that are not ours are left out and not named");
+            warn!(topic, "further records with unknown keys are skipped unlogged");
         }
     }
 }

@@ -73,7 +73,7 @@ impl StateTopic {
             let (partition, records) = (STATE_PARTITION, lost.len());
             warn!(
                 topic = self.name(),
-                partition, records, has_gap, "the topic was recreated, it gets what a copy of it knows"
+                partition, records, has_gap, "the topic was recreated, restoring it from the cache"
             );
             self.write(lost).await?;
         }

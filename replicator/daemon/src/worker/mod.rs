@@ -156,7 +156,7 @@ impl Worker<'_> {
         let (group, instance) = (&self.parts.group, &self.parts.instance);
         if self.generation >= 0 {
             let shares = self.shares.wanted().len();
-            warn!(%group, %instance, shares, %error, "fenced: the group went on without this worker, its shares are dropped");
+            warn!(%group, %instance, shares, %error, "fenced: the group rebalanced without this worker, dropping its shards");
         }
         self.generation = -1;
         self.shares.want(BTreeSet::new());
@@ -234,7 +234,7 @@ impl Worker<'_> {
             self.show();
             tick += 1;
         }
-        Ok("it is asked to give up its shares, or no longer")
+        Ok("the worker was drained or resumed")
     }
 
     fn show(&self) {
@@ -286,7 +286,7 @@ fn is_final(error: &ClientError) -> bool {
 fn assignments(members: Vec<(String, Bytes)>) -> Vec<(String, Bytes)> {
     let described = members.into_iter().map(|(id, metadata)| {
         let member = Member::decode(&metadata).unwrap_or_else(|error| {
-            warn!(member = id, %error, "a worker can't be understood, it gets no shares");
+            warn!(member = id, %error, "a worker sent invalid metadata, it gets no shards");
             Member::default()
         });
         (id, member)

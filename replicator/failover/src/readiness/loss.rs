@@ -108,7 +108,7 @@ fn of_group(group: &GroupFacts, synced_at_ms: i64, until_ms: i64) -> Option<Grou
             GroupReplay { group: group.id.clone(), records: Some(records), reason }
         }
         GroupState::AheadAtTarget => {
-            let reason = "it is further on at the target: it would skip records".to_owned();
+            let reason = "it is ahead at the target: it would skip records".to_owned();
             GroupReplay { group: group.id.clone(), records: Some(0), reason }
         }
         GroupState::ActiveAtTarget => unknown("it has members at the target, and their offsets count"),

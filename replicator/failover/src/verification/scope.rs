@@ -29,7 +29,7 @@ pub struct Scope {
 
 /// A value of a scope that is not allowed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{key} is `{value}`: allowed is {allowed}")]
+#[error("{key} is `{value}`: expected {allowed}")]
 pub struct ScopeError {
     pub key: &'static str,
     pub value: String,

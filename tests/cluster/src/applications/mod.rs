@@ -1,5 +1,5 @@
 //! Applications that move from one cluster to another, as those of users do: producers of numbered records and consumers of a
-//! group, with Kafka's own Java client, librdkafka or franz-go. They make their client anew, from the next of their bootstrap
+//! group, with Kafka's own Java client, librdkafka or franz-go. They recreate their client, from the next of their bootstrap
 //! addresses, when writes are denied, when the cluster is gone, and when they are told to.
 
 mod comparison;

@@ -107,7 +107,7 @@ fn connector(bridge: &Bridge, folder: &Path) {
         "topics": "stock",
     }});
     fs::write(&file, connector.to_string()).expect("written");
-    let said = "aligned on the target's end, 150 offsets behind what was stored";
+    let said = "aligned on the target's end, 150 offsets after what was stored";
     assert_eq!(dry_run(&file), row("old-mirror", 49, said));
 }
 

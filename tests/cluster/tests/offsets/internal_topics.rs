@@ -197,7 +197,7 @@ impl Room {
     fn garbage_while_running(&mut self) {
         let before = self.logged();
         self.litter(&[STATE, MAP, CHECKPOINTS, "heartbeats"]);
-        self.wait_said(before, &["is not ours", STATE, "partition=0", "offset="]);
+        self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
         self.assert_goes_on();
     }
 
@@ -207,9 +207,9 @@ impl Room {
         self.strait.delete_data().expect("deleted");
         let before = self.logged();
         self.strait.restart().expect("started");
-        self.wait_said(before, &["is not ours", STATE, "partition=0", "offset="]);
+        self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
         self.wait_said(before, &["can't be read", MAP, "offset "]);
-        self.wait_said(before, &["no checkpoint", CHECKPOINTS, "offset="]);
+        self.wait_said(before, &["not a checkpoint", CHECKPOINTS, "offset="]);
         self.assert_goes_on();
     }
 

@@ -37,8 +37,8 @@ const STATES: [(&str, &str, &str); 7] = [
     ("absent", "synced", ""),
     ("behind", "synced", ""),
     ("null-at-target", "synced", ""),
-    ("active", "active_at_target", "members are in it at the target (Stable)"),
-    ("ahead", "ahead_at_target", "in 1 partitions it is further on at the target"),
+    ("active", "active_at_target", "it has active members at the target (Stable)"),
+    ("ahead", "ahead_at_target", "in 1 partitions it is ahead at the target"),
     ("null-at-source", "no_offset", "in 1 partitions it committed that it has no offset"),
 ];
 

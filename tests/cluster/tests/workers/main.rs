@@ -95,7 +95,7 @@ fn workers_share_a_flow() {
     println!("one of three workers stopped, all partitions are copied again after {taken:.1?}");
     thread::sleep(Duration::from_secs(settings::number("STRAIT_STOPPED_SECONDS", 0)));
     second.resume().expect("awake");
-    second.wait_log("fenced: the group went on without this worker", SOON).expect("fenced");
+    second.wait_log("fenced: the group rebalanced without this worker", SOON).expect("fenced");
     second.wait_log("fenced: another instance took the flow over", SOON).expect("fenced");
     team.wait_shares(&mut first, &["a", "b", "c"]);
 

@@ -32,7 +32,7 @@ pub enum ChunkError {
     Truncated { at: usize },
     #[error("kind {kind} of a chunk is not known, a newer Strait wrote it")]
     UnknownKind { kind: u8 },
-    #[error("a chunk's numbers do not go together at byte {at}")]
+    #[error("inconsistent offset map chunk at byte {at}")]
     Inconsistent { at: usize },
 }
 

@@ -26,7 +26,7 @@ impl Typed for RateLimitHours {
 
 /// A text that is no time of the day.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{0}` are no hours: allowed is `08:00-18:00`, from 00:00 to 24:00")]
+#[error("invalid time range `{0}`: expected `08:00-18:00`, from 00:00 to 24:00")]
 pub struct HoursError(String);
 
 impl RateLimitHours {

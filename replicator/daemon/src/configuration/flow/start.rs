@@ -26,7 +26,7 @@ impl Typed for BTreeMap<String, Start> {
 
 /// A text that is no start.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{value}` is no initial offset: allowed are earliest, latest, and a time as 2026-11-23T18:00:00Z")]
+#[error("invalid initial offset `{value}`: expected earliest, latest, or a time as 2026-11-23T18:00:00Z")]
 pub struct StartError {
     value: String,
 }

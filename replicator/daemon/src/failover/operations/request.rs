@@ -57,7 +57,7 @@ pub(crate) enum OperationError {
     NotMoved { flow: String, kind: OperationKind },
     #[error("not ready: {0}; `force` begins all the same")]
     NotReady(String),
-    #[error("{key} = {value}: allowed is {allowed}")]
+    #[error("{key} = {value}: expected {allowed}")]
     Option { key: &'static str, value: u64, allowed: &'static str },
     #[error("flow {0} has no operation")]
     None(String),

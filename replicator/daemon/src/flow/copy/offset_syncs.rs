@@ -16,7 +16,7 @@ use crate::last_failure::LastFailure;
 const INTERVAL_TICKS: u64 = 2;
 /// Syncs in one write; the other partitions follow in the next.
 const AT_ONCE: usize = 2_000;
-/// Ticks until a topic that was not allowed is tried again.
+/// Ticks until a topic that was refused is tried again.
 const REFUSED_TICKS: u64 = 60_000 / (TICK.as_millis() as u64);
 
 /// Syncs on their way.

@@ -109,7 +109,7 @@ impl GroupTask {
             };
             match refused {
                 Some((partition, error)) => {
-                    debug!(flow = %self.context.flow.id(), group = id, ?partition, %error, "target does not take a group's offsets");
+                    debug!(flow = %self.context.flow.id(), group = id, ?partition, %error, "the target refuses a group's offsets");
                     refuse(outcome, partition.as_ref(), &error);
                 }
                 None => settle(outcome),
@@ -146,7 +146,7 @@ fn refuse(outcome: &mut GroupOutcome, partition: Option<&TopicPartition>, error:
     ];
     if has_members.contains(&error.code) {
         outcome.state = GroupState::ActiveAtTarget;
-        outcome.reason = format!("members are in it at the target ({})", error.code);
+        outcome.reason = format!("it has active members at the target ({})", error.code);
         return;
     }
     outcome.state = GroupState::Failed;

@@ -203,6 +203,6 @@ impl GroupTask {
 pub(super) enum GroupTaskError {
     #[error(transparent)]
     Pattern(#[from] PatternError),
-    #[error("{} = {}: allowed is {}", .0.key, .0.value, .0.allowed)]
+    #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]
     Configuration(Problem),
 }

@@ -151,7 +151,7 @@ async fn read(topic: &InternalTopic) -> Result<CheckpointLog, InternalTopicError
             Ok(()) => {}
             Err(error) => {
                 if malformed == 0 {
-                    warn!(topic = topic.name, offset = record.offset, %error, "a record is no checkpoint and is left out");
+                    warn!(topic = topic.name, offset = record.offset, %error, "skipping a record that is not a checkpoint");
                 }
                 malformed += 1;
             }
@@ -159,7 +159,7 @@ async fn read(topic: &InternalTopic) -> Result<CheckpointLog, InternalTopicError
     });
     taken.await?;
     if malformed > 1 {
-        warn!(topic = topic.name, malformed, "records are no checkpoints and are left out");
+        warn!(topic = topic.name, malformed, "skipping records that are not checkpoints");
     }
     Ok(log)
 }

@@ -249,7 +249,7 @@ impl Ownership {
         let Claim { shard, owner, .. } = &*self.claim;
         let released = Owner { instance: String::new(), generation: owner.generation + 1 };
         if let Err(error) = self.state.write(vec![owner_record(shard, &released)]).await {
-            warn!(flow = %shard, %error, "ownership is not given back, another instance waits until it has ended");
+            warn!(flow = %shard, %error, "the lease was not released, another instance waits until it expires");
         }
     }
 }

@@ -89,7 +89,7 @@ impl Planner {
         let flow = self.context.flow.id();
         match error {
             Some(error) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
-                self.refuse_topic(name, format!("the target does not make {name}: {error}"));
+                self.refuse_topic(name, format!("the target can't create {name}: {error}"));
                 false
             }
             Some(_) => true,
@@ -114,12 +114,15 @@ impl Planner {
             for (topic, result) in results {
                 match result {
                     Ok(()) => {
-                        info!(flow = %self.context.flow.id(), topic, "remote topic is widened");
+                        info!(flow = %self.context.flow.id(), topic, "partitions added to remote topic");
                         self.refused.remove(&topic);
                         widened.push(topic);
                     }
                     Err(error) => {
-                        self.refuse_topic(&topic, format!("the target does not widen {topic}: {error}"));
+                        self.refuse_topic(
+                            &topic,
+                            format!("the target can't add partitions to {topic}: {error}"),
+                        );
                     }
                 }
             }

@@ -124,7 +124,7 @@ impl Planner {
             Ok(CopyEnd::Nothing { said }) => {
                 warn!(
                     flow,
-                    topic, partition, said, "the remote partition is not empty, and the copy begins anew"
+                    topic, partition, said, "the remote partition is not empty, and the copy starts over"
                 );
                 Ok(None)
             }
@@ -134,7 +134,7 @@ impl Planner {
             }
             Ok(CopyEnd::Hidden { from }) => Err(PartitionState::BehindTransaction { first_offset: from }),
             Err(error) if error.is_unauthorized() && self.context.flow.delivery == Delivery::AtLeastOnce => {
-                warn!(flow, topic, partition, %error, "the remote partition can't be read: what it holds may come twice");
+                warn!(flow, topic, partition, %error, "the remote partition can't be read: its records may be duplicated");
                 Ok(None)
             }
             Err(error) => Err(PartitionState::Unreachable { detail: error.to_string() }),

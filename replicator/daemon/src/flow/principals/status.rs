@@ -67,7 +67,7 @@ impl<K: Kind> PrincipalTask<K> {
     fn say(&mut self, reason: Option<String>) {
         if let Some(reason) = reason.as_ref().filter(|reason| self.said.as_ref() != Some(reason)) {
             let flow = &self.context.rules.flow;
-            warn!(flow, reason, "{} can't be brought in line, retrying", K::WHAT);
+            warn!(flow, reason, "{} can't be synced, retrying", K::WHAT);
         }
         self.said = reason;
     }

@@ -24,7 +24,7 @@ pub(super) enum StartError {
     Settings(Unreadable),
     #[error(transparent)]
     Groups(#[from] GroupTaskError),
-    #[error("{} = {}: allowed is {}", .0.key, .0.value, .0.allowed)]
+    #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]
     Configuration(configuration::Problem),
     #[error("MirrorMaker 2's positions: {0}")]
     TakeOver(#[from] TakeOverError),

@@ -61,7 +61,7 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
             format!("`strait flow group {flow} {id}` has each offset"),
         ),
         GroupState::AheadAtTarget => findings.warning(
-            format!("group {id} is further on at the target{because}: it would skip records"),
+            format!("group {id} is ahead at the target{because}: it would skip records"),
             "reset its offsets at the target by `strait group reset` if it did not read there",
         ),
         GroupState::OtherProtocol => findings.warning(

@@ -37,7 +37,7 @@ pub enum TakeOverError {
         "{topic}-{partition} has an open transaction at offset {offset}, and only its end tells how far MirrorMaker 2 copied"
     )]
     OpenTransaction { topic: String, partition: i32, offset: i64 },
-    #[error("{} = {}: allowed is {}", .0.key, .0.value, .0.allowed)]
+    #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]
     Configuration(Problem),
     #[error(transparent)]
     Pattern(#[from] strait_replicator_core::selection::PatternError),
@@ -143,7 +143,7 @@ impl TakeOver {
         match alignment {
             Alignment::At(offset) => return found(offset, said_of(offset, last_copied)),
             Alignment::Ambiguous { first, repeated } => {
-                return found(first, format!("records are alike: up to {repeated} may be copied twice"));
+                return found(first, format!("records are identical: up to {repeated} may be copied twice"));
             }
             Alignment::NotFound => {}
         }
@@ -227,7 +227,7 @@ fn said_of(offset: i64, last_copied: Option<i64>) -> String {
         None => "nothing was stored: aligned on the target's end".to_owned(),
         Some(0) => String::new(),
         Some(further) if further > 0 => {
-            format!("aligned on the target's end, {further} offsets behind what was stored")
+            format!("aligned on the target's end, {further} offsets after what was stored")
         }
         Some(less) => format!("aligned on the target's end, {} offsets before what was stored", -less),
     }
@@ -261,7 +261,7 @@ async fn positions(
                 Err(error) => {
                     if malformed == 0 {
                         let (topic, partition) = (&reader.topic, reader.partition);
-                        warn!(topic, partition, offset = record.offset, %error, "a record is no position and is left out");
+                        warn!(topic, partition, offset = record.offset, %error, "skipping a record that is not a position");
                     }
                     malformed += 1;
                 }

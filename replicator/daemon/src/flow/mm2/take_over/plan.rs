@@ -66,7 +66,7 @@ pub async fn plan(
                     (Some((source_offset, target_offset)), said)
                 }
                 CopyEnd::Nothing { said } => (None, format!("{said}: begins as configured")),
-                CopyEnd::Unclear { said } => (None, format!("{said}: it is not begun")),
+                CopyEnd::Unclear { said } => (None, format!("{said}: not started")),
                 CopyEnd::Hidden { from } => {
                     let said = "begins when the transaction has ended that is open at the target";
                     (None, format!("{said} from offset {from} on"))

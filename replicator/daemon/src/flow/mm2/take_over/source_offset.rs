@@ -20,9 +20,9 @@ pub(in crate::flow) struct SourceOffset {
 /// Why a record is no position.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::flow) enum SourceOffsetError {
-    #[error("the key is no JSON: {0}")]
+    #[error("the key is not JSON: {0}")]
     Key(serde_json::Error),
-    #[error("the value is no JSON: {0}")]
+    #[error("the value is not JSON: {0}")]
     Value(serde_json::Error),
     #[error("the key is not [CONNECTOR, PARTITION]")]
     KeyForm,
