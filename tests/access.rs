@@ -10,6 +10,10 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
+mod support {
+    pub(crate) mod server;
+}
+
 const LIMIT: Duration = Duration::from_secs(20);
 /// Secrets of callers in ascending order of their roles, and a password of a cluster.
 const SECRETS: [&str; 4] = ["canary-viewer", "canary-operator", "canary-admin", "canary-password"];
@@ -260,4 +264,47 @@ fn https_takes_tokens_and_client_certificates() {
         refused.starts_with("HTTP/1.1 403") && refused.contains("CN=alice,O=Example has viewer"),
         "{refused}"
     );
+}
+
+#[test]
+fn metrics_are_pushed_with_the_current_secret_which_is_never_logged() {
+    let (address, asked) = support::server::serve(|[_, head, _]| match head.contains("Bearer canary-new") {
+        true => ("200 OK".to_owned(), "{}".to_owned()),
+        false => ("401 Unauthorized".to_owned(), head.clone()),
+    });
+    let metrics = format!(
+        "[metrics]\notlp_endpoint = 'http://{address}'\notlp_interval_ms = 200\n\
+         otlp_headers_file = '{{folder}}/headers'\notlp_resource_attributes = ['service.instance.id=one']"
+    );
+    let daemon =
+        Daemon::start(&metrics, &[("headers", "\u{feff}Authorization: Bearer canary-old\r\n".into())]);
+    let [line, head, body] = asked.recv_timeout(LIMIT).expect("an export");
+    assert_eq!(line, "POST /v1/metrics");
+    assert!(head.contains("Bearer canary-old") && head.contains("application/json"), "{head}");
+    for expected in ["strait_flow_state", r#"{"stringValue":"strait"}"#, r#"{"stringValue":"one"}"#] {
+        assert!(body.contains(expected), "{expected}: {body}");
+    }
+    until("a warning", || daemon.log().contains("the receiver answers 401").then_some(()));
+    fs::write(daemon.folder.path().join("headers"), "Authorization: Bearer canary-new").expect("written");
+    until("an accepted export", || daemon.log().contains("OTLP export works again").then_some(()));
+    assert!(!daemon.log().contains("canary"), "{}", daemon.log());
+}
+
+#[test]
+fn a_broker_pushes_metrics_and_refuses_a_password_in_the_url() {
+    let (address, asked) = support::server::serve(|_| ("200 OK".to_owned(), String::new()));
+    let folder = tempfile::tempdir().expect("a folder");
+    let broker = |endpoint: String| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
+        command.args(["broker", "--listen", "127.0.0.1:0", "--for", "60s", "--otlp-endpoint", &endpoint]);
+        command.arg("--data").arg(folder.path()).stdout(Stdio::null());
+        command
+    };
+    let refused = broker(format!("http://user:canary@{address}")).output().expect("it runs");
+    let said = String::from_utf8_lossy(&refused.stderr);
+    assert!(refused.status.code() == Some(2) && said.contains("--otlp-endpoint ***: expected"), "{said}");
+    let process = broker(format!("http://{address}")).stderr(Stdio::null()).spawn().expect("it starts");
+    let _broker = Daemon { process, folder };
+    let [_, _, body] = asked.recv_timeout(LIMIT).expect("an export");
+    assert!(body.contains("strait_broker_requests_total") && body.contains("strait-broker"), "{body}");
 }

@@ -16,10 +16,13 @@ mod health;
 mod metrics;
 // Version, CPU and memory.
 mod process;
+// Metrics pushed to an OpenTelemetry receiver.
+mod otlp;
 
 pub use access::{Access, AccessError, AccessSettings, Audit, AuditEntry, Caller, Need, Role};
 pub use health::health;
 pub use metrics::{Families, Kind, metrics};
+pub use otlp::{OtlpError, OtlpExporter, OtlpSettings};
 pub use problem::Problem;
 pub use process::register;
 pub use reload::Source;

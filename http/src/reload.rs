@@ -32,6 +32,11 @@ impl<T: 'static> Source<T> {
         Source { files: self.files, read: Arc::new(move || read().and_then(&next)) }
     }
 
+    /// The value as it is in the files now. Blocks.
+    pub(crate) fn read(&self) -> Result<T, String> {
+        (self.read)()
+    }
+
     /// What shows that a file was changed or replaced. None: it can't be seen.
     fn fingerprints(&self) -> Vec<Option<Fingerprint>> {
         let fingerprint = |file: &PathBuf| {
@@ -64,7 +69,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
     pub(crate) fn new(name: &'static str, source: Source<T>) -> Result<Self, String> {
         // Taken first: what changes while it is read is seen at the next look.
         let seen = source.fingerprints();
-        let value = Arc::new((source.read)()?);
+        let value = Arc::new(source.read()?);
         Ok(Self { name, source, state: Mutex::new(State { value, seen, looked: Instant::now() }) })
     }
 

@@ -1,5 +1,7 @@
 //! `strait broker`: one Kafka-compatible broker in the foreground.
 
+// Options of the OpenTelemetry export.
+mod otlp;
 // Kafka's keys, from its file or its variables, and values that stand elsewhere.
 mod providers;
 mod server_properties;
@@ -47,6 +49,8 @@ pub(crate) struct Arguments {
     /// Level of detail of metrics.
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t = Detail::Topic)]
     metrics_detail: Detail,
+    #[command(flatten)]
+    otlp: otlp::OtlpArguments,
     /// Kafka's `server.properties`; the options above take precedence.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
@@ -96,6 +100,7 @@ fn settings(arguments: &Arguments) -> Result<Settings, Failure> {
         Detail::Topic => MetricsDetail::Topic,
         Detail::Partition => MetricsDetail::Partition,
     });
+    settings = arguments.otlp.apply(settings)?;
     if let Some(path) = &arguments.config {
         server_properties::read(path, &mut settings, arguments.listen.is_some())?;
     }

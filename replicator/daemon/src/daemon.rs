@@ -15,7 +15,7 @@ use tracing::{error, info, warn};
 
 use crate::clock::unix_ms;
 use crate::configuration::Configuration;
-use crate::control::{Common, Control, Parts, Reload, run_all};
+use crate::control::{Common, Control, Parts, Reload, run_all, told};
 use crate::failover::{Failover, FailoverContext};
 use crate::flow::monitor;
 use crate::flow::{Ended, FlowRegistry, MonitorContext, OwnerLiveness};
@@ -83,6 +83,8 @@ pub async fn run_with(
     let (flows, workers, instance) =
         (FlowRegistry::default(), WorkerRegistry::default(), instance_of(&configuration));
     let metrics = configuration.metrics.clone();
+    let exporter =
+        metrics.otlp_exporter().map_err(|problem| DaemonError::Metrics { reason: told(&[problem]) })?;
     if metrics.mirror_maker_names {
         status.sample();
     }
@@ -105,7 +107,7 @@ pub async fn run_with(
         status: status.clone(),
         workers: workers.clone(),
         store,
-        instance,
+        instance: instance.clone(),
         stopped: stopped.clone(),
         running: BTreeSet::new(),
         followed: BTreeMap::new(),
@@ -116,6 +118,8 @@ pub async fn run_with(
     supervisor.start_missing()?;
     let registry = metrics::registry(&status, &failover, metrics)
         .map_err(|error| DaemonError::Metrics { reason: error.to_string() })?;
+    let _exporting = exporter
+        .map(|exporter| AbortOnDrop(tokio::spawn(exporter.run(registry.clone(), "strait", instance))));
     let mut http_stopped = stopped.clone();
     let connect = has_connect.then(|| rest::connect_by(control.clone(), status.clone(), listen.clone()));
     let sources = rest::Sources {
@@ -185,9 +189,9 @@ struct Supervisor {
 }
 
 /// A task that ends with its owner.
-struct AbortOnDrop(tokio::task::JoinHandle<()>);
+struct AbortOnDrop<T = ()>(tokio::task::JoinHandle<T>);
 
-impl Drop for AbortOnDrop {
+impl<T> Drop for AbortOnDrop<T> {
     fn drop(&mut self) {
         self.0.abort();
     }

@@ -99,6 +99,7 @@ pub async fn run_on(
     let mut acceptors = accept(listeners, &node, &limiter);
     let served = tokio::select! {
         served = serve_http(http, &node, &limiter) => served,
+        Err(error) = metrics::export(&node, &limiter) => Err(error.into()),
         () = stop => Ok(()),
     };
     // Those that wait for a request end at once, the others when they have answered.

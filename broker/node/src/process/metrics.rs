@@ -32,6 +32,17 @@ pub(crate) fn registry(
     Ok(registry)
 }
 
+/// Pushes metrics by OTLP until the broker stops; returns at once if that is not configured.
+pub(crate) async fn export(
+    node: &Arc<Node>,
+    limiter: &Arc<ConnectionLimiter>,
+) -> Result<(), prometheus::Error> {
+    let Some(exporter) = node.settings.otlp.clone() else { return Ok(()) };
+    let instance = format!("{}@{}", node.settings.node_id(), node.cluster_id);
+    let registry = registry(node, limiter)?;
+    match exporter.run(registry, "strait-broker", instance).await {}
+}
+
 fn requests(node: &Node, families: &mut Families) {
     for served in SERVED {
         let count = node.requests.get(served.key) as f64;

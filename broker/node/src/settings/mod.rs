@@ -83,6 +83,7 @@ pub struct Settings {
     pub(crate) listen: String,
     pub(crate) http: Option<String>,
     pub(crate) metrics_detail: MetricsDetail,
+    pub(crate) otlp: Option<strait_http::OtlpExporter>,
     /// As given, by Kafka's names; each was checked.
     given: Values,
     /// The same with what was changed while the broker runs.
@@ -100,6 +101,7 @@ impl Clone for Settings {
             listen: self.listen.clone(),
             http: self.http.clone(),
             metrics_detail: self.metrics_detail,
+            otlp: self.otlp.clone(),
             given: self.given.clone(),
             in_force: RwLock::new(self.in_force()),
             changed: Notify::new(),
@@ -114,7 +116,7 @@ impl Settings {
         let in_force = BrokerConfigs { given: given.clone(), ..BrokerConfigs::default() };
         let in_force = RwLock::new(Arc::new(in_force));
         let metrics_detail = MetricsDetail::default();
-        Self { data, listen, http: None, metrics_detail, given, in_force, changed: Notify::new() }
+        Self { data, listen, http: None, metrics_detail, otlp: None, given, in_force, changed: Notify::new() }
     }
 
     /// Serves health and metrics on `listen` (`host:port`).
@@ -126,6 +128,12 @@ impl Settings {
     /// The smallest thing that has metrics of its own.
     pub fn with_metrics_detail(mut self, detail: MetricsDetail) -> Self {
         self.metrics_detail = detail;
+        self
+    }
+
+    /// Pushes metrics to an OpenTelemetry receiver.
+    pub fn with_otlp(mut self, exporter: strait_http::OtlpExporter) -> Self {
+        self.otlp = Some(exporter);
         self
     }
 

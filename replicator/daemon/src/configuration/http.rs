@@ -75,17 +75,20 @@ choice! {
     }
 }
 
+/// The text of a file with secrets, in any encoding.
+pub(super) fn secret_file(file: PathBuf) -> Source<String> {
+    let secret = SecretSource::File(file.clone());
+    let read = move || secret.read().map(|text| text.expose().to_owned());
+    Source::new(vec![file], move || read().map_err(|error| error.to_string()))
+}
+
 impl Http {
     /// What decides who may call.
     pub(crate) fn access(&self) -> AccessSettings {
         AccessSettings {
             listen: self.listen.clone(),
             allowed_hosts: self.allowed_hosts.clone(),
-            tokens: self.tokens_file.clone().map(|file| {
-                let secret = SecretSource::File(file.clone());
-                let read = move || secret.read().map(|text| text.expose().to_owned());
-                Source::new(vec![file], move || read().map_err(|error| error.to_string()))
-            }),
+            tokens: self.tokens_file.clone().map(secret_file),
             certificates: self
                 .tls
                 .clone()

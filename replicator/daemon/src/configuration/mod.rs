@@ -120,6 +120,7 @@ impl Configuration {
     pub fn validate(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         self.http.validate(&mut problems);
+        problems.extend(self.metrics.otlp_exporter().err());
         for (alias, cluster) in &self.clusters {
             cluster.validate(&format!("clusters.{alias}"), &mut problems);
         }

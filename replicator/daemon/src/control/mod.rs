@@ -65,7 +65,8 @@ pub(crate) enum ControlError {
     Source { alias: String, reason: String },
 }
 
-fn told(problems: &[Problem]) -> String {
+/// Problems as one line.
+pub(crate) fn told(problems: &[Problem]) -> String {
     let problems = problems.iter().map(|problem| {
         let Problem { key, value, allowed, .. } = problem;
         format!("{key} = {value}: expected {allowed}")

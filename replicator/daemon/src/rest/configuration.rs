@@ -101,6 +101,7 @@ async fn get_configuration(State(control): State<Control>) -> Json<Settings> {
     if let Some(tls) = &configuration.http.tls {
         add("http.tls", tls.values());
     }
+    add("metrics", configuration.metrics.values());
     add("limits", configuration.limits.values());
     for (alias, cluster) in &configuration.clusters {
         add(&format!("clusters.{alias}"), cluster.values());
