@@ -1,4 +1,4 @@
-//! `strait flow limit`: how fast a flow may read.
+//! `strait flow limit`: how fast a flow or a topic may read.
 
 use bytesize::ByteSize;
 use serde_json::{Map, Value, json};
@@ -10,7 +10,7 @@ use crate::command::daemon::{DaemonArguments, Request, show_values};
 use crate::command::kafka::Output;
 
 /// The keys of a flow that limit it.
-const KEYS: &str = "rate_limit_";
+const KEYS: [&str; 3] = ["rate_limit_bytes", "rate_limit_hours", "topic_settings"];
 
 #[derive(clap::Args)]
 pub(super) struct LimitArguments {
@@ -19,6 +19,9 @@ pub(super) struct LimitArguments {
     /// Bytes per second, such as 1048576, 10MiB or 10MB; none for no limit.
     #[arg(value_parser = rate)]
     limit: Option<u64>,
+    /// Limit only this topic of the source; the flow's limit applies too.
+    #[arg(long, requires = "limit", conflicts_with_all = ["hours", "all_hours"])]
+    topic: Option<String>,
     /// Another limit for hours of the day in UTC; can be repeated, and replaces the previous ones.
     #[arg(long, value_name = "08:00-18:00=LIMIT", value_parser = hours)]
     hours: Vec<(String, u64)>,
@@ -35,16 +38,24 @@ pub(super) fn run(
     let settings = arguments.settings();
     let flow = arguments.of.flow.as_str();
     if settings.is_empty() {
-        return show_values(
-            output,
-            daemon.call(&Request::get(&["v1", "flows", flow, "config"]))?,
-            false,
-            KEYS,
-        );
+        return show(daemon, output, flow);
+    }
+    if let Some(topic) = &arguments.topic {
+        let path = ["v1", "flows", flow, "topics", topic, "limit"];
+        let request = Request { method: "POST", ..Request::get(&path) };
+        return arguments.of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled);
     }
     let path = ["v1", "flows", flow];
     let request = Request { method: "PATCH", ..Request::get(&path) };
     arguments.of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled)
+}
+
+fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Result<(), Failure> {
+    let mut answer = daemon.call(&Request::get(&["v1", "flows", flow, "config"]))?;
+    if let Some(values) = answer.body["values"].as_array_mut() {
+        values.retain(|value| KEYS.iter().any(|key| value["key"] == *key));
+    }
+    show_values(output, answer, false, "")
 }
 
 impl LimitArguments {

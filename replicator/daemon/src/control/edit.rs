@@ -49,6 +49,11 @@ pub(crate) enum Edit {
         names: Vec<String>,
         is_paused: bool,
     },
+    /// Sets the rate limit of one topic in bytes per second; 0 removes it.
+    LimitTopic {
+        topic: String,
+        bytes: u64,
+    },
 }
 
 /// What is to be done to partitions.
@@ -127,6 +132,22 @@ impl Control {
         // An error means that nobody follows changes.
         let _ = self.0.changed.send(change.clone());
         Ok(change)
+    }
+
+    /// Limits the rate of a topic. A misspelled name would limit nothing, so the source must have the topic.
+    pub(crate) async fn limit_topic(
+        &self,
+        id: &str,
+        topic: String,
+        bytes: u64,
+        how: &How,
+    ) -> Result<Change, ControlError> {
+        let flow = self.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow;
+        if flow.rate_limit_of(&topic).is_none() {
+            let source = self.source(&self.configuration(), id, &flow.source).await?;
+            existing_partitions(&source, &topic, None).await?;
+        }
+        self.edit(id, Edit::LimitTopic { topic, bytes }, how).await
     }
 
     /// Asks whoever copies partitions for something, and gives what it does to them.
@@ -327,6 +348,14 @@ fn records(
         (Edit::PauseTopics { names, is_paused }, Some(before)) => {
             paused_topics(before, names, *is_paused, author)
         }
+        (Edit::LimitTopic { topic, bytes }, Some(before)) => {
+            let tables = before
+                .with_topic_limit(topic, *bytes)
+                .map_err(|problem| ControlError::Settings(vec![problem]))?;
+            let written = (tables != before.topic_settings)
+                .then(|| ("topic_settings".to_owned(), author.setting(&tables)));
+            Ok(Records { written: Vec::from_iter(written), removed: Vec::new() })
+        }
     }
 }
 
@@ -400,7 +429,13 @@ async fn existing_partitions(
     topic: &str,
     asked: Option<&[i32]>,
 ) -> Result<Vec<i32>, ControlError> {
-    let metadata = source.metadata().await;
+    let mut metadata = source.metadata().await;
+    // The topic may be new, and a new connection knows none.
+    if !metadata.topics.contains_key(topic)
+        && let Ok(Ok(newer)) = timeout(SOURCE_LIMIT, source.refresh(None)).await
+    {
+        metadata = newer;
+    }
     let known = metadata.topics.get(topic);
     let known = known.ok_or_else(|| wrong("topic", topic, "a topic of the source"))?;
     let missing = asked.into_iter().flatten().find(|partition| !known.partitions.contains_key(*partition));

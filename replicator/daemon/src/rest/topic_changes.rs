@@ -1,4 +1,4 @@
-//! Topics and partitions paused, reset, and rid of records that can't be copied.
+//! Topics and partitions paused, limited, reset, and rid of records that can't be copied.
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -17,6 +17,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
         .routes(routes!(pause_topic))
         .routes(routes!(resume_topic))
+        .routes(routes!(limit_topic))
         .routes(routes!(reset_topic))
         .routes(routes!(skip_records))
 }
@@ -78,7 +79,39 @@ async fn resume_topic(
     edit(&control, &flow, resume, asked).await
 }
 
-/// Where partitions go on.
+/// The rate limit of a topic.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct TopicLimit {
+    /// Bytes per second; 0 removes the limit.
+    #[schema(minimum = 0)]
+    rate_limit_bytes: i64,
+}
+
+/// Limits how fast a topic is read
+///
+/// The limit is stored in the flow's `topic_settings`. The flow's own limit applies too.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/topics/{topic}/limit", tag = "topics", params(ChangeQuery),
+    security(("token" = ["admin"])),
+    request_body = TopicLimit,
+    responses(
+        (status = 200, description = "What changed.", body = Change),
+        (status = 502, description = "A cluster did not answer."),
+    )
+)]
+async fn limit_topic(
+    State(control): State<Control>,
+    Path((flow, topic)): Path<(String, String)>,
+    Asked(how): Asked,
+    Json(TopicLimit { rate_limit_bytes }): Json<TopicLimit>,
+) -> Result<Json<Change>, Problem> {
+    let negative = |_| not_allowed(&format!("rate_limit_bytes = {rate_limit_bytes}"), "at least 0");
+    let bytes = u64::try_from(rate_limit_bytes).map_err(negative)?;
+    control.limit_topic(&flow, topic, bytes, &how).await.map(Json).map_err(|error| unchanged(&error))
+}
+
+/// Where partitions resume.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct Reset {

@@ -1,6 +1,7 @@
 //! The settings of a flow as they are for one topic.
 
-use super::{Flow, OnLoss, OnRefused, Start, Timestamps, TopicSettings};
+use super::{Flow, OnLoss, OnRefused, Start, Timestamps, TopicPatterns, TopicSettings};
+use crate::configuration::{Problem, problem};
 
 /// What happens to a topic's partitions when records are lost or refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +47,32 @@ impl Flow {
             numbered.filter(|(_, settings)| settings.rate_limit_bytes.is_some_and(|limit| limit > 0));
         limited.find(|(_, settings)| settings.topics.includes(topic)).map(|(number, _)| number)
     }
+
+    /// `topic_settings` with a rate limit for one topic, in a table that names it alone; 0 removes the limit. Other tables keep
+    /// their numbers, by which the copy task accounts for their limits.
+    pub(crate) fn with_topic_limit(&self, topic: &str, bytes: u64) -> Result<Vec<TopicSettings>, Problem> {
+        let topics = TopicPatterns::only(topic).ok_or_else(|| problem("topic", topic, "a topic name"))?;
+        let mut tables = self.topic_settings.clone();
+        let is_own = |table: &TopicSettings| table.topics.names_only(topic);
+        let number = match self.rate_limit_of(topic) {
+            Some(number) if !is_own(&tables[number]) => {
+                let allowed =
+                    format!("a topic without a shared limit; change topic_settings[{number}] instead");
+                return Err(problem("topic", topic, &allowed));
+            }
+            number => number.or_else(|| tables.iter().position(is_own)),
+        };
+        let rate_limit_bytes = Some(bytes).filter(|bytes| *bytes > 0);
+        let new = TopicSettings { topics, rate_limit_bytes, ..TopicSettings::default() };
+        match (number, tables.iter().position(TopicSettings::is_empty)) {
+            (Some(own), _) => tables[own].rate_limit_bytes = rate_limit_bytes,
+            _ if bytes == 0 => {}
+            (None, Some(empty)) => tables[empty] = new,
+            (None, None) => tables.push(new),
+        }
+        while tables.pop_if(|table| table.is_empty()).is_some() {}
+        Ok(tables)
+    }
 }
 
 #[cfg(test)]
@@ -53,6 +80,30 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_limit_of_one_topic_leaves_other_settings_alone() {
+        let shared = json!({ "topics": ["logs.*"], "rate_limit_bytes": 7 });
+        let own = json!({ "topics": ["orders"], "on_refused": "skip" });
+        let mut flow = Flow::new("a", "b");
+        flow.topic_settings = serde_json::from_value(json!([shared, own])).expect("tables");
+        let mut limit = |topic, bytes| {
+            flow.topic_settings = flow.with_topic_limit(topic, bytes).expect(topic);
+            json!(flow.topic_settings)
+        };
+        assert_eq!(
+            limit("orders", 5)[1],
+            json!({ "topics": ["orders"], "on_refused": "skip", "rate_limit_bytes": 5 })
+        );
+        assert_eq!(limit("a.b", 1)[2], json!({ "topics": [r"a\.b"], "rate_limit_bytes": 1 }));
+        assert_eq!(limit("c", 2)[3], limit("a.b", 0)[3]);
+        assert_eq!(limit("d", 3)[2]["topics"], json!(["d"]));
+        let [.., last] = ["d", "c", "orders", "unlimited"].map(|topic| limit(topic, 0));
+        assert_eq!(last, json!([shared, own]));
+        for wrong in ["logs-1", "a.*", ""] {
+            assert_eq!(flow.with_topic_limit(wrong, 1).expect_err(wrong).key, "topic");
+        }
+    }
 
     #[test]
     fn the_first_table_with_a_setting_counts() {

@@ -31,6 +31,13 @@ pub struct TopicSettings {
     pub rate_limit_bytes: Option<u64>,
 }
 
+impl TopicSettings {
+    /// Whether it sets nothing.
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Self { topics: self.topics.clone(), ..Self::default() }
+    }
+}
+
 /// Regular expressions; each matches whole names.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(try_from = "Vec<String>", into = "Vec<String>")]
@@ -40,6 +47,18 @@ pub struct TopicPatterns {
 }
 
 impl TopicPatterns {
+    /// The pattern that matches one topic; none for an invalid name.
+    pub(super) fn only(topic: &str) -> Option<Self> {
+        let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
+        let is_name = !topic.is_empty() && topic.bytes().all(is_legal);
+        is_name.then(|| vec![topic.replace('.', r"\.")])?.try_into().ok()
+    }
+
+    /// Whether it is the name of this topic, with or without escaped dots.
+    pub(super) fn names_only(&self, topic: &str) -> bool {
+        matches!(self.patterns.as_slice(), [pattern] if pattern.replace(r"\.", ".") == topic)
+    }
+
     pub(super) fn includes(&self, topic: &str) -> bool {
         self.filter.as_ref().is_some_and(|filter| filter.includes(topic))
     }
