@@ -20,10 +20,12 @@ pub enum TopicState {
     Refused,
     /// For its partitions, leaders or settings.
     Waiting,
+    /// The source no longer has it, and its remote topic remains.
+    Orphaned,
 }
 
 impl TopicState {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Copied,
         Self::Excluded,
         Self::Internal,
@@ -31,6 +33,7 @@ impl TopicState {
         Self::Conflict,
         Self::Refused,
         Self::Waiting,
+        Self::Orphaned,
     ];
 
     /// Its name in REST, CLI and metrics.
@@ -43,6 +46,7 @@ impl TopicState {
             Self::Conflict => "conflict",
             Self::Refused => "refused",
             Self::Waiting => "waiting",
+            Self::Orphaned => "orphaned",
         }
     }
 

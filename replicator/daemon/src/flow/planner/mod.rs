@@ -318,6 +318,7 @@ impl Planner {
             let (topic, remote_topic) = (topic.name.clone(), remote.clone());
             not_copied.push(TopicNotCopied { topic, remote_topic, state, reason });
         }
+        not_copied.extend(self.orphans(listing));
         let not_copied = Arc::new(not_copied);
         self.context.status.update(&self.context.flow.id(), |flow| flow.not_copied = not_copied);
     }

@@ -7,6 +7,7 @@ use strait_replicator_core::topic_plan::SourceTopic;
 
 use super::listing::Listing;
 use super::{PlanError, Planner};
+use crate::status::{TopicNotCopied, TopicState};
 
 impl Planner {
     /// Records what remote topics are copies of, and which settings the flow gives them.
@@ -27,6 +28,25 @@ impl Planner {
             }
         }
         self.write_remote_topics(changed).await
+    }
+
+    /// Remote topics of this flow whose topics the source no longer has.
+    pub(super) fn orphans(&self, listing: &Listing) -> Vec<TopicNotCopied> {
+        let orphan = |(remote, record): (&String, &RemoteTopic)| {
+            let mut origins = record.origins.iter();
+            let origin = origins.find(|origin| origin.cluster_id == self.context.source_cluster_id);
+            // A topic that keeps its name has no origin.
+            let topic = origin.map_or(remote, |origin| &origin.topic);
+            let is_orphan =
+                listing.target.topics.contains_key(remote) && !listing.source.topics.contains_key(topic);
+            is_orphan.then(|| TopicNotCopied {
+                topic: topic.clone(),
+                remote_topic: remote.clone(),
+                state: TopicState::Orphaned,
+                reason: format!("the source no longer lists it; {remote} remains at the target"),
+            })
+        };
+        self.context.remote_topics.iter().filter_map(orphan).collect()
     }
 
     /// Names of settings that the flow set at a remote topic.
