@@ -19,8 +19,8 @@ pub(crate) struct Arguments {
 }
 
 const COLUMNS: Columns = Columns {
-    all: &["at_ms", "caller", "role", "address", "method", "path", "status", "reason"],
-    table: &["at_ms", "caller", "method", "status", "path", "reason"],
+    all: &["at_ms", "caller", "role", "address", "method", "path", "status", "reason", "dry_run", "instance"],
+    table: &["at_ms", "caller", "method", "status", "dry_run", "path", "reason"],
 };
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {

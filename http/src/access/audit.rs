@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
-use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{mpsc, watch};
 use tracing::{info, warn};
 
 use super::rules::Role;
@@ -14,7 +14,7 @@ use super::rules::Role;
 /// Entries in memory.
 const KEPT: usize = 1_000;
 
-/// One request that was not only reading. Nothing of its query is here but `reason`.
+/// One request that was not only reading. Nothing of its query is here but `reason` and `dry_run`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct AuditEntry {
     /// When it was answered, milliseconds since 1970.
@@ -26,6 +26,9 @@ pub struct AuditEntry {
     pub path: String,
     pub reason: Option<String>,
     pub status: u16,
+    /// The query had `dry_run=true`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
 }
 
 /// The newest entries, and who gets the next ones.
@@ -35,6 +38,8 @@ pub struct Audit(Arc<Mutex<Log>>);
 #[derive(Debug, Default)]
 struct Log {
     entries: VecDeque<AuditEntry>,
+    /// Entries since the start.
+    count: watch::Sender<u64>,
     receivers: Vec<mpsc::Sender<AuditEntry>>,
 }
 
@@ -50,13 +55,19 @@ impl Audit {
         self.log().receivers.push(receiver);
     }
 
-    /// Fills the memory with entries of an earlier process.
-    pub fn restore(&self, entries: impl IntoIterator<Item = AuditEntry>) {
-        let mut log = self.log();
-        let newer = std::mem::take(&mut log.entries);
-        log.entries.extend(entries);
-        log.entries.extend(newer);
-        log.shorten();
+    /// Those of the last 1,000 from a number on, each with its number; the first entry of the process has 0.
+    pub fn entries_from(&self, first: u64) -> Vec<(u64, AuditEntry)> {
+        let log = self.log();
+        let numbered = (*log.count.borrow() - log.entries.len() as u64..).zip(&log.entries);
+        numbered
+            .filter(|(number, _)| *number >= first)
+            .map(|(number, entry)| (number, entry.clone()))
+            .collect()
+    }
+
+    /// Changes with each new entry.
+    pub fn count(&self) -> watch::Receiver<u64> {
+        self.log().count.subscribe()
     }
 
     pub(crate) fn add(&self, entry: AuditEntry) {
@@ -65,12 +76,13 @@ impl Audit {
         log.receivers.retain(|receiver| match receiver.try_send(entry.clone()) {
             Ok(()) => true,
             Err(TrySendError::Full(_)) => {
-                warn!("an audit entry is in the log only, as those before it are not stored yet");
+                warn!("an audit entry is not sent as an event: the queue is full");
                 true
             }
             Err(TrySendError::Closed(_)) => false,
         });
         log.entries.push_back(entry);
+        log.count.send_modify(|count| *count += 1);
         log.shorten();
     }
 
@@ -88,9 +100,9 @@ impl Log {
 
 /// Writes an entry to the log.
 pub(crate) fn write(entry: &AuditEntry) {
-    let AuditEntry { at_ms: _, caller, role, address, method, path, reason, status } = entry;
+    let AuditEntry { at_ms: _, caller, role, address, method, path, reason, status, dry_run } = entry;
     let reason = reason.as_deref().unwrap_or_default();
-    info!(target: "audit", caller, role = role.name(), %address, method, path, reason, status, "{method} {path}");
+    info!(target: "audit", caller, role = role.name(), %address, method, path, reason, status, dry_run, "{method} {path}");
 }
 
 #[cfg(test)]
@@ -109,6 +121,7 @@ mod tests {
             path: "/v1".to_owned(),
             reason: None,
             status,
+            dry_run: false,
         }
     }
 
@@ -121,11 +134,9 @@ mod tests {
         let audit = Audit::default();
         (0..1_002).for_each(|status| audit.add(entry(status)));
         assert_eq!(statuses(&audit), Vec::from_iter(2..1_002));
-        let audit = Audit::default();
-        audit.add(entry(3));
-        audit.restore([entry(1), entry(2)]);
-        assert_eq!(statuses(&audit), [1, 2, 3]);
-        let written = serde_json::to_value(&audit.entries()[0]).expect("JSON");
+        assert_eq!(audit.entries_from(1_001), [(1_001, entry(1_001))]);
+        assert_eq!(audit.entries_from(0)[0], (2, entry(2)));
+        let written = serde_json::to_value(entry(1)).expect("JSON");
         let expected = serde_json::json!({
             "at_ms": 1, "caller": "alice", "role": "admin", "address": "127.0.0.1", "method": "POST",
             "path": "/v1", "reason": null, "status": 1,

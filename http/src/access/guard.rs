@@ -22,6 +22,8 @@ const READ_LIMIT: Duration = Duration::from_secs(30);
 const LARGEST_BODY: usize = 2 << 20;
 /// Characters of a reason, and of a path in the audit log.
 const LONGEST_TEXT: usize = 500;
+/// Characters of a method in the audit log.
+const LONGEST_METHOD: usize = 20;
 /// A page may use the scripts, styles and data of this server only.
 const PAGE_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
                            font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'self'; \
@@ -160,10 +162,11 @@ fn entry(
         caller: caller.name,
         role: caller.role,
         address: caller.address,
-        method: method.to_string(),
+        method: method.as_str().chars().take(LONGEST_METHOD).collect(),
         path: uri.path().chars().take(LONGEST_TEXT).collect(),
         reason,
         status: status.as_u16(),
+        dry_run: uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "dry_run=true")),
     }
 }
 

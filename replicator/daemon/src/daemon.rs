@@ -15,7 +15,7 @@ use tracing::{error, info, warn};
 
 use crate::clock::unix_ms;
 use crate::configuration::Configuration;
-use crate::control::{Common, Control, Parts, Reload, run_all, told};
+use crate::control::{AuditLog, Common, Control, Parts, Reload, run_all, told};
 use crate::failover::{Failover, FailoverContext};
 use crate::flow::monitor;
 use crate::flow::{Ended, FlowRegistry, MonitorContext, OwnerLiveness};
@@ -102,7 +102,9 @@ pub async fn run_with(
         flows: flows.clone(),
         instance: instance.clone(),
     });
+    let audit = AuditLog::new(access.audit(), instance.clone());
     let mut supervisor = Supervisor {
+        audit: audit.clone(),
         control: control.clone(),
         status: status.clone(),
         workers: workers.clone(),
@@ -128,7 +130,7 @@ pub async fn run_with(
         workers,
         control: control.clone(),
         events: rest::Events::new(stopped, &access.audit(), &control),
-        audit: access.audit(),
+        audit: audit.clone(),
         operations: rest::Operations::default(),
         failover,
         started_at_ms: unix_ms(),
@@ -154,6 +156,7 @@ pub async fn run_with(
         if !is_served {
             drop(timeout_at(deadline, serving).await);
         }
+        drop(timeout_at(deadline, control.flush_audit(&audit)).await);
     };
     let (ended, ()) = tokio::join!(join_flows(supervisor.threads, deadline), serving);
     ended
@@ -176,6 +179,7 @@ type FlowThread = (String, JoinHandle<Ended>);
 
 /// Runs the flows to all targets, and whatever follows clusters. Targets that are written to later are found there.
 struct Supervisor {
+    audit: AuditLog,
     control: Control,
     status: DaemonStatus,
     workers: WorkerRegistry,
@@ -204,7 +208,7 @@ impl Supervisor {
         self.followed.retain(|alias, _| clusters.contains(alias));
         for alias in clusters {
             let control = self.control.clone();
-            let follow = || AbortOnDrop(tokio::spawn(control.follow(alias.clone())));
+            let follow = || AbortOnDrop(tokio::spawn(control.follow(alias.clone(), self.audit.clone())));
             self.followed.entry(alias.clone()).or_insert_with(follow);
         }
         for (alias, parts, liveness) in self.control.targets() {

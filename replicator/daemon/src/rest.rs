@@ -54,11 +54,11 @@ use axum::Router;
 use axum::extract::FromRef;
 use axum::http::StatusCode;
 use axum::middleware::from_fn_with_state;
-use strait_http::{Audit, Problem};
+use strait_http::Problem;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::console;
-use crate::control::Control;
+use crate::control::{AuditLog, Control};
 use crate::failover::Failover;
 use crate::failover::drills::Drills;
 use crate::failover::operations::FailoverOperations;
@@ -79,7 +79,7 @@ pub(crate) struct Sources {
     pub(crate) flows: FlowRegistry,
     pub(crate) workers: WorkerRegistry,
     pub(crate) control: Control,
-    pub(crate) audit: Audit,
+    pub(crate) audit: AuditLog,
     pub(crate) events: Events,
     pub(crate) operations: Operations,
     pub(crate) failover: Failover,
@@ -109,7 +109,7 @@ parts! {
     failover.verifications: Verifications,
     failover.drills: Drills,
     control: Control,
-    audit: Audit,
+    audit: AuditLog,
 }
 
 /// All routes of the daemon.

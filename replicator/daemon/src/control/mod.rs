@@ -1,6 +1,8 @@
 //! Changes of flows while they run. The configuration file is the baseline; what a person changes is kept in the state topic of the
 //! flow's target, from where each daemon takes it, so that it survives restarts and one call reaches all workers.
 
+// Who changed what.
+mod audit;
 // What each flow is to run on.
 mod desired;
 // What is kept beside settings.
@@ -22,13 +24,16 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::sync::{broadcast, watch};
+use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use crate::configuration::{Configuration, Problem};
 use crate::flow::{FlowRegistry, Monitored, OwnerLiveness};
 use crate::last_failure::LastFailure;
 use crate::status::DaemonStatus;
+pub(crate) use audit::AuditLog;
 pub(crate) use desired::DesiredFlow;
 use desired::{SettingsOfFlows, desired};
 pub(crate) use edit::{Author, Edit, How, PartitionEdit, ResetTo, tag_of};
@@ -43,6 +48,10 @@ use state::{KeptSettings, SettingsError};
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
 /// The same at a cluster that no flow writes to: somebody may create one.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
+/// Between writes of the audit log, at least: a burst of calls is one batch.
+const AUDIT_LINGER: Duration = Duration::from_millis(100);
+/// For the last write of the audit log at a shutdown.
+const AUDIT_FLUSH_LIMIT: Duration = Duration::from_secs(1);
 /// Changes that somebody who follows them may be behind.
 const FOLLOWED_CHANGES: usize = 64;
 
@@ -224,29 +233,69 @@ impl Control {
         self.known().configuration.clusters.keys().cloned().collect()
     }
 
-    /// Follows what others change at a cluster, until the configuration no longer has it.
-    pub(crate) async fn follow(self, alias: String) {
-        let mut last_failure = LastFailure::default();
+    /// Whether a flow writes to a cluster, or did until it was deleted.
+    fn is_target(&self, alias: &str) -> bool {
+        self.known().flows.targets.contains_key(alias)
+    }
+
+    /// Follows what others change at a cluster and stores the audit log there, until the configuration no longer has it.
+    pub(crate) async fn follow(self, alias: String, audit: AuditLog) {
+        let (mut read_failure, mut audit_failure) = (LastFailure::default(), LastFailure::default());
+        let mut calls = audit.calls();
         while let Some(kept) = self.kept(&alias) {
-            let read = {
-                let mut kept = kept.lock().await;
-                let read = kept.read().await;
-                read.map(|settings| self.take_in(&alias, settings))
-            };
-            if read.is_ok() {
-                last_failure.end();
+            let is_read = self.read_changes(&alias, &mut *kept.lock().await, &mut read_failure).await;
+            if !self.is_target(&alias) {
+                // A call may create the first flow to it.
+                drop(timeout(IDLE_INTERVAL, self.monitored().changed()).await);
+                continue;
             }
-            let is_target = self.known().flows.targets.contains_key(&alias);
-            if let Err(error) = &read {
-                self.known().flows.set_unreadable(&alias, &error.unreadable());
+            if is_read {
+                match audit.sync(&alias, &mut *kept.lock().await).await {
+                    Ok(()) => _ = audit_failure.end(),
+                    Err(error) => {
+                        if let Some(error) = audit_failure.news(&error) {
+                            warn!(target = alias, error, "the audit log can't be stored, retrying");
+                        }
+                    }
+                }
             }
-            if let Err(error) = read
-                && is_target
-                && let Some(error) = last_failure.news(&error)
-            {
-                warn!(target = alias, error, "changes of flows can't be read, retrying");
-            }
-            tokio::time::sleep(if is_target { FOLLOW_INTERVAL } else { IDLE_INTERVAL }).await;
+            drop(tokio::join!(sleep(AUDIT_LINGER), timeout(FOLLOW_INTERVAL, calls.changed())));
         }
+    }
+
+    /// Applies what is new at a cluster; false if it can't be read.
+    async fn read_changes(
+        &self,
+        alias: &str,
+        kept: &mut KeptSettings,
+        last_failure: &mut LastFailure,
+    ) -> bool {
+        let Err(error) = kept.read().await.map(|settings| self.take_in(alias, settings)) else {
+            last_failure.end();
+            return true;
+        };
+        self.known().flows.set_unreadable(alias, &error.unreadable());
+        if self.is_target(alias)
+            && let Some(error) = last_failure.news(&error)
+        {
+            warn!(target = alias, error, "changes of flows can't be read, retrying");
+        }
+        false
+    }
+
+    /// Stores the last entries of the audit log before the process ends.
+    pub(crate) async fn flush_audit(&self, audit: &AuditLog) {
+        let flush = async |alias: String| {
+            let Some(kept) = self.kept(&alias) else { return };
+            drop(
+                timeout(AUDIT_FLUSH_LIMIT, async { audit.sync(&alias, &mut *kept.lock().await).await }).await,
+            );
+            if audit.is_pending(&alias) {
+                warn!(target = alias, "the last audit entries are not stored at this target");
+            }
+        };
+        let pending =
+            self.clusters().into_iter().filter(|alias| self.is_target(alias) && audit.is_pending(alias));
+        join_all(pending.map(flush)).await;
     }
 }

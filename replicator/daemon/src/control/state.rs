@@ -15,6 +15,9 @@ use crate::store::Store;
 /// For all that one look or one change needs of the cluster.
 const LIMIT: Duration = Duration::from_secs(10);
 
+/// In place of a flow id, which always has `--`, in the records of the audit log.
+pub(super) const AUDIT: &str = "audit";
+
 /// Why settings can't be read or written.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SettingsError {
@@ -66,6 +69,21 @@ impl KeptSettings {
 
     pub(super) fn cluster(&self) -> &configuration::Cluster {
         &self.cluster
+    }
+
+    /// Whether the state topic was there at the last read.
+    pub(super) fn has_topic(&self) -> bool {
+        self.topic.is_some()
+    }
+
+    /// Names and values of the audit log's records, as read last.
+    pub(super) fn audit_records(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.view.state.iter().filter_map(|record| match record {
+            (Key::Setting { flow, name }, Value::Setting(setting)) if flow == AUDIT => {
+                Some((name, &setting.value))
+            }
+            _ => None,
+        })
     }
 
     /// Reads what is new.
@@ -127,7 +145,9 @@ impl KeptSettings {
         }
         let mut settings = SettingsOfFlows::new();
         for (key, value) in self.view.state.iter() {
-            if let (Key::Setting { flow, name }, Value::Setting(setting)) = (key, value) {
+            if let (Key::Setting { flow, name }, Value::Setting(setting)) = (key, value)
+                && flow != AUDIT
+            {
                 settings.entry(flow.clone()).or_default().insert(name.clone(), setting.clone());
             }
         }

@@ -6,7 +6,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use strait_http::{AuditEntry, Problem};
+use strait_http::Problem;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -204,14 +204,14 @@ async fn plan_configuration(
 struct AuditLog {
     /// The newest last.
     #[schema(value_type = Vec<Object>)]
-    entries: Vec<AuditEntry>,
+    entries: Vec<Value>,
 }
 
 /// Shows who changed what, when, from where and why
 #[utoipa::path(
     get, path = "/v1/audit", tag = "daemon",
-    responses((status = 200, description = "The last 1,000 calls that may have changed something.", body = AuditLog))
+    responses((status = 200, description = "The last 800 changes, and 200 refused calls and dry runs, of all workers.", body = AuditLog))
 )]
-async fn list_audit_log(State(audit): State<strait_http::Audit>) -> Json<AuditLog> {
+async fn list_audit_log(State(audit): State<crate::control::AuditLog>) -> Json<AuditLog> {
     Json(AuditLog { entries: audit.entries() })
 }

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::connect::{Action, Connect};
 use super::{Events, Operations, Sources, router};
-use crate::control::{Common, Control};
+use crate::control::{AuditLog, Common, Control};
 use crate::failover::{Failover, FailoverContext};
 use crate::flow::FlowRegistry;
 use crate::status::{DaemonStatus, PartitionStatus};
@@ -59,7 +59,7 @@ impl Served {
             status: status.clone(),
             flows,
             workers: WorkerRegistry::default(),
-            audit: access.audit(),
+            audit: AuditLog::new(access.audit(), String::new()),
             events: Events::new(stopped, &access.audit(), &control),
             control,
             operations: Operations::default(),
