@@ -5,6 +5,7 @@ use axum::middleware::from_fn_with_state;
 use axum::routing::get;
 use bytes::Bytes;
 use serde_json::{Value, json};
+use utoipa::PartialSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::Sources;
@@ -76,6 +77,10 @@ fn document(described: utoipa::openapi::OpenApi) -> Value {
         TAGS.iter().map(|(name, description)| json!({ "name": name, "description": description })).collect();
     let components = &mut document["components"];
     components["schemas"]["Problem"] = problem();
+    // utoipa does not collect schemas that only parameters use.
+    components["schemas"]["Format"] = json!(super::failover::Format::schema());
+    components["schemas"]["Format"]["description"] = "The format of a report.".into();
+    quote_integer_keys(&mut components["schemas"]);
     components["responses"] = PROBLEMS.iter().map(|(_, name, about)| (*name, answer(about))).collect();
     components["securitySchemes"]["token"] = json!({
         "type": "http", "scheme": "bearer",
@@ -94,6 +99,18 @@ fn document(described: utoipa::openapi::OpenApi) -> Value {
         }
     }
     document
+}
+
+/// Keys in JSON are strings, also those of a map by partition, which utoipa describes as integers.
+fn quote_integer_keys(schema: &mut Value) {
+    if schema["propertyNames"]["type"] == "integer" {
+        schema["propertyNames"] = json!({ "type": "string", "pattern": "^-?[0-9]+$" });
+    }
+    match schema {
+        Value::Object(fields) => fields.values_mut().for_each(quote_integer_keys),
+        Value::Array(items) => items.iter_mut().for_each(quote_integer_keys),
+        _ => {}
+    }
 }
 
 /// References to schemas that `{}` is one of.
@@ -196,6 +213,18 @@ mod tests {
             written == document,
             "docs/openapi.json is old: STRAIT_WRITE_DOCS=1 cargo test -p strait-replicator openapi writes it"
         );
+    }
+
+    #[test]
+    fn references_resolve_and_keys_are_strings() {
+        let document = document(super::super::routes().into_openapi());
+        let text = document.to_string();
+        let between =
+            |begin, end| text.split(begin).skip(1).filter_map(move |rest: &str| rest.split(end).next());
+        for reference in between("\"$ref\":\"#", '"') {
+            assert!(document.pointer(reference).is_some(), "{reference}");
+        }
+        assert!(between("\"propertyNames\":", '}').all(|keys| keys.contains("string")));
     }
 
     #[test]
