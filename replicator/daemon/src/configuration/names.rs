@@ -149,6 +149,6 @@ fn literal(pattern: &str) -> Option<String> {
     is_plain.then_some(name)
 }
 
-fn is_name(text: &str) -> bool {
+pub(super) fn is_name(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
 }

@@ -5,6 +5,7 @@ use strait_replicator_core::selection::{PatternError, TopicFilter};
 
 use super::{OnLoss, OnRefused, Start, Timestamps};
 use crate::configuration::key::{Kind, Typed};
+use crate::configuration::names::is_name;
 
 /// One table of `topic_settings`.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq)]
@@ -49,9 +50,7 @@ pub struct TopicPatterns {
 impl TopicPatterns {
     /// The pattern that matches one topic; none for an invalid name.
     pub(super) fn only(topic: &str) -> Option<Self> {
-        let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-        let is_name = !topic.is_empty() && topic.bytes().all(is_legal);
-        is_name.then(|| vec![topic.replace('.', r"\.")])?.try_into().ok()
+        (!topic.is_empty() && is_name(topic)).then(|| vec![topic.replace('.', r"\.")])?.try_into().ok()
     }
 
     /// Whether it is the name of this topic, with or without escaped dots.
