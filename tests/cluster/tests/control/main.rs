@@ -1,7 +1,16 @@
 //! Flows changed by REST while records are produced: each change takes effect, others go on, and no record is lost or comes
 //! twice. `STRAIT_CHANGES` (24; by hand 200) is how many random changes are made between sudden deaths of Strait.
+//! `STRAIT_CONTROL_RATE` (1,000; by hand 20,000) is the load in records per second beside an operator's tasks, to which
+//! `STRAIT_CONTROL_FAILOVER=1` adds drills, verification and failover.
 
-use std::time::{Duration, Instant};
+// Times in which a topic does not grow.
+mod gaps;
+// Calls by REST or command line, timed.
+mod operator;
+// What an operator does in a year.
+mod tasks;
+
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use strait_cluster_tests::bridge::{Bridge, FLOW};
@@ -21,7 +30,8 @@ const CHANGES_IN_A_LIFE: u64 = 10;
 fn flows_change_while_they_run() {
     let Some(bridge) = Bridge::enter("flows_change_while_they_run", &[]) else { return };
     let mut cases = Cases::begin();
-    cases.run("under load", || under_load(&bridge));
+    cases.run("under load", || tasks::under_load(&bridge));
+    cases.run("audit log", || audit_log(&bridge));
     cases.run("partitions", || partitions(&bridge));
     cases.run("sudden deaths", || sudden_deaths(&bridge));
     cases.finish();
@@ -54,57 +64,32 @@ fn wait_topic(strait: &mut Strait, topic: &str, state: &str) {
     strait.wait(&format!("{topic} {state}"), SOON, look).expect("the state");
 }
 
-/// The longest time in which a remote topic did not grow, while `act` runs.
-fn longest_gap(bridge: &Bridge, name: &str, act: impl FnOnce() + Send) -> Duration {
-    let remote = format!("east.{name}");
-    std::thread::scope(|scope| {
-        let acting = scope.spawn(act);
-        let (mut grown_at, mut span, mut longest) = (Instant::now(), 0, Duration::ZERO);
-        while !acting.is_finished() {
-            let now = topic::span(&bridge.west, &remote);
-            if now > span {
-                longest = longest.max(grown_at.elapsed());
-                (grown_at, span) = (Instant::now(), now);
-            }
-        }
-        acting.join().expect("no panic");
-        longest.max(grown_at.elapsed())
-    })
-}
-
-fn under_load(bridge: &Bridge) {
-    let steady = stream(bridge, "steady", 10_000);
-    let moving = stream(bridge, "moving", 10_000);
-    let later = stream(bridge, "later", 100);
-    let mut strait = bridge.strait("under-load", "steady|moving", "");
-    wait_topic(&mut strait, "steady", "running");
-    wait_topic(&mut strait, "moving", "running");
-    let gap = longest_gap(bridge, "steady", || {
-        change(&strait, "/topics/moving/pause?reason=test", &json!({}));
-        wait_topic(&mut strait, "moving", "paused");
-        change(&strait, "/topics/moving/resume", &json!({}));
-        wait_topic(&mut strait, "moving", "running");
-        let topics = json!({ "topics": ["steady|moving|later"], "on_refused": "skip" });
-        let changed = strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &topics).expect("changed");
-        assert_eq!(changed["topics"]["added"], json!([{ "topic": "later", "remote_topic": "east.later" }]));
-        assert_eq!(changed["applied"], "at_once");
-        wait_topic(&mut strait, "later", "running");
+/// Each worker shows the calls to all of them, also after all were killed.
+fn audit_log(bridge: &Bridge) {
+    let mut workers = ["one", "two"].map(|name| {
+        let mut plan = bridge.plan("audited").with("shares = 2");
+        (plan.instance, plan.worker_group) = (name.to_owned(), "audited".to_owned());
+        // A flow of its own, so that the next case does not wait for its leases.
+        (plan.clusters[0].0, plan.flows[0].source) = ("audited".to_owned(), "audited".to_owned());
+        let mut worker = bridge.start(name, &plan);
+        worker.wait_up().expect("it answers");
+        let path = "/v1/flows/audited--west/restart?reason=audited";
+        worker.change("POST", path, &json!({})).expect("changed");
+        worker
     });
-    println!("steady did not grow for {gap:.1?} at most, while others changed");
-    change(&strait, "/pause", &json!({}));
-    strait.wait_state(FLOW, "paused", SOON).expect("paused");
-    change(&strait, "/resume", &json!({}));
-    strait.wait_state(FLOW, "running", SOON).expect("running");
-    change(&strait, "/restart", &json!({}));
-    for stream in [steady, moving, later] {
-        stream.finish().expect("produced");
-    }
-    for name in ["steady", "moving", "later"] {
-        bridge.assert_copied(&mut strait, name);
-    }
-    // The target keeps changes for every Strait with this flow.
-    let of_file = json!({ "topics": null, "on_refused": null, "paused": null, "paused_topics": null });
-    strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &of_file).expect("changed");
+    let look = |worker: &Strait| {
+        let log = worker.get("/v1/audit")?;
+        let entries =
+            log["entries"].as_array().into_iter().flatten().filter(|entry| entry["reason"] == "audited");
+        let is_whole = entries.map(|entry| &entry["instance"]).eq(["one", "two"].iter());
+        Ok(if is_whole { Attempt::Done(()) } else { Attempt::NotYet(log.to_string()) })
+    };
+    workers.iter_mut().for_each(|worker| worker.wait("both calls", SOON, look).expect("shared"));
+    workers.iter_mut().for_each(|worker| worker.kill().expect("killed"));
+    workers[0].delete_data().expect("deleted");
+    workers[0].restart().expect("started again");
+    workers[0].wait("both calls", SOON, look).expect("stored");
+    workers[0].kill().expect("killed");
 }
 
 fn partitions(bridge: &Bridge) {
