@@ -172,7 +172,7 @@ fn what_cannot_be_honoured_is_refused() {
     for (line, part) in [
         (
             "replication.policy.class = com.example.Policy",
-            "replication.policy.class = com.example.Policy: a class",
+            "replication.policy.class = com.example.Policy: custom classes",
         ),
         (
             "a->b.topic.filter.class = com.example.Filter",
