@@ -162,3 +162,8 @@ impl Configuration {
 pub(crate) fn problem(key: &str, value: &str, allowed: &str) -> Problem {
     Problem { key: key.to_owned(), value: value.to_owned(), allowed: allowed.to_owned(), nearest: None }
 }
+
+/// Whether a text has only `NAME_CHARACTERS`.
+fn is_name(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
+}

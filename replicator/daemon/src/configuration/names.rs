@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strait_replicator_core::rename::ReplicationPolicy;
 use strait_replicator_core::selection::TopicFilter;
 
-use super::{Configuration, Delivery, Flow, NAME_CHARACTERS, Problem, Rename, problem};
+use super::{Configuration, Delivery, Flow, NAME_CHARACTERS, Problem, Rename, is_name, problem};
 
 /// Everything that is wrong with aliases, separators and remote names.
 pub(super) fn validate(configuration: &Configuration, problems: &mut Vec<Problem>) {
@@ -147,8 +147,4 @@ fn literal(pattern: &str) -> Option<String> {
     let name = pattern.replace(r"\.", ".");
     let is_plain = !pattern.replace(r"\.", "").contains('.') && !pattern.is_empty() && is_name(&name);
     is_plain.then_some(name)
-}
-
-pub(super) fn is_name(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
 }

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use strait_replicator_core::selection::{PatternError, TopicFilter};
 
 use super::{OnLoss, OnRefused, Start, Timestamps};
+use crate::configuration::is_name;
 use crate::configuration::key::{Kind, Typed};
-use crate::configuration::names::is_name;
 
 /// One table of `topic_settings`.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq)]
