@@ -176,7 +176,7 @@ fn what_cannot_be_honoured_is_refused() {
         ),
         (
             "a->b.topic.filter.class = com.example.Filter",
-            "a->b.topic.filter.class = com.example.Filter: classes of",
+            "a->b.topic.filter.class = com.example.Filter: custom classes",
         ),
         ("a->b.transforms = mask", "a->b.transforms = mask: records can't be transformed"),
         ("a.consumer.interceptor.classes = com.example.I", "interceptors are Java classes"),
