@@ -22,6 +22,8 @@ const READ_LIMIT: Duration = Duration::from_secs(30);
 const LARGEST_BODY: usize = 2 << 20;
 /// Characters of a reason, and of a path in the audit log.
 const LONGEST_TEXT: usize = 500;
+/// Characters of a method in the audit log.
+const LONGEST_METHOD: usize = 20;
 /// A page may use the scripts, styles and data of this server only.
 const PAGE_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; \
                            font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'self'; \
@@ -118,7 +120,7 @@ async fn read(request: Request) -> Result<Request, Problem> {
     let body = body.map_err(|_| too_large())?;
     // Routes take objects; a list would be read as one by the order of its values.
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
-        let detail = "the body is a list; allowed is an object".to_owned();
+        let detail = "the body is a list; expected an object".to_owned();
         return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "wrong-body", "Wrong body", detail));
     }
     if !body.is_empty() {
@@ -160,10 +162,11 @@ fn entry(
         caller: caller.name,
         role: caller.role,
         address: caller.address,
-        method: method.to_string(),
+        method: method.as_str().chars().take(LONGEST_METHOD).collect(),
         path: uri.path().chars().take(LONGEST_TEXT).collect(),
         reason,
         status: status.as_u16(),
+        dry_run: uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "dry_run=true")),
     }
 }
 

@@ -15,7 +15,7 @@ use tracing::{error, info, warn};
 
 use crate::clock::unix_ms;
 use crate::configuration::Configuration;
-use crate::control::{Common, Control, Parts, Reload, run_all};
+use crate::control::{AuditLog, Common, Control, Parts, Reload, run_all, told};
 use crate::failover::{Failover, FailoverContext};
 use crate::flow::monitor;
 use crate::flow::{Ended, FlowRegistry, MonitorContext, OwnerLiveness};
@@ -83,6 +83,8 @@ pub async fn run_with(
     let (flows, workers, instance) =
         (FlowRegistry::default(), WorkerRegistry::default(), instance_of(&configuration));
     let metrics = configuration.metrics.clone();
+    let exporter =
+        metrics.otlp_exporter().map_err(|problem| DaemonError::Metrics { reason: told(&[problem]) })?;
     if metrics.mirror_maker_names {
         status.sample();
     }
@@ -100,12 +102,14 @@ pub async fn run_with(
         flows: flows.clone(),
         instance: instance.clone(),
     });
+    let audit = AuditLog::new(access.audit(), instance.clone());
     let mut supervisor = Supervisor {
+        audit: audit.clone(),
         control: control.clone(),
         status: status.clone(),
         workers: workers.clone(),
         store,
-        instance,
+        instance: instance.clone(),
         stopped: stopped.clone(),
         running: BTreeSet::new(),
         followed: BTreeMap::new(),
@@ -116,6 +120,8 @@ pub async fn run_with(
     supervisor.start_missing()?;
     let registry = metrics::registry(&status, &failover, metrics)
         .map_err(|error| DaemonError::Metrics { reason: error.to_string() })?;
+    let _exporting = exporter
+        .map(|exporter| AbortOnDrop(tokio::spawn(exporter.run(registry.clone(), "strait", instance))));
     let mut http_stopped = stopped.clone();
     let connect = has_connect.then(|| rest::connect_by(control.clone(), status.clone(), listen.clone()));
     let sources = rest::Sources {
@@ -124,7 +130,7 @@ pub async fn run_with(
         workers,
         control: control.clone(),
         events: rest::Events::new(stopped, &access.audit(), &control),
-        audit: access.audit(),
+        audit: audit.clone(),
         operations: rest::Operations::default(),
         failover,
         started_at_ms: unix_ms(),
@@ -150,6 +156,7 @@ pub async fn run_with(
         if !is_served {
             drop(timeout_at(deadline, serving).await);
         }
+        drop(timeout_at(deadline, control.flush_audit(&audit)).await);
     };
     let (ended, ()) = tokio::join!(join_flows(supervisor.threads, deadline), serving);
     ended
@@ -163,7 +170,7 @@ async fn reload_on_signal(control: &Control) {
                 control.reload_and_log().await;
             }
         }
-        Err(error) => warn!(%error, "SIGHUP can't be listened for"),
+        Err(error) => warn!(%error, "the SIGHUP handler can't be installed"),
     }
     std::future::pending().await
 }
@@ -172,6 +179,7 @@ type FlowThread = (String, JoinHandle<Ended>);
 
 /// Runs the flows to all targets, and whatever follows clusters. Targets that are written to later are found there.
 struct Supervisor {
+    audit: AuditLog,
     control: Control,
     status: DaemonStatus,
     workers: WorkerRegistry,
@@ -185,9 +193,9 @@ struct Supervisor {
 }
 
 /// A task that ends with its owner.
-struct AbortOnDrop(tokio::task::JoinHandle<()>);
+struct AbortOnDrop<T = ()>(tokio::task::JoinHandle<T>);
 
-impl Drop for AbortOnDrop {
+impl<T> Drop for AbortOnDrop<T> {
     fn drop(&mut self) {
         self.0.abort();
     }
@@ -200,7 +208,7 @@ impl Supervisor {
         self.followed.retain(|alias, _| clusters.contains(alias));
         for alias in clusters {
             let control = self.control.clone();
-            let follow = || AbortOnDrop(tokio::spawn(control.follow(alias.clone())));
+            let follow = || AbortOnDrop(tokio::spawn(control.follow(alias.clone(), self.audit.clone())));
             self.followed.entry(alias.clone()).or_insert_with(follow);
         }
         for (alias, parts, liveness) in self.control.targets() {
@@ -297,7 +305,7 @@ async fn open_store(folder: &Path) -> Option<Store> {
             Ok(store) => return Some(store),
             Err(_) if Instant::now() < deadline => tokio::time::sleep(STORE_BACKOFF).await,
             Err(error) => {
-                warn!(%error, "starts read all of their state topics");
+                warn!(%error, "the cache is unavailable, state topics are read in full");
                 return None;
             }
         }

@@ -120,6 +120,7 @@ impl Configuration {
     pub fn validate(&self) -> Vec<Problem> {
         let mut problems = Vec::new();
         self.http.validate(&mut problems);
+        problems.extend(self.metrics.otlp_exporter().err());
         for (alias, cluster) in &self.clusters {
             cluster.validate(&format!("clusters.{alias}"), &mut problems);
         }
@@ -153,11 +154,16 @@ impl Configuration {
             }
         }
         if flow.source == flow.target {
-            problems.push(problem(&format!("{key}.target"), &flow.target, "another cluster than source"));
+            problems.push(problem(&format!("{key}.target"), &flow.target, "a cluster other than source"));
         }
     }
 }
 
 pub(crate) fn problem(key: &str, value: &str, allowed: &str) -> Problem {
     Problem { key: key.to_owned(), value: value.to_owned(), allowed: allowed.to_owned(), nearest: None }
+}
+
+/// Whether a text has only `NAME_CHARACTERS`.
+fn is_name(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-'))
 }

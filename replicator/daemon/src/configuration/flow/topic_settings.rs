@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use strait_replicator_core::selection::{PatternError, TopicFilter};
 
 use super::{OnLoss, OnRefused, Start, Timestamps};
+use crate::configuration::is_name;
 use crate::configuration::key::{Kind, Typed};
 
 /// One table of `topic_settings`.
@@ -31,6 +32,13 @@ pub struct TopicSettings {
     pub rate_limit_bytes: Option<u64>,
 }
 
+impl TopicSettings {
+    /// Whether it sets nothing.
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Self { topics: self.topics.clone(), ..Self::default() }
+    }
+}
+
 /// Regular expressions; each matches whole names.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(try_from = "Vec<String>", into = "Vec<String>")]
@@ -40,6 +48,16 @@ pub struct TopicPatterns {
 }
 
 impl TopicPatterns {
+    /// The pattern that matches one topic; none for an invalid name.
+    pub(super) fn only(topic: &str) -> Option<Self> {
+        (!topic.is_empty() && is_name(topic)).then(|| vec![topic.replace('.', r"\.")])?.try_into().ok()
+    }
+
+    /// Whether it is the name of this topic, with or without escaped dots.
+    pub(super) fn names_only(&self, topic: &str) -> bool {
+        matches!(self.patterns.as_slice(), [pattern] if pattern.replace(r"\.", ".") == topic)
+    }
+
     pub(super) fn includes(&self, topic: &str) -> bool {
         self.filter.as_ref().is_some_and(|filter| filter.includes(topic))
     }
