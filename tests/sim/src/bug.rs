@@ -32,10 +32,12 @@ pub enum Bug {
     PositionsArriveAgain,
     /// The end of a transaction that was sent twice arrives once more, and ends the next one before its position is in it.
     EndsArriveAgain,
+    /// Nobody is told that records may be written twice after retention deleted what they are counted by. Few seeds get there.
+    RepeatsInSilence,
 }
 
 impl Bug {
-    /// All of them.
+    /// Those that a few hundred seeds find.
     pub const ALL: [Self; 14] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strait_broker_core::topic_partition::TopicPartition;
 
+use crate::bug::Bug;
 use crate::cluster::{Partition, RecordId, Removed};
 use crate::executor::Executor;
 use crate::flow::Flow;
@@ -48,6 +49,9 @@ pub(crate) struct History {
     gone: RefCell<BTreeMap<RecordId, Gone>>,
     /// By flow and partition: source offsets that it gave up, first and last.
     losses: RefCell<Vec<(String, TopicPartition, i64, i64)>>,
+    /// Partitions of which retention deleted offsets behind a flow's position, with how many records the flow said since that it may
+    /// have written twice.
+    repeats: RefCell<BTreeMap<TopicPartition, u64>>,
     /// Records that an operation counted as never copied, and that stay so.
     pub(crate) unsent: RefCell<BTreeSet<RecordId>>,
     /// Partitions of which acknowledged records were lost at a cluster.
@@ -65,6 +69,7 @@ impl History {
             written: RefCell::default(),
             gone: RefCell::default(),
             losses: RefCell::default(),
+            repeats: RefCell::default(),
             unsent: RefCell::default(),
             unclean: RefCell::default(),
             processed: RefCell::default(),
@@ -117,6 +122,15 @@ impl History {
         self.losses.borrow_mut().push((flow.to_owned(), place.clone(), first, last));
     }
 
+    /// Only from now on a flow may say of a partition that records come twice.
+    pub(crate) fn meet_retention(&self, place: &TopicPartition) {
+        self.repeats.borrow_mut().entry(place.clone()).or_default();
+    }
+
+    fn reported_repeats(&self, place: &TopicPartition) -> u64 {
+        self.repeats.borrow().get(place).copied().unwrap_or(0)
+    }
+
     pub(crate) fn process(&self, group: &str, id: RecordId) {
         self.processed.borrow_mut().entry(group.to_owned()).or_default().insert(id);
     }
@@ -158,7 +172,7 @@ impl History {
             };
             let copied = of_source(target.partition(place));
             let at = format!("{} {}-{}", flow.id, place.topic, place.partition);
-            self.check_order(&at, &copied);
+            self.check_order(&at, &copied, self.reported_repeats(place));
             let copied: BTreeSet<RecordId> = copied.into_iter().map(|(id, _)| id).collect();
             let aborted: BTreeSet<RecordId> = source.partition(place).aborted_ids().collect();
             if let Some(id) = copied.intersection(&aborted).next() {
@@ -185,11 +199,15 @@ impl History {
         }
     }
 
-    /// `copied`: records with their offsets at the target.
-    fn check_order(&self, at: &str, copied: &[(RecordId, i64)]) {
+    /// `copied`: records with their offsets at the target. No more may be doubled than were `reported`.
+    fn check_order(&self, at: &str, copied: &[(RecordId, i64)], mut reported: u64) {
         let mut seen: BTreeMap<RecordId, i64> = BTreeMap::new();
         for (id, offset) in copied {
             if let Some(before) = seen.insert(*id, *offset) {
+                if reported > 0 {
+                    reported -= 1;
+                    continue;
+                }
                 let text = format!("{at}: record {id} is doubled, at target offsets {before} and {offset}");
                 return self.violate(text);
             }
@@ -227,6 +245,15 @@ impl History {
 }
 
 impl Flow {
+    /// The flow warns that so many records may be written twice.
+    pub(crate) fn report_repeats(&self, place: &TopicPartition, records: u64) {
+        if let Some(reported) = self.history.repeats.borrow_mut().get_mut(place)
+            && !self.has(Bug::RepeatsInSilence)
+        {
+            *reported += records;
+        }
+    }
+
     /// Of what the flow copies the group skips no record at the target, and reads none again.
     pub(crate) fn check_group_commit(&self, commit: &GroupCommit) {
         let GroupCommit { group, place, source_offset, target_offset, is_exact } = commit;
@@ -239,7 +266,12 @@ impl Flow {
         let before = target.partition(place).before(*target_offset).find_map(|(_, id)| offset_of(id));
         let behind = target.partition(place).committed(*target_offset).find_map(|(_, id, _)| offset_of(id));
         let at = format!("{} {}-{}: {group} at {source_offset}", self.id, place.topic, place.partition);
-        if let Some((id, _)) = before.filter(|(_, offset)| offset >= source_offset) {
+        // A record that is there twice is not skipped while its second copy follows.
+        let follows = |id: RecordId| {
+            let mut rest = target.partition(place).committed(*target_offset);
+            self.history.reported_repeats(place) > 0 && rest.any(|(_, later, _)| later == id)
+        };
+        if let Some((id, _)) = before.filter(|(id, offset)| offset >= source_offset && !follows(*id)) {
             self.history.violate(format!("{at} is set to {target_offset}, which skips record {id}"));
         } else if let Some((id, _)) = behind.filter(|(_, offset)| *is_exact && offset < source_offset) {
             self.history.violate(format!("{at} is set back to {target_offset}, record {id} comes again"));

@@ -1,4 +1,4 @@
-//! Runs of many seeds. `STRAIT_SEEDS=10000` runs more of them, `STRAIT_SEED=n` one, with its events.
+//! Runs of many seeds. `STRAIT_SEEDS=10000` runs more of them, from `STRAIT_FIRST_SEED` on; `STRAIT_SEED=n` one, with its events.
 
 use strait_sim::{Bug, run};
 
@@ -17,13 +17,29 @@ fn repeat(seed: u64) -> String {
 #[test]
 fn no_seed_breaks_a_promise() {
     let one = number("STRAIT_SEED");
-    let seeds = one.map_or(0..number("STRAIT_SEEDS").unwrap_or(SEEDS), |seed| seed..seed + 1);
-    for seed in seeds {
-        let outcome = run(seed, None, one.is_some());
+    let many = number("STRAIT_FIRST_SEED").unwrap_or(0)..number("STRAIT_SEEDS").unwrap_or(SEEDS);
+    let failed = one.map_or(many, |seed| seed..seed + 1).filter(|seed| {
+        let outcome = run(*seed, None, one.is_some());
         outcome.events.iter().for_each(|event| println!("{event}"));
-        let violations = outcome.violations.join("\n");
-        assert!(violations.is_empty(), "seed {seed}:\n{violations}\nrepeat it with\n{}", repeat(seed));
-    }
+        if !outcome.violations.is_empty() {
+            println!("seed {seed}:\n{}\nrepeat it with\n{}", outcome.violations.join("\n"), repeat(*seed));
+        }
+        !outcome.violations.is_empty()
+    });
+    let failed: Vec<u64> = failed.take(10).collect();
+    assert!(failed.is_empty(), "seeds {failed:?} fail");
+}
+
+/// A daemon dies, and retention has deleted records and markers that it copied after its last stored position. The partition stops, and
+/// a person resets it.
+#[test]
+fn records_come_twice_only_with_a_warning() {
+    const SEED: u64 = 5897;
+    assert_eq!(run(SEED, None, false).violations, [""; 0]);
+    let silent = run(SEED, Some(Bug::RepeatsInSilence), false).violations;
+    // A change of the model or of a rule can lead a seed elsewhere.
+    println!("without the warning: {silent:?}");
+    assert!(silent.iter().all(|text| text.contains("doubled") || text.contains("skips")), "{silent:?}");
 }
 
 #[test]

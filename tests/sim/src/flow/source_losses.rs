@@ -31,10 +31,13 @@ impl Copy {
     fn on_retention_gap(&self, index: usize, log_start: i64) {
         let flow = &self.context.flow;
         self.with(index, |copied| {
+            flow.history.meet_retention(&copied.place);
+            let repeated = copied.replicator.repeated();
             if let Some((first, last)) = copied.replicator.on_retention_gap(log_start) {
                 self.context.note(|| format!("{:?}: {first} to {last} were deleted", copied.place));
                 flow.history.lose(&flow.id, &copied.place, first, last);
             }
+            flow.report_repeats(&copied.place, copied.replicator.repeated() - repeated);
             if copied.replicator.state().is_stopped() {
                 // What of it the target has can't be counted: a person lets the partition continue behind it.
                 let position = copied.replicator.position().source_offset;

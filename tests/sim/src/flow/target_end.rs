@@ -82,7 +82,9 @@ impl Copy {
                 let (sequences, log_end) = (&end.sequences, end.log_end);
                 format!("{} ends at {log_end}, {sequences:?}", place_name(&copied.place))
             });
+            let repeated = copied.replicator.repeated();
             copied.replicator.on_target_end(&end, now);
+            self.context.flow.report_repeats(&copied.place, copied.replicator.repeated() - repeated);
             copied.adopts_sequences = false;
             copied.last_target_end = end;
             let state = copied.replicator.state();

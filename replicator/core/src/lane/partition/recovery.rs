@@ -122,34 +122,43 @@ impl PartitionReplicator {
         }
         let lost = (self.fetch_offset, log_start - 1);
         let written: i64 = self.tracks.iter().map(|(_, track)| track.already_written).sum();
-        let lost = if written == 0 { lost } else { self.settle_written(written, lost)? };
-        self.move_to(log_start);
+        if written == 0 {
+            self.move_to(log_start);
+            return Some(lost);
+        }
+        let lost = self.settle_written(written, lost)?;
+        self.place_at(log_start);
         Some(lost)
     }
 
-    /// Sequences of a partition that never had a gap equal source offsets: records that the target holds beyond the
-    /// position need not be counted at the source. Returns what of `lost` is not at the target.
+    /// The target holds `written` records beyond the position, and the source has deleted offsets by which they would be counted.
+    /// Sequences can't tell how many of these were markers or aborted records. A partition that never had a gap is taken to have none
+    /// there: no record is skipped by that, and those that come twice if it is wrong count as `repeated`. Any other partition stops.
+    /// Returns what of `lost` is not at the target.
     fn settle_written(&mut self, written: i64, lost: (i64, i64)) -> Option<(i64, i64)> {
-        let countable = self.position.is_gap_free()
-            && self.tracks.iter().all(|(origin, _)| *origin == Origin::SOURCE)
-            && self.position.source_offset + written <= lost.1 + 1;
-        if !countable {
+        if !self.position.is_gap_free() || self.tracks.iter().any(|(origin, _)| *origin != Origin::SOURCE) {
             let detail = format!(
-                "source records {} to {} were deleted, and {written} of the records after {} are at the target",
+                "source records {} to {} were deleted, and {written} of the records after {} are at the target: after a reset to \
+                 the earliest offset up to {written} are copied twice",
                 lost.0, lost.1, self.position.source_offset
             );
             self.stop(PartitionState::Diverged { detail });
             return None;
         }
-        let run = SourceRun { source_base: self.position.source_offset, index: 0, count: written };
+        // The others are still at the source, and are counted when they are fetched.
+        let deleted = written.min(lost.1 + 1 - self.position.source_offset);
+        let run = SourceRun { source_base: self.position.source_offset, index: 0, count: deleted };
         self.map_written(Origin::SOURCE, &[run]);
+        let track = self.track(Origin::SOURCE);
+        track.already_written -= deleted;
+        track.next_sequence = track.next_sequence.advance(deleted);
         let Position { sequences, target_offset, source_offset, .. } = &mut self.position;
-        sequences.set(Origin::SOURCE, sequences.get(Origin::SOURCE).advance(written));
-        *target_offset = (*target_offset + written).max(self.map.end().target);
-        *source_offset += written;
+        sequences.set(Origin::SOURCE, sequences.get(Origin::SOURCE).advance(deleted));
+        *target_offset = (*target_offset + deleted).max(self.map.end().target);
+        *source_offset += deleted;
         let first = lost.0.max(*source_offset);
+        self.repeated += deleted.unsigned_abs();
         self.on_moved();
-        self.tracks.clear();
         Some((first, lost.1))
     }
 

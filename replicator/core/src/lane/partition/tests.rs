@@ -116,6 +116,22 @@ fn a_batch_that_the_target_holds_in_part_is_rebuilt() {
     assert_eq!(outgoing.records, 6);
 }
 
+/// The target has 10 records beyond the position when retention moves the source's start.
+#[test]
+fn retention_into_what_was_copied_skips_nothing_and_says_what_may_come_twice() {
+    for (log_start, lost, first_sent, repeated) in
+        [(4, (4, 3), 10, 4), (10, (10, 9), 10, 10), (15, (10, 14), 15, 10)]
+    {
+        let mut lane = PartitionReplicator::new(SETTINGS, position(0), false);
+        assert!(lane.poll_target_end(0));
+        lane.on_target_end(&ours(10), 0);
+        assert_eq!((lane.on_retention_gap(log_start), lane.repeated()), (Some(lost), repeated));
+        lane.on_fetched(vec![batch(log_start, 20 - log_start)], 20);
+        assert_eq!(lane.position().sequences, Sequences::beginning_at(10));
+        assert_eq!(send(&mut lane).expect("the rest").records, 20 - first_sent);
+    }
+}
+
 #[test]
 fn a_target_that_lost_records_stops_the_partition() {
     let mut lane = PartitionReplicator::new(SETTINGS, Position { target_offset: 50, ..position(50) }, false);

@@ -74,9 +74,21 @@ impl CopyTask {
     }
 
     fn on_retention_gap(&mut self, index: usize, log_start: i64) {
-        let lost =
-            self.with_partition(index, |copied| copied.replicator.on_retention_gap(log_start)).flatten();
-        let Some((first_lost, last_lost)) = lost else {
+        let flow = self.context.flow.id();
+        let lost = self.with_partition(index, |copied| {
+            let before = copied.replicator.repeated();
+            let lost = copied.replicator.on_retention_gap(log_start);
+            let (name, repeated) = (&copied.assignment.name, copied.replicator.repeated() - before);
+            if repeated > 0 {
+                warn!(
+                    flow, topic = %name.topic, partition = name.partition, log_start, repeated,
+                    "retention deleted records that were copied after the stored position: if there were transactions or gaps among \
+                     them, records are written twice, at most this many"
+                );
+            }
+            lost
+        });
+        let Some((first_lost, last_lost)) = lost.flatten() else {
             self.say_stopped(index, "retention took records");
             return;
         };
