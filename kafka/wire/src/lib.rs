@@ -18,6 +18,10 @@ pub mod schema;
 pub mod message;
 // Subscriptions and assignments of consumers.
 pub mod consumer_protocol;
+// Principals of forwarded requests.
+pub mod principal;
+// Records of the metadata log.
+pub mod metadata_record;
 // Record batches, records, compression.
 pub mod batch;
 // Records of MirrorMaker 2.

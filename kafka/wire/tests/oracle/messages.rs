@@ -97,6 +97,13 @@ oracles! {
     ListConfigResourcesRequest, ListConfigResourcesResponse,
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
     UnregisterBrokerRequest, UnregisterBrokerResponse,
+    AlterPartitionRequest, AlterPartitionResponse,
+    EnvelopeRequest, EnvelopeResponse,
+    FetchSnapshotRequest, FetchSnapshotResponse,
+    BrokerRegistrationRequest, BrokerRegistrationResponse,
+    BrokerHeartbeatRequest, BrokerHeartbeatResponse,
+    AllocateProducerIdsRequest, AllocateProducerIdsResponse,
+    AssignReplicasToDirsRequest, AssignReplicasToDirsResponse,
     UpdateFeaturesRequest, UpdateFeaturesResponse,
 }
 
@@ -158,7 +165,7 @@ fn case<M: Message>(version: i16, seed: u64, oracle: Option<&Oracle>) {
 }
 
 /// Newer than kafka-protocol 0.18: checked by the schema and by coming back as they were.
-const ALONE: [&str; 9] = [
+const ALONE: [&str; 11] = [
     "ListOffsetsRequest 11",
     "ListOffsetsResponse 11",
     "OffsetCommitRequest 10",
@@ -168,11 +175,13 @@ const ALONE: [&str; 9] = [
     "WriteTxnMarkersResponse 2",
     "DescribeLogDirsRequest 5",
     "DescribeLogDirsResponse 5",
+    "BrokerHeartbeatRequest 2",
+    "BrokerHeartbeatResponse 2",
 ];
 
 #[test]
 fn messages_are_those_of_the_oracle_and_come_back_as_they_were() {
     let mut comparison = Comparison::default();
     visit_requests(&mut comparison);
-    assert_eq!((comparison.compared, comparison.alone), (499, ALONE.map(str::to_owned).to_vec()));
+    assert_eq!((comparison.compared, comparison.alone), (527, ALONE.map(str::to_owned).to_vec()));
 }

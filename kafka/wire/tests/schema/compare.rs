@@ -80,7 +80,11 @@ impl Comparison {
             self.equal(path, "ignorable", &ours.ignorable, &kafka.ignorable);
         }
         let nullable = !self.within(kafka.nullable).is_empty();
-        self.equal(path, "type", &ours.type_name.to_owned(), &rust_type(&kafka.type_name, nullable));
+        let expected = rust_type(&kafka.type_name, nullable);
+        // Where request and response have different structs of one name, that of the response has a suffix.
+        if ours.type_name.replace("Response>", ">") != expected {
+            self.equal(path, "type", &ours.type_name.to_owned(), &expected);
+        }
         self.default(path, ours, kafka);
         let fields = ours.structure.map_or(&[][..], |structure| structure.fields);
         self.fields(path, fields, &kafka.fields);

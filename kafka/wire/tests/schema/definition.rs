@@ -1,4 +1,4 @@
-//! Kafka's message definitions: JSON with comments, inside the jar of its clients.
+//! Kafka's message definitions: JSON with comments, inside its jars.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -41,14 +41,16 @@ pub(crate) fn read_jar(path: &Path) -> BTreeMap<String, Definition> {
     for index in 0..jar.len() {
         let mut entry = jar.by_index(index).expect("an entry");
         let name = entry.name().expect("a name").into_owned();
-        if !name.starts_with("common/message/") || !name.ends_with(".json") {
+        if !(name.starts_with("common/message/") || name.starts_with("common/metadata/"))
+            || !name.ends_with(".json")
+        {
             continue;
         }
         let mut text = String::new();
         entry.read_to_string(&mut text).expect("text");
         let json: Value =
             serde_json::from_str(&without_comments(&text)).unwrap_or_else(|error| panic!("{name}: {error}"));
-        let is_message = ["request", "response", "data"].iter().any(|kind| json["type"] == *kind);
+        let is_message = ["request", "response", "data", "metadata"].iter().any(|kind| json["type"] == *kind);
         // An API that was removed keeps its definition, without versions and without fields.
         if is_message && json["validVersions"] != "none" {
             definitions.insert(text_of(&json, "name").expect("a name"), definition(&json));
@@ -101,7 +103,7 @@ fn field(json: &Value, commons: &[Value]) -> Field {
         versions: range(json, "versions").expect("versions"),
         nullable: range(json, "nullableVersions").unwrap_or(NONE),
         tagged: range(json, "taggedVersions").unwrap_or(NONE),
-        tag: json["tag"].as_u64(),
+        tag: text_of(json, "tag").map(|tag| tag.parse().expect("a tag")),
         default: text_of(json, "default"),
         ignorable: json["ignorable"] == true,
         fields: holder.map_or_else(Vec::new, |holder| fields(holder, commons)),

@@ -16,6 +16,8 @@ use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{Message, Request, Value};
 use strait_wire::consumer_protocol::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use strait_wire::message::{RequestVisitor, visit_requests};
+use strait_wire::metadata_record::{MetadataRecord, control};
+use strait_wire::principal::DefaultPrincipalData;
 use strait_wire::schema::Struct;
 
 #[derive(Default)]
@@ -52,9 +54,8 @@ fn definitions(version: &str) -> Option<BTreeMap<String, Definition>> {
         std::io::stderr().write_all(left_out.as_bytes()).expect("stderr");
         return None;
     };
-    let jar =
-        PathBuf::from(libs).join(format!("libs-{version}")).join(format!("kafka-clients-{version}.jar"));
-    Some(definition::read_jar(&jar))
+    let jar = |name| PathBuf::from(&libs).join(format!("libs-{version}/kafka-{name}-{version}.jar"));
+    Some(["clients", "metadata"].into_iter().flat_map(|name| definition::read_jar(&jar(name))).collect())
 }
 
 /// Messages that had another name before Kafka 4.1.
@@ -81,6 +82,26 @@ fn messages_are_those_of_kafka_4_3_1() {
 #[test]
 fn messages_are_those_of_kafka_3_9_2_in_the_versions_both_know() {
     check("3.9.2", Room::VersionsBothKnow);
+}
+
+#[test]
+fn metadata_records_are_all_those_of_kafka_4_3_1() {
+    let Some(definitions) = definitions("4.3.1") else { return };
+    let records = definitions.iter().filter(|(name, kafka)| name.ends_with("Record") && kafka.key.is_some());
+    assert_eq!(records.count(), MetadataRecord::SCHEMAS.len());
+    let others = [
+        control::SnapshotHeaderRecord::STRUCT,
+        control::SnapshotFooterRecord::STRUCT,
+        control::KRaftVersionRecord::STRUCT,
+        control::VotersRecord::STRUCT,
+        DefaultPrincipalData::STRUCT,
+    ];
+    let keyed = MetadataRecord::SCHEMAS.iter().map(|(key, ours)| (Some(*key), *ours));
+    for (key, ours) in keyed.chain(others.map(|ours| (None, ours))) {
+        let ours = ours.expect("a schema");
+        assert_eq!(ours.key, key, "{}", ours.name);
+        assert_eq!(compare(ours, &definitions[ours.name], Room::AllVersions), [""; 0]);
+    }
 }
 
 /// `ApiVersionsRequest` is the key `API_VERSIONS`.

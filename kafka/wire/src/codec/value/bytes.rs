@@ -85,3 +85,13 @@ impl Value for Option<RecordData> {
         self.is_none()
     }
 }
+
+impl Value for RecordData {
+    const MIN_SIZE: usize = 1;
+    fn write(&self, context: Context, out: &mut Encoder) -> Result<(), EncodeError> {
+        Some(self.clone()).write(context, out)
+    }
+    fn read(context: Context, input: &mut Decoder) -> Result<Self, DecodeError> {
+        Bytes::read(context, input).map(Self::single)
+    }
+}
