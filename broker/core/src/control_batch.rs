@@ -33,9 +33,13 @@ pub fn marker_batch(marker: &Marker) -> Result<ClosedBatch, BatchError> {
         base_sequence: -1,
         transactional: true,
     };
-    let batch = builder.finish(stamp, 0)?;
+    as_control_batch(&builder.finish(stamp, 0)?)
+}
+
+/// The same batch with the attribute of control batches.
+pub(crate) fn as_control_batch(batch: &ClosedBatch) -> Result<ClosedBatch, BatchError> {
     let header = *batch.header();
-    with_header(&batch, BatchHeader { attributes: Attributes(header.attributes.0 | CONTROL), ..header })
+    with_header(batch, BatchHeader { attributes: Attributes(header.attributes.0 | CONTROL), ..header })
 }
 
 #[cfg(test)]

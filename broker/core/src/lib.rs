@@ -39,3 +39,5 @@ pub mod acl;
 pub mod sasl;
 // The name in a client's certificate.
 pub mod principal;
+// The metadata of an Apache Kafka cluster.
+pub mod metadata;

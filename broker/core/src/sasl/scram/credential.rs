@@ -3,6 +3,7 @@
 use std::fmt;
 
 use aws_lc_rs::{digest, hmac};
+use strait_wire::metadata_record::UserScramCredentialRecord;
 
 /// The hash of a SCRAM mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,7 +64,30 @@ impl fmt::Debug for ScramCredential {
     }
 }
 
+impl From<&UserScramCredentialRecord> for ScramCredential {
+    fn from(record: &UserScramCredentialRecord) -> Self {
+        Self {
+            salt: record.salt.to_vec(),
+            stored_key: record.stored_key.to_vec(),
+            server_key: record.server_key.to_vec(),
+            iterations: record.iterations,
+        }
+    }
+}
+
 impl ScramCredential {
+    /// The record of the metadata log that gives a user this credential.
+    pub fn to_record(&self, name: String, mechanism: i8) -> UserScramCredentialRecord {
+        UserScramCredentialRecord {
+            name,
+            mechanism,
+            salt: self.salt.clone().into(),
+            stored_key: self.stored_key.clone().into(),
+            server_key: self.server_key.clone().into(),
+            iterations: self.iterations,
+        }
+    }
+
     /// The keys of a password that the client salted.
     pub fn of_salted_password(
         mechanism: ScramMechanism,

@@ -1,0 +1,22 @@
+//! The metadata of an Apache Kafka cluster, as its controllers write it into `__cluster_metadata`.
+
+// A map that is cheap to copy and to compare.
+mod shared_map;
+// The metadata at one offset.
+mod image;
+// Batches of the log and of snapshots.
+mod batch;
+mod snapshot;
+// From committed batches to images, by whole transactions.
+mod loader;
+// The features that this broker registers with.
+mod supported_features;
+
+pub use batch::{LoadError, LoadProblem, LogPosition, checked_batches, decode_batch};
+pub use image::{
+    BrokerRegistration, ClusterImage, Digest, ImageChanges, NO_LEADER, PartitionRegistration, QuotaEntity,
+    ReplayError, TOPIC_RESOURCE, TopicChange, TopicImage, acl_binding, quota_entity,
+};
+pub use loader::MetadataLoader;
+pub use snapshot::{SnapshotWriteError, read_snapshot, snapshot_batches, write_snapshot};
+pub use supported_features::supported_features;
