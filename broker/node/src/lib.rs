@@ -17,6 +17,9 @@ mod state;
 mod tls;
 // Kafka's keys.
 mod settings;
+// The controllers of an Apache Kafka cluster, and their metadata.
+#[allow(dead_code, unused_imports)]
+mod quorum;
 // Time, randomness, threads.
 mod system;
 
@@ -24,6 +27,7 @@ pub use process::broker::{BrokerError, run, run_on};
 pub use process::data_folder::DataFolderError;
 pub use process::identity::IdentityError;
 pub use process::lock::LockError;
+pub use quorum::{ObserverError, QuorumError};
 pub use server::listener::ListenError;
 pub use server::sasl::{SaslSetupError, TokenKeysError};
 pub use settings::{MetricsDetail, SettingError, Settings};
