@@ -1,4 +1,4 @@
-//! One-node clusters of a real Apache Kafka, through `tests/peers/kafka`.
+//! Nodes of a real Apache Kafka, through `tests/peers/kafka`.
 
 use std::env;
 use std::fs;
@@ -63,7 +63,7 @@ fn chosen(variable: &str) -> Release {
 
 static STARTED: AtomicU32 = AtomicU32::new(0);
 
-/// A running cluster of one broker. Dropping it kills it and forgets its data.
+/// A cluster of one broker, or one node of a larger cluster. Dropping it kills it and forgets its data.
 #[derive(Debug)]
 pub struct Kafka {
     name: String,
@@ -73,6 +73,8 @@ pub struct Kafka {
     /// Of the listener for people with names, where there is one.
     secured_port: Option<u16>,
     own: Option<OwnBroker>,
+    /// It is only a controller, which answers no clients.
+    is_controller: bool,
 }
 
 impl Kafka {
@@ -125,12 +127,33 @@ impl Kafka {
         Ok(broker)
     }
 
-    fn new(release: Release) -> Self {
+    /// Formats a node of a larger cluster. `arguments` are those of `tests/peers/kafka node` after the role.
+    pub(crate) fn format_node(&mut self, role: &str, features: &[&str], arguments: &[&str]) -> Result<()> {
+        self.is_controller = role == "controller";
+        let (mut command, port) = (self.command(), self.port.to_string());
+        command.env("FEATURES", features.join(" ")).args(["node", &self.name, &port, role]);
+        let output =
+            command.args(arguments.iter().map(|argument| argument.replace("{port}", &port))).output()?;
+        if !output.status.success() {
+            bail!("tests/peers/kafka node: {}", String::from_utf8_lossy(&output.stderr));
+        }
+        Ok(())
+    }
+
+    /// Starts a broker of ours that joins the cluster at these addresses.
+    pub(crate) fn start_joined(addresses: String, properties: &[&str]) -> Result<Self> {
+        let mut broker = Self::new(OURS);
+        broker.own.as_mut().context("a broker of ours")?.join = Some(addresses);
+        broker.launch(properties).with_context(|| broker.log().unwrap_or_default())?;
+        Ok(broker)
+    }
+
+    pub(crate) fn new(release: Release) -> Self {
         let number = STARTED.fetch_add(1, Ordering::Relaxed);
         let name = format!("test-{}-{number}-{}-{}", std::process::id(), release.version, release.mode);
         let (port, side_port) = (ports::free(), ports::free());
         let own = (release == OURS).then(|| OwnBroker::new(port));
-        Self { name, release, port, side_port, secured_port: None, own }
+        Self { name, release, port, side_port, secured_port: None, own, is_controller: false }
     }
 
     fn launch(&self, properties: &[&str]) -> Result<()> {
@@ -189,8 +212,32 @@ impl Kafka {
         self.wait_ready()
     }
 
+    /// The id of its process.
+    pub fn pid(&self) -> Result<u32> {
+        match &self.own {
+            Some(own) => own.pid().context("the broker does not run"),
+            None => Ok(fs::read_to_string(self.folder()?.join("pid"))?.trim().parse()?),
+        }
+    }
+
+    /// Sends a signal such as `STOP` or `CONT`.
+    pub fn signal(&self, name: &str) -> Result<()> {
+        if !Command::new("kill").args(["-s", name, &self.pid()?.to_string()]).status()?.success() {
+            bail!("{} did not get the signal {name}", self.name);
+        }
+        Ok(())
+    }
+
+    /// All that it has logged.
+    pub fn log(&self) -> Result<String> {
+        Ok(fs::read_to_string(self.folder()?.join(if self.own.is_some() { "log" } else { "log.log" }))?)
+    }
+
     /// Waits until the broker is in its own metadata.
     pub fn wait_ready(&self) -> Result<()> {
+        if self.is_controller {
+            return Ok(());
+        }
         let consumer: BaseConsumer = topic::client(&self.address()).create()?;
         wait::until(&format!("{} answers", self.name), Duration::from_secs(60), || {
             let metadata = consumer.fetch_metadata(None, Duration::from_secs(2))?;

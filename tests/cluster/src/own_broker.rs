@@ -22,13 +22,19 @@ pub(crate) struct OwnBroker {
     port: u16,
     /// Variables of its process.
     variables: Vec<(&'static str, String)>,
+    /// The addresses of `--join`.
+    pub(crate) join: Option<String>,
     child: Mutex<Option<Child>>,
 }
 
 impl OwnBroker {
     pub(crate) fn new(port: u16) -> Self {
         let folder = tempfile::Builder::new().prefix("strait-broker-").tempdir().expect("a temporary folder");
-        Self { folder, port, variables: Vec::new(), child: Mutex::default() }
+        Self { folder, port, variables: Vec::new(), join: None, child: Mutex::default() }
+    }
+
+    pub(crate) fn pid(&self) -> Option<u32> {
+        self.child.lock().unwrap_or_else(PoisonError::into_inner).as_ref().map(Child::id)
     }
 
     /// Its clock is to be ahead from its start on.
@@ -65,6 +71,7 @@ impl OwnBroker {
         let log: File = OpenOptions::new().create(true).append(true).open(folder.join("log"))?;
         let mut command = Command::new(binary::path());
         command.arg("broker").arg("--data").arg(folder.join("data"));
+        command.args(self.join.iter().flat_map(|addresses| ["--join", addresses]));
         let properties = folder.join(PROPERTIES);
         // The option wins over listeners in the file.
         if !fs::read_to_string(&properties)?.lines().any(|line| line.starts_with("listeners=")) {
