@@ -12,7 +12,7 @@ pub enum Damage {
     Repaired { path: PathBuf, position: u64, from: i64, to: i64 },
     /// What was after the last batch that can be read, or could not follow it, was moved to `quarantine`.
     Quarantined { path: PathBuf, position: u64, from: i64, quarantine: PathBuf },
-    /// Records are missing at the end of a segment. Their offsets are not used again.
+    /// Records are missing at the end of a segment. Their offsets are not used again, unless a replica fetches them.
     Missing { path: PathBuf, position: u64, from: i64, to: i64 },
 }
 

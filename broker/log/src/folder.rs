@@ -176,20 +176,44 @@ impl DataFolder {
         now_ms: i64,
         observer: &mut dyn FnMut(Recovered<'_>),
     ) -> Result<PartitionLog, LogError> {
-        let key = (topic.to_owned(), partition);
-        let recovery_point = self.recovery_points.get(&key).copied().unwrap_or(0);
-        let log_start_offset = self.log_starts.get(&key).copied();
-        let shutdown = LastShutdown {
-            is_clean: self.is_clean,
-            // Nothing above the high watermark was flushed when both were stored: a higher one is damaged.
-            recovery_point: self
-                .high_watermarks
-                .get(&key)
-                .map_or(recovery_point, |high| recovery_point.min(*high)),
-            log_start_offset: log_start_offset.or(self.knows_log_starts.then_some(0)),
-        };
+        let mut shutdown = self.last_shutdown(topic, partition);
+        // Nothing above the high watermark was flushed when both were stored: a higher one is damaged.
+        let high_watermark = self.high_watermark(topic, partition).unwrap_or(i64::MAX);
+        shutdown.recovery_point = shutdown.recovery_point.min(high_watermark);
         let folder = self.path.join(names::partition_folder(topic, partition));
         PartitionLog::open_after(self.store.clone(), &folder, config, shutdown, now_ms, observer)
+    }
+
+    /// Opens the log of one replica of several, created when it is missing. It ends before the first record that it lost,
+    /// and has the high watermark of the checkpoint. Checkpoints do not count for a replica that `is_new`. Producer state
+    /// comes from [`PartitionLog::replay`].
+    pub fn open_replica_log(
+        &self,
+        (topic, partition): (&str, i32),
+        config: LogConfig,
+        is_new: bool,
+        now_ms: i64,
+    ) -> Result<PartitionLog, LogError> {
+        let mut shutdown =
+            if is_new { LastShutdown::default() } else { self.last_shutdown(topic, partition) };
+        let high_watermark = self.high_watermark(topic, partition).filter(|_| !is_new).unwrap_or(0);
+        if !shutdown.is_clean {
+            // What was above may have been truncated since.
+            shutdown.recovery_point = shutdown.recovery_point.min(high_watermark);
+        }
+        let folder = self.path.join(names::partition_folder(topic, partition));
+        let mut log = PartitionLog::open_files(self.store.clone(), &folder, config, shutdown, now_ms, true)?;
+        log.set_high_watermark(high_watermark);
+        Ok(log)
+    }
+
+    fn last_shutdown(&self, topic: &str, partition: i32) -> LastShutdown {
+        let key = (topic.to_owned(), partition);
+        LastShutdown {
+            is_clean: self.is_clean,
+            recovery_point: self.recovery_points.get(&key).copied().unwrap_or(0),
+            log_start_offset: self.log_starts.get(&key).copied().or(self.knows_log_starts.then_some(0)),
+        }
     }
 
     /// Stores the recovery points of all logs ([`PartitionLog::recovery_point`]).

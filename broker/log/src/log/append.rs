@@ -130,7 +130,7 @@ impl PartitionLog {
         self.end_offset = header.next_offset();
         self.recent_batches.push(header, slices, usize::try_from(size).unwrap_or(usize::MAX));
         self.raise_high_watermark();
-        let is_flush_due = self.end_offset - self.recovery_point >= self.config.flush_messages;
+        let is_flush_due = self.is_flush_due();
         let (base_offset, last_offset) = (header.base_offset, header.last_offset());
         AppendInfo { base_offset, last_offset, rolled_at, is_flush_due }
     }
@@ -171,6 +171,7 @@ impl PartitionLog {
     pub(super) fn begin_segment(&mut self, base_offset: i64, now_ms: i64) -> Result<i64, LogError> {
         let is_empty = self.active().size() == 0;
         if !is_empty {
+            self.flush_replica_before_roll()?;
             self.seal_active()?;
         }
         let mut segment = Segment::create(self.store.clone(), &self.folder, base_offset, now_ms)?;

@@ -149,8 +149,19 @@ impl PartitionLog {
     /// Readers see all records, but with `flush.messages` of 1 only those that were flushed: else a group could commit
     /// an offset that is lost with the power, and skip the next record that gets it.
     pub(super) fn raise_high_watermark(&mut self) {
-        let visible = if self.shows_flushed_only() { self.recovery_point } else { self.end_offset };
-        self.high_watermark = self.high_watermark.max(visible);
+        if !self.is_replica {
+            self.high_watermark = self.high_watermark.max(self.stored_end());
+        }
+    }
+
+    /// Records below may be acknowledged: all, but with `flush.messages` of 1 only those that were flushed.
+    pub fn stored_end(&self) -> i64 {
+        if self.shows_flushed_only() { self.recovery_point } else { self.end_offset }
+    }
+
+    /// `flush.messages` records are not flushed.
+    pub fn is_flush_due(&self) -> bool {
+        self.end_offset - self.recovery_point >= self.config.flush_messages
     }
 
     pub(super) fn shows_flushed_only(&self) -> bool {

@@ -115,6 +115,9 @@ impl PartitionLog {
         if self.end_offset < self.recovery_point {
             self.report_missing()?;
         }
+        if self.is_replica {
+            self.end_before_first_hole()?;
+        }
         if self.epochs.is_damaged() {
             self.find_epochs()?;
         }

@@ -16,6 +16,7 @@ mod quarantine;
 mod read;
 mod read_positions;
 mod recovery;
+mod replica;
 mod retention;
 mod timestamps;
 mod transactions;
@@ -69,6 +70,10 @@ pub struct PartitionLog {
     recovery_point: i64,
     /// Readers see what is below.
     high_watermark: i64,
+    /// One replica of several.
+    is_replica: bool,
+    /// The highest recovery point that was taken back.
+    former_recovery_point: i64,
     truncations: u64,
     /// Counts files that were made, renamed or removed, and up to which count the folder was flushed.
     name_changes: u64,
@@ -161,7 +166,8 @@ impl PartitionLog {
         self.end_offset
     }
 
-    /// Readers see the records below: all, but with `flush.messages` of 1 only those that were flushed.
+    /// Readers see the records below: all, but with `flush.messages` of 1 only those that were flushed. That of a
+    /// replica is set by the caller.
     pub fn high_watermark(&self) -> i64 {
         self.high_watermark
     }

@@ -51,6 +51,21 @@ impl PartitionLog {
         now_ms: i64,
         observer: &mut dyn FnMut(Recovered<'_>),
     ) -> Result<Self, LogError> {
+        let mut log = Self::open_files(store, folder, config, shutdown, now_ms, false)?;
+        log.high_watermark = log.end_offset;
+        log.replay(observer)?;
+        Ok(log)
+    }
+
+    /// Finds segments, epochs and the end; the high watermark and producer state are left to the caller.
+    pub(crate) fn open_files(
+        store: Arc<dyn Store>,
+        folder: &Path,
+        config: LogConfig,
+        shutdown: LastShutdown,
+        now_ms: i64,
+        is_replica: bool,
+    ) -> Result<Self, LogError> {
         store.create_folder(folder).at("make", folder, 0)?;
         let mut entries = store.list(folder).at("list", folder, 0)?;
         if finish_swaps(store.as_ref(), folder, &entries)? {
@@ -94,6 +109,8 @@ impl PartitionLog {
             end_offset: start_offset,
             recovery_point: shutdown.recovery_point,
             high_watermark: start_offset,
+            is_replica,
+            former_recovery_point: 0,
             truncations: 0,
             name_changes: u64::from(!shutdown.is_clean),
             flushed_names: 0,
@@ -113,8 +130,6 @@ impl PartitionLog {
         if log.shows_flushed_only() {
             log.flush()?;
         }
-        log.high_watermark = log.end_offset;
-        log.replay(observer)?;
         Ok(log)
     }
 }

@@ -131,13 +131,31 @@ impl PartitionLog {
         self.remove_files(segment)
     }
 
+    /// Copies the batches of a segment from `from` on, before they are truncated.
+    pub(super) fn quarantine_from(&mut self, index: usize, from: i64) -> Result<(), LogError> {
+        let segment = &self.segments[index];
+        let Some(position) = segment.locate(from)?.map(|batch| batch.position) else { return Ok(()) };
+        let quarantine = self.copy_to_quarantine(index, position..segment.size(), from)?;
+        self.damages.push(Damage::Quarantined {
+            path: segment.path().to_owned(),
+            position,
+            from,
+            quarantine,
+        });
+        Ok(())
+    }
+
     /// Continues after flushed records that are lost: a new record with an old offset would be skipped by groups that
-    /// committed a later one.
+    /// committed a later one. A replica fetches them again instead.
     pub(super) fn report_missing(&mut self) -> Result<(), LogError> {
         let (from, to) = (self.end_offset, self.recovery_point);
         let (path, position) = (self.active().path().to_owned(), self.active().size());
         self.ensure_may_cut(&path, position)?;
         self.damages.push(Damage::Missing { path, position, from, to });
+        if self.is_replica {
+            self.lower_recovery_point(from);
+            return Ok(());
+        }
         self.end_offset = to;
         // The next start finds the end of the log by its name.
         self.begin_segment(to, self.now_ms).map(drop)
@@ -180,8 +198,11 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// An earlier start reported what is missing from `offset` on.
+    /// An earlier start reported what is missing from `offset` on. A replica may have fetched and lost it again since.
     fn was_quarantined(&self, offset: i64) -> Result<bool, LogError> {
+        if self.is_replica && offset >= self.recovery_point {
+            return Ok(false);
+        }
         Ok(self.unused_name(offset)? != names::offset_file(&self.folder, offset, names::QUARANTINE))
     }
 

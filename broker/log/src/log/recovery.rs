@@ -78,7 +78,7 @@ impl PartitionLog {
     }
 
     /// Removes the segments after `index`.
-    fn end_after(&mut self, index: usize) -> Result<(), LogError> {
+    pub(super) fn end_after(&mut self, index: usize) -> Result<(), LogError> {
         let removed = self.segments.split_off(index + 1);
         removed.iter().try_for_each(|segment| self.quarantine_segment(segment))?;
         self.sync_names()

@@ -8,13 +8,15 @@ use crate::names;
 use crate::segment::Segment;
 
 impl PartitionLog {
-    /// Removes all records from `offset` on; the log then ends there. Producer state has to be rebuilt
-    /// ([`PartitionLog::replay`]).
+    /// Removes all records from `offset` on; the log then ends there, a replica's before the batch that holds `offset`.
+    /// Producer state has to be rebuilt ([`PartitionLog::replay`]).
     pub fn truncate_to(&mut self, offset: i64) -> Result<(), LogError> {
         self.ensure_online()?;
         if offset >= self.end_offset {
             return Ok(());
         }
+        let cut = if self.is_replica { self.segments[self.segment_of(offset)].locate(offset)? } else { None };
+        let offset = cut.map_or(offset, |batch| batch.header.base_offset.min(offset));
         if offset < self.start_offset {
             return self.truncate_fully(offset);
         }
@@ -30,11 +32,14 @@ impl PartitionLog {
         self.sync_names()?;
         self.active().truncate_to(offset)?;
         self.end_offset = offset;
-        self.recovery_point = self.recovery_point.min(offset);
+        self.lower_recovery_point(offset);
         self.high_watermark = self.high_watermark.min(offset);
         self.epochs.truncate_from_end(offset);
         self.epochs.persist()?;
-        self.remove_snapshots(|snapshot| snapshot > offset)
+        self.note_new_names();
+        self.remove_snapshots(|snapshot| snapshot > offset)?;
+        // Nor may a snapshot of them.
+        self.sync_names()
     }
 
     /// Removes everything; the log is then empty and begins at `start_offset`.
@@ -47,7 +52,7 @@ impl PartitionLog {
         let removed = std::mem::replace(&mut self.segments, vec![segment]);
         self.note_new_names();
         (self.start_offset, self.end_offset) = (start_offset, start_offset);
-        self.recovery_point = self.recovery_point.min(start_offset);
+        self.lower_recovery_point(start_offset);
         self.high_watermark = start_offset;
         for segment in removed.iter().filter(|segment| segment.base_offset() != start_offset) {
             self.remove_files(segment)?;
@@ -56,6 +61,11 @@ impl PartitionLog {
         self.epochs.clear();
         self.epochs.persist()?;
         self.remove_snapshots(|_| true)
+    }
+
+    pub(super) fn lower_recovery_point(&mut self, offset: i64) {
+        self.former_recovery_point = self.former_recovery_point.max(self.recovery_point);
+        self.recovery_point = self.recovery_point.min(offset);
     }
 
     pub(super) fn remove_files(&mut self, segment: &Segment) -> Result<(), LogError> {
