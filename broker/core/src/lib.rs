@@ -9,6 +9,8 @@ pub mod batch_header;
 pub mod produce_validation;
 // The producers of a partition.
 pub mod producer_state;
+// Leaders and followers of a partition in a cluster.
+pub mod replica;
 // Markers as batches.
 pub mod control_batch;
 // Records of the internal topics, in Kafka's schemas.
