@@ -1,4 +1,4 @@
-//! DeleteRecords (21), versions 0 to 2.
+//! DeleteRecords (21), versions 0 to 2. In a cluster the response waits until all live replicas have deleted the records.
 
 use strait_broker_core::acl::{Operation, ResourceType};
 use strait_broker_log::{CleanupPolicy, LogError};
@@ -7,7 +7,9 @@ use strait_wire::message::delete_records::{
     DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse, DeleteRecordsTopic,
     DeleteRecordsTopicResult,
 };
+use tokio::time::Instant;
 
+use super::deadline_after;
 use crate::request::RequestContext;
 use crate::state::partition::Partition;
 use crate::state::topics::is_internal;
@@ -17,6 +19,7 @@ use crate::system::threads::blocking;
 const ALL: i64 = -1;
 
 pub(crate) async fn handle(context: &RequestContext, request: DeleteRecordsRequest) -> DeleteRecordsResponse {
+    let deadline = deadline_after(request.timeout_ms);
     let topics = request.topics.into_iter().map(|DeleteRecordsTopic { name, partitions }| {
         let is_allowed = context.may(Operation::Delete, ResourceType::Topic, &name);
         let topic = context.node.topics.by_name(&name);
@@ -25,7 +28,7 @@ pub(crate) async fn handle(context: &RequestContext, request: DeleteRecordsReque
             let deleted = match partition {
                 _ if !is_allowed => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
                 Some(_) if is_internal(&name) => Err(ErrorCode::INVALID_TOPIC_EXCEPTION),
-                Some(found) => delete(found, wanted.offset),
+                Some(found) => found.in_epoch(-1, true, || delete(found, wanted.offset)),
                 None => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
             };
             let (low_watermark, error) = match deleted {
@@ -38,12 +41,31 @@ pub(crate) async fn handle(context: &RequestContext, request: DeleteRecordsReque
         let partitions = partitions.collect();
         DeleteRecordsTopicResult { name, partitions }
     });
-    let topics = topics.collect();
+    let mut topics: Vec<_> = topics.collect();
     // Files are removed later; the new log starts are on disk before the response is sent.
     if let Err(error) = blocking(|| context.node.controller.checkpoint_log_starts()) {
         tracing::error!(%error, "log start offsets not stored: deleted records may reappear");
     }
+    for topic in &mut topics {
+        wait_for_followers(context, topic, deadline).await;
+    }
     DeleteRecordsResponse { throttle_time_ms: 0, topics }
+}
+
+async fn wait_for_followers(
+    context: &RequestContext,
+    topic: &mut DeleteRecordsTopicResult,
+    deadline: Instant,
+) {
+    for result in topic.partitions.iter_mut().filter(|result| result.error_code == 0) {
+        let Some(partition) = context.node.topics.partition(&topic.name, result.partition_index) else {
+            continue;
+        };
+        match partition.low_watermark_reached(result.low_watermark, deadline).await {
+            Ok(low_watermark) => result.low_watermark = low_watermark,
+            Err(error) => (result.low_watermark, result.error_code) = (-1, error.0),
+        }
+    }
 }
 
 /// Returns the new start of the log.

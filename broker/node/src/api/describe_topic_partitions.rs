@@ -93,7 +93,7 @@ fn describe(
     let page = rest.by_ref().take(limit).map(|partition| DescribeTopicPartitionsResponsePartition {
         partition_index: partition.index,
         leader_id: id,
-        leader_epoch: partition.leader_epoch,
+        leader_epoch: partition.leader_epoch(),
         replica_nodes: vec![id],
         isr_nodes: vec![id],
         eligible_leader_replicas: Some(Vec::new()),

@@ -10,9 +10,8 @@ use strait_wire::message::list_offsets::{
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
 
-use super::check_epoch;
 use crate::request::RequestContext;
-use crate::state::partition::{Isolation, Partition};
+use crate::state::partition::{Absent, Isolation, Partition};
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
@@ -22,13 +21,22 @@ const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 /// First version with leader epochs.
 const WITH_EPOCH: i16 = 4;
+/// First version whose clients know `OFFSET_NOT_AVAILABLE` (KIP-207).
+const WITH_NOT_AVAILABLE: i16 = 5;
+/// Replica ids: of consumers, and of tools that may ask followers too.
+const CONSUMER: i32 = -1;
+const DEBUGGING: i32 = -2;
 
 /// Timestamp, offset and leader epoch; -1 where there is none.
 type ListedOffset = (i64, i64, i32);
 const NOTHING: ListedOffset = (-1, -1, -1);
 
 pub(crate) async fn handle(context: &RequestContext, request: ListOffsetsRequest) -> ListOffsetsResponse {
-    let isolation = if request.isolation_level == 1 { Isolation::Committed } else { Isolation::Uncommitted };
+    let isolation = match request.replica_id != CONSUMER && context.node.replication.get().is_some() {
+        true => Isolation::Replica,
+        false => Isolation::of_level(request.isolation_level),
+    };
+    let needs_leader = request.replica_id != DEBUGGING;
     let topics = request.topics.into_iter().map(|ListOffsetsTopic { name, partitions }| {
         let topic = context.node.topics.by_name(&name);
         let is_allowed = context.may(Operation::Describe, ResourceType::Topic, &name);
@@ -39,7 +47,11 @@ pub(crate) async fn handle(context: &RequestContext, request: ListOffsetsRequest
             let partition = topic.as_ref().and_then(|topic| topic.partition(wanted.partition_index));
             match partition {
                 _ if !is_allowed => failed(wanted.partition_index, ErrorCode::TOPIC_AUTHORIZATION_FAILED),
-                Some(partition) => one(context, partition, wanted, isolation),
+                Some(partition) => partition
+                    .in_epoch(wanted.current_leader_epoch, needs_leader, || {
+                        one(context, partition, wanted, isolation)
+                    })
+                    .unwrap_or_else(|error| failed(wanted.partition_index, error)),
                 None => failed(wanted.partition_index, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
             }
         });
@@ -65,11 +77,7 @@ fn one(
     partition: &Partition,
     wanted: &ListOffsetsPartition,
     isolation: Isolation,
-) -> ListOffsetsPartitionResponse {
-    let index = partition.index;
-    if let Err(error) = check_epoch(partition, wanted.current_leader_epoch) {
-        return failed(index, error);
-    }
+) -> Result<ListOffsetsPartitionResponse, ErrorCode> {
     let least_version = match wanted.timestamp {
         MAX_TIMESTAMP => 7,
         EARLIEST_LOCAL => 8,
@@ -79,28 +87,31 @@ fn one(
         _ => 0,
     };
     if context.version < least_version {
-        return failed(index, ErrorCode::UNSUPPORTED_VERSION);
+        return Err(ErrorCode::UNSUPPORTED_VERSION);
     }
-    let offsets = match partition.offsets() {
-        Ok(offsets) => offsets,
-        Err(absent) => return failed(index, absent.code()),
-    };
+    let offsets = partition.offsets().map_err(Absent::code)?;
     let end = offsets.readable_end(isolation);
-    let found = partition.look(|log, _| find(log, wanted.timestamp, end, partition.leader_epoch));
-    match found {
-        Ok(Ok((timestamp, offset, leader_epoch))) => ListOffsetsPartitionResponse {
-            partition_index: index,
-            error_code: 0,
-            timestamp,
-            offset,
-            leader_epoch: if context.version >= WITH_EPOCH { leader_epoch } else { -1 },
-        },
-        Ok(Err(error)) => {
-            tracing::warn!(topic = partition.topic, partition = index, %error, "offset not found");
-            failed(index, ErrorCode::KAFKA_STORAGE_ERROR)
-        }
-        Err(absent) => failed(index, absent.code()),
+    let found = partition.look(|log, _| find(log, wanted.timestamp, end, partition.leader_epoch()));
+    let (timestamp, offset, leader_epoch) = found.map_err(Absent::code)?.map_err(|error| {
+        tracing::warn!(topic = partition.topic, partition = partition.index, %error, "offset not found");
+        ErrorCode::KAFKA_STORAGE_ERROR
+    })?;
+    let depends_on_end =
+        matches!(wanted.timestamp, LATEST | MAX_TIMESTAMP) || (wanted.timestamp >= 0 && offset < 0);
+    let is_behind =
+        partition.look_at_replica(|replica| replica.is_high_watermark_behind(offsets.high_watermark));
+    if depends_on_end && isolation != Isolation::Replica && is_behind == Some(true) {
+        let is_known = context.version >= WITH_NOT_AVAILABLE;
+        return Err(if is_known { ErrorCode::OFFSET_NOT_AVAILABLE } else { ErrorCode::LEADER_NOT_AVAILABLE });
     }
+    let leader_epoch = if context.version >= WITH_EPOCH { leader_epoch } else { -1 };
+    Ok(ListOffsetsPartitionResponse {
+        partition_index: partition.index,
+        error_code: 0,
+        timestamp,
+        offset,
+        leader_epoch,
+    })
 }
 
 fn find(log: &PartitionLog, timestamp: i64, end: i64, leader_epoch: i32) -> Result<ListedOffset, LogError> {

@@ -150,7 +150,7 @@ fn described(node: &Node, topic: &Topic) -> MetadataResponseTopic {
         partition_index: partition.index,
         error_code: if partition.is_offline { ErrorCode::LEADER_NOT_AVAILABLE.0 } else { 0 },
         leader_id: if partition.is_offline { -1 } else { node.id },
-        leader_epoch: partition.leader_epoch,
+        leader_epoch: partition.leader_epoch(),
         replica_nodes: vec![node.id],
         isr_nodes: vec![node.id],
         offline_replicas: if partition.is_offline { vec![node.id] } else { Vec::new() },

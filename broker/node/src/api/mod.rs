@@ -75,20 +75,13 @@ use strait_wire::error_code::ErrorCode;
 
 use crate::request::RequestContext;
 use crate::settings::broker_keys;
-use crate::state::partition::Partition;
 
 pub(crate) use response::HandlerResponse;
 pub(crate) use table::{SERVED, read_header, served_requests, served_version};
 
-/// Whether the leader epoch that a client sent is the current one (KIP-320). -1 is not checked.
-fn check_epoch(partition: &Partition, current: i32) -> Result<(), ErrorCode> {
-    match current {
-        -1 => Ok(()),
-        _ if partition.is_offline => Err(ErrorCode::KAFKA_STORAGE_ERROR),
-        older if older < partition.leader_epoch => Err(ErrorCode::FENCED_LEADER_EPOCH),
-        newer if newer > partition.leader_epoch => Err(ErrorCode::UNKNOWN_LEADER_EPOCH),
-        _ => Ok(()),
-    }
+/// When a request with this timeout ends.
+fn deadline_after(timeout_ms: i32) -> tokio::time::Instant {
+    tokio::time::Instant::now() + std::time::Duration::from_millis(u64::try_from(timeout_ms).unwrap_or(0))
 }
 
 /// Why delegation tokens are refused: Kafka requires an authenticated client and `delegation.token.secret.key`, which has

@@ -7,7 +7,6 @@ use strait_wire::message::offset_for_leader_epoch::{
     OffsetForLeaderTopicResult,
 };
 
-use super::check_epoch;
 use crate::request::RequestContext;
 use crate::state::partition::Partition;
 
@@ -40,6 +39,6 @@ pub(crate) async fn handle(
 }
 
 fn end(partition: &Partition, wanted: &OffsetForLeaderPartition) -> Result<(i32, i64), ErrorCode> {
-    check_epoch(partition, wanted.current_leader_epoch)?;
-    partition.epoch_end(wanted.leader_epoch).map_err(|absent| absent.code())
+    let end = || partition.epoch_end(wanted.leader_epoch).map_err(|absent| absent.code());
+    partition.in_epoch(wanted.current_leader_epoch, true, end)
 }

@@ -7,7 +7,7 @@ use strait_broker_log::LogError;
 use strait_wire::batch::Stamp;
 use tokio::time::Instant;
 
-use crate::settings::broker_keys;
+use crate::settings::{broker_keys, replica_keys};
 use crate::state::node::Node;
 use crate::state::partition::Partition;
 use crate::system::clock::now_ms;
@@ -37,6 +37,7 @@ pub(crate) async fn run(node: &Node) {
         (retain as Job, every(broker_keys::LOG_RETENTION_CHECK_INTERVAL_MS)),
         (clean, every(broker_keys::LOG_CLEANER_BACKOFF_MS).max(Duration::from_secs(1))),
         (checkpoint, every(broker_keys::LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS)),
+        (checkpoint_replicas, every(replica_keys::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS).max(PAUSE)),
         (flush_late, FLUSH_CHECK),
         (cut_in_pauses, PAUSE),
         (release_idle, IDLE),
@@ -93,6 +94,18 @@ fn clean(node: &Node) {
 /// Flushes closed segments, and stores up to where logs need no recovery.
 fn checkpoint(node: &Node) {
     each_partition(node, "flush", Partition::flush_closed);
+    store_checkpoints(node);
+}
+
+/// Stores high watermarks that moved, from which replicas begin after a crash. Recovery points go with them, since a
+/// truncation lowers both.
+fn checkpoint_replicas(node: &Node) {
+    if node.replication.get().is_some_and(|replication| replication.have_high_watermarks_moved()) {
+        store_checkpoints(node);
+    }
+}
+
+fn store_checkpoints(node: &Node) {
     if let Err(error) = node.controller.checkpoint() {
         tracing::warn!(%error, "checkpoints not stored");
     }

@@ -2,6 +2,8 @@
 
 // Topics and partitions.
 mod topics;
+// Leaders, followers and ISRs.
+mod replication;
 
 use std::sync::Arc;
 
@@ -28,6 +30,9 @@ pub(crate) fn registry(
         connections(&limiter, families);
         topics::collect(&node, families);
         groups(&node, families);
+        if let Some(replicas) = node.replication.get() {
+            replication::collect(replicas, families);
+        }
     })?;
     Ok(registry)
 }

@@ -20,6 +20,8 @@ pub(crate) struct RequestContext {
     /// What is in files can be sent out of them.
     pub(crate) sends_files: bool,
     pub(crate) thread_time: ThreadTime,
+    /// Set where client quotas do not apply.
+    pub(crate) exemption: OnceLock<()>,
 }
 
 /// The client of a connection: shared by its requests, replaced when it authenticates again.
@@ -30,6 +32,8 @@ pub(crate) struct Session {
     pub(crate) peer: SocketAddr,
     /// The address of the broker for this client.
     pub(crate) endpoint: Arc<Endpoint>,
+    /// The name of the listener that it connected to.
+    pub(crate) listener: String,
     /// Whether the client is Strait's, as it said first (KIP-511).
     pub(crate) is_strait: Arc<OnceLock<bool>>,
 }

@@ -17,13 +17,22 @@ impl RequestContext {
         QuotaClient { user, client_id: &self.client_id }
     }
 
+    /// For requests of other brokers.
+    pub(crate) fn exempt_from_quotas(&self) {
+        self.exemption.get_or_init(|| ());
+    }
+
+    fn has_quota(&self, kind: QuotaKind) -> bool {
+        self.node.quotas.has(kind) && self.exemption.get().is_none()
+    }
+
     /// Notes that the client used something. Returns for how many milliseconds the client is throttled.
     pub(crate) fn used(&self, kind: QuotaKind, amount: usize) -> i32 {
         self.record(kind, amount as f64)
     }
 
     fn record(&self, kind: QuotaKind, amount: f64) -> i32 {
-        if !self.node.quotas.has(kind) {
+        if !self.has_quota(kind) {
             return 0;
         }
         let throttle_ms = self.node.quotas.usage().record(kind, self.quota_client(), amount, now_ms());
@@ -32,14 +41,14 @@ impl RequestContext {
 
     /// Notes that something is not used after all.
     pub(crate) fn gave_back(&self, kind: QuotaKind, amount: usize) {
-        if self.node.quotas.has(kind) {
+        if self.has_quota(kind) {
             self.node.quotas.usage().note(kind, self.quota_client(), -(amount as f64), now_ms());
         }
     }
 
     /// What the client may use at once.
     pub(crate) fn largest(&self, kind: QuotaKind) -> usize {
-        if !self.node.quotas.has(kind) {
+        if !self.has_quota(kind) {
             return usize::MAX;
         }
         let largest = self.node.quotas.usage().largest(kind, self.quota_client());
@@ -48,7 +57,7 @@ impl RequestContext {
 
     /// Works on the request, and counts the time where there are quotas of it.
     pub(crate) async fn metered<T>(&self, work: impl Future<Output = T>) -> T {
-        match self.node.quotas.has(REQUESTS) {
+        match self.has_quota(REQUESTS) {
             true => self.thread_time.of(work).await,
             false => work.await,
         }
@@ -56,7 +65,7 @@ impl RequestContext {
 
     /// Counts the time of threads without holding the client back for it now.
     pub(crate) fn note_thread_time(&self) {
-        if self.node.quotas.has(REQUESTS) {
+        if self.has_quota(REQUESTS) {
             let percent = percent(self.thread_time.take());
             self.node.quotas.usage().note(REQUESTS, self.quota_client(), percent, now_ms());
         }
@@ -64,7 +73,7 @@ impl RequestContext {
 
     /// Counts the time of threads against the client's quota. Returns for how many milliseconds the client is throttled.
     pub(crate) fn request_throttle_ms(&self) -> i32 {
-        if !self.node.quotas.has(REQUESTS) {
+        if !self.has_quota(REQUESTS) {
             return 0;
         }
         self.record(REQUESTS, percent(self.thread_time.take()))

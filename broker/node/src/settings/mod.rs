@@ -6,6 +6,7 @@ mod definition;
 pub(crate) mod broker_keys;
 pub(crate) mod group_keys;
 mod listener_keys;
+pub(crate) mod replica_keys;
 // Keys of Kafka without effect.
 mod unused_keys;
 // Login modules of Java.
@@ -47,6 +48,7 @@ pub(crate) use topic_rules::{TopicRules, topic_rules};
 use broker_keys::BROKER_KEYS;
 use definition::{FlagKey, TextKey, TypedKey, find};
 use listener_keys::LISTENER_KEYS;
+use replica_keys::REPLICA_KEYS;
 use unused_keys::UNUSED_KEYS;
 
 /// A key whose value can't be used.
@@ -273,7 +275,7 @@ pub(crate) fn list_default(key: &str) -> Option<&'static str> {
 
 /// The keys of the broker that topics do not have.
 pub(crate) fn broker_keys() -> impl Iterator<Item = &'static Key> {
-    [BROKER_KEYS, LISTENER_KEYS, UNUSED_KEYS].into_iter().flatten()
+    [BROKER_KEYS, LISTENER_KEYS, REPLICA_KEYS, UNUSED_KEYS].into_iter().flatten()
 }
 
 /// Whether the broker, its listeners or its topics have such a key in Kafka.
@@ -300,7 +302,10 @@ fn unused_key(name: &str) -> Option<&'static Key> {
 /// The broker's key of this name, also after the name of a mechanism.
 fn broker_key(name: &str) -> Option<&'static Key> {
     let of_mechanism = || find(LISTENER_KEYS, listener_keys::without_mechanism(name));
-    find(BROKER_KEYS, name).or_else(of_mechanism).or_else(|| unused_key(name))
+    find(BROKER_KEYS, name)
+        .or_else(|| find(REPLICA_KEYS, name))
+        .or_else(of_mechanism)
+        .or_else(|| unused_key(name))
 }
 
 /// Shows no password.

@@ -1,20 +1,31 @@
-//! What the settings of a topic mean for its batches and its log.
+//! What the settings of a topic mean for its batches, its log and its replicas.
 
 use strait_broker_core::produce_validation::TopicSettings;
+use strait_broker_core::replica::ThrottledReplicas;
 use strait_broker_core::topic_config::{BrokerConfigs, TopicConfigs, definitions};
 use strait_broker_log::{CleanupPolicy, LogConfig};
 
-/// Both halves of a topic's settings.
+/// A topic's settings.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicRules {
     pub(crate) produce: TopicSettings,
     pub(crate) log: LogConfig,
+    pub(crate) min_isr: usize,
+    pub(crate) throttled_leaders: ThrottledReplicas,
+    pub(crate) throttled_followers: ThrottledReplicas,
 }
 
 /// The settings of a topic on a broker with these values.
 pub(crate) fn topic_rules(broker: &BrokerConfigs, configs: &TopicConfigs) -> TopicRules {
     let configs = configs.over(broker);
-    TopicRules { produce: configs.produce_settings(), log: log(&configs) }
+    let throttled = |setting| ThrottledReplicas::parse(configs.text(setting));
+    TopicRules {
+        produce: configs.produce_settings(),
+        log: log(&configs),
+        min_isr: usize::try_from(configs.number(definitions::MIN_INSYNC_REPLICAS)).unwrap_or(1),
+        throttled_leaders: throttled(definitions::LEADER_REPLICATION_THROTTLED_REPLICAS),
+        throttled_followers: throttled(definitions::FOLLOWER_REPLICATION_THROTTLED_REPLICAS),
+    }
 }
 
 fn log(configs: &TopicConfigs) -> LogConfig {

@@ -5,6 +5,8 @@ pub(crate) mod node;
 // Partitions, and the topics that they belong to.
 pub(crate) mod partition;
 pub(crate) mod topics;
+// Following leaders and keeping ISRs, in a cluster.
+pub(crate) mod replication;
 // The cluster's metadata: its log and its controller.
 pub(crate) mod controller;
 pub(crate) mod metadata;

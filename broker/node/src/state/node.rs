@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -16,6 +16,7 @@ use crate::state::decompressors::Decompressors;
 use crate::state::fetch_session::FetchSessions;
 use crate::state::groups::GroupCoordinator;
 use crate::state::memory::{RequestMemory, ResponseMemory};
+use crate::state::replication::Replication;
 use crate::state::topics::Topics;
 use crate::state::transactions::TransactionCoordinator;
 use crate::system::threads::blocking;
@@ -30,6 +31,8 @@ pub(crate) struct Node {
     pub(crate) authorizer: Arc<SharedAuthorizer>,
     pub(crate) quotas: Arc<ClientQuotas>,
     pub(crate) topics: Arc<Topics>,
+    /// Set before the first request in a cluster, never on a single node.
+    pub(crate) replication: OnceLock<Arc<Replication>>,
     pub(crate) fetch_sessions: FetchSessions,
     pub(crate) groups: Arc<GroupCoordinator>,
     pub(crate) transactions: TransactionCoordinator,
@@ -63,6 +66,7 @@ impl Node {
             request_memory: Arc::new(RequestMemory::new(&settings)),
             response_memory: Arc::new(ResponseMemory::new(&settings)),
             settings,
+            replication: OnceLock::new(),
             requests: RequestCounts::default(),
             request_durations: RequestDurations::default(),
             errors: ErrorCounts::default(),

@@ -1,9 +1,11 @@
-//! Fetch (1), versions 4 to 17. The response waits for `min.bytes`, an error, or `max.wait.ms`.
+//! Fetch (1), versions 4 to 17, in a cluster to 18. The response waits for `min.bytes`, an error, or `max.wait.ms`.
 
 // One partition.
 mod partition;
 // All partitions of a request, with its session.
 mod targets;
+// Consumer or follower.
+mod reader;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,9 +18,10 @@ use crate::api::response::HandlerResponse;
 use crate::request::RequestContext;
 use crate::settings::broker_keys;
 use crate::state::memory::ResponseShare;
-use crate::state::partition::{Isolation, Waiter};
+use crate::state::partition::Waiter;
 
 use partition::{Budget, FetchedPartition};
+use reader::Reader;
 use targets::Fetch;
 
 /// The longest wait of a Fetch, whatever the client requests.
@@ -28,8 +31,12 @@ pub(crate) async fn handle(
     context: &RequestContext,
     request: FetchRequest,
 ) -> HandlerResponse<FetchResponse> {
+    let reader = Reader::of(context, &request);
+    if reader.is_exempt() {
+        context.exempt_from_quotas();
+    }
     let limits = Limits::of(context, &request);
-    let fetch = match targets::fetch(context, request) {
+    let fetch = match targets::fetch(context, reader, request) {
         Ok(fetch) => fetch,
         Err(error) => return FetchResponse { error_code: error.0, ..Default::default() }.into(),
     };
@@ -37,8 +44,11 @@ pub(crate) async fn handle(
     let bytes = fetched.iter().map(FetchedPartition::size).sum();
     match throttle_ms(context, bytes) {
         0 => {
+            let is_consumer = fetch.reader.follower.is_none();
             let (response, files) = fetch.respond(context, fetched);
-            context.node.fetched.count(bytes, files.iter().map(|file| file.length).sum());
+            if is_consumer {
+                context.node.fetched.count(bytes, files.iter().map(|file| file.length).sum());
+            }
             HandlerResponse::Large(response, files, share)
         }
         throttle_ms => fetch.put_off(context, throttle_ms).into(),
@@ -56,7 +66,6 @@ fn throttle_ms(context: &RequestContext, bytes: usize) -> i32 {
 }
 
 struct Limits {
-    isolation: Isolation,
     min_bytes: usize,
     max_bytes: usize,
     deadline: Instant,
@@ -69,11 +78,6 @@ impl Limits {
         let max_bytes = max_bytes.min(context.largest(QuotaKind::ConsumerByteRate));
         let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)).min(LONGEST_WAIT);
         Self {
-            isolation: if request.isolation_level == 1 {
-                Isolation::Committed
-            } else {
-                Isolation::Uncommitted
-            },
             min_bytes: usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes),
             max_bytes,
             deadline: Instant::now() + wait,
@@ -121,10 +125,10 @@ struct Read {
 impl Read {
     fn of(context: &RequestContext, fetch: &Fetch, limits: &Limits) -> Self {
         let mut share = context.node.response_memory.take_up_to(limits.max_bytes);
-        let mut budget = Budget::new(share.bytes());
+        let mut budget = Budget::new(if fetch.reader.is_exempt() { limits.max_bytes } else { share.bytes() });
         let fetched: Vec<FetchedPartition> = fetch
             .targets()
-            .map(|target| partition::read(context, target, limits.isolation, &mut budget))
+            .map(|target| partition::read(context, target, &fetch.reader, &mut budget))
             .collect();
         // Where memory is short, any batch is enough.
         let enough = limits.min_bytes.min(share.bytes().max(1));

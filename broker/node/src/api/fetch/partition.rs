@@ -3,16 +3,17 @@
 use std::sync::Arc;
 
 use strait_broker_core::produce_validation::TopicCompression;
+use strait_broker_core::replica::{EpochEnd, diverging_epoch};
 use strait_broker_log::{FileRange, ReadLimits};
 use strait_wire::batch::Compression;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{AbortedTransaction, EpochEndOffset, PartitionData};
 use strait_wire::record_data::RecordData;
 
-use super::super::check_epoch;
+use super::reader::Reader;
 use crate::request::RequestContext;
 use crate::state::fetch_session::{SentOffsets, SessionPartition};
-use crate::state::partition::{Isolation, Offsets, Partition, PartitionRead, ReadError};
+use crate::state::partition::{Absent, Offsets, Partition, PartitionRead, ReadError};
 
 /// First version whose clients know zstd.
 const ZSTD: i16 = 10;
@@ -43,12 +44,24 @@ pub(super) struct FetchedPartition {
     error: ErrorCode,
     read: PartitionRead,
     diverging: Option<EpochEndOffset>,
+    preferred_replica: Option<i32>,
 }
 
 impl FetchedPartition {
+    fn of(read: PartitionRead) -> Self {
+        Self { error: ErrorCode::NONE, read, diverging: None, preferred_replica: None }
+    }
+
+    fn without_records(partition: &Partition) -> Result<Self, ErrorCode> {
+        Ok(Self::of(PartitionRead {
+            offsets: partition.offsets().map_err(Absent::code)?,
+            ..Default::default()
+        }))
+    }
+
     fn failed(error: ErrorCode) -> Self {
-        let offsets = Offsets { log_start: -1, last_stable: -1, high_watermark: -1 };
-        Self { error, read: PartitionRead { offsets, ..Default::default() }, diverging: None }
+        let offsets = Offsets { log_start: -1, last_stable: -1, high_watermark: -1, log_end: -1 };
+        Self { error, ..Self::of(PartitionRead { offsets, ..Default::default() }) }
     }
 
     /// A partition that does not exist. As in Kafka the list of aborted transactions is then empty, otherwise it is missing.
@@ -60,7 +73,7 @@ impl FetchedPartition {
 
     /// Whether the response must not wait.
     pub(super) fn is_error(&self) -> bool {
-        self.error != ErrorCode::NONE || self.diverging.is_some()
+        self.error != ErrorCode::NONE || self.diverging.is_some() || self.preferred_replica.is_some()
     }
 
     /// Bytes of its records.
@@ -74,13 +87,13 @@ impl FetchedPartition {
 
     /// What the client gets to know of the partition besides records.
     pub(super) fn offsets(&self) -> SentOffsets {
-        let Offsets { log_start, last_stable, high_watermark } = self.read.offsets;
+        let Offsets { log_start, last_stable, high_watermark, .. } = self.read.offsets;
         SentOffsets { log_start, last_stable, high_watermark }
     }
 
     /// The partition's part of the response, and where its records are when they stay in a file.
     pub(super) fn into_data(self, partition_index: i32) -> (PartitionData, Option<FileRange>) {
-        let Self { error, read, diverging } = self;
+        let Self { error, read, diverging, preferred_replica } = self;
         let aborted = read.aborted.map(|aborted| {
             let aborted = aborted.into_iter();
             aborted.map(|one| AbortedTransaction {
@@ -97,7 +110,7 @@ impl FetchedPartition {
             log_start_offset: read.offsets.log_start,
             diverging_epoch: diverging.unwrap_or_default(),
             aborted_transactions: aborted.map(Iterator::collect),
-            preferred_read_replica: -1,
+            preferred_read_replica: preferred_replica.unwrap_or(-1),
             records: Some(RecordData { slices: read.batches, elsewhere }),
             ..Default::default()
         };
@@ -109,7 +122,7 @@ impl FetchedPartition {
 pub(super) fn read(
     context: &RequestContext,
     target: &FetchTarget,
-    isolation: Isolation,
+    reader: &Reader,
     budget: &mut Budget,
 ) -> FetchedPartition {
     let partition = match &target.partition {
@@ -118,37 +131,67 @@ pub(super) fn read(
     };
     let requested = &target.requested;
     // As in Kafka any negative epoch means none here.
-    if let Err(error) = check_epoch(partition, requested.current_leader_epoch.max(-1)) {
-        return FetchedPartition::failed(error);
-    }
-    let is_zstd = partition.produce_rules().compression == TopicCompression::Fixed(Compression::Zstd);
-    if context.version < ZSTD && is_zstd {
-        return FetchedPartition::failed(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
-    }
-    match diverging(partition, requested.last_fetched_epoch, requested.fetch_offset) {
-        Err(error) => return FetchedPartition::failed(error),
-        Ok(None) => {}
-        Ok(Some(diverging)) => {
-            let read =
-                PartitionRead { offsets: partition.offsets().unwrap_or_default(), ..Default::default() };
-            return FetchedPartition { error: ErrorCode::NONE, read, diverging: Some(diverging) };
+    let epoch = requested.current_leader_epoch.max(-1);
+    let fetched = partition.in_epoch(epoch, reader.needs_leader, || {
+        match instead_of_records(context, partition, requested, reader)? {
+            Some(fetched) => Ok(fetched),
+            None => records(context, partition, requested, reader, budget),
         }
+    });
+    fetched.unwrap_or_else(FetchedPartition::failed)
+}
+
+/// The answer for a reader that has to truncate, to read another replica, or to wait for the replication quota.
+fn instead_of_records(
+    context: &RequestContext,
+    partition: &Partition,
+    requested: &SessionPartition,
+    reader: &Reader,
+) -> Result<Option<FetchedPartition>, ErrorCode> {
+    if context.version < ZSTD
+        && partition.produce_rules().compression == TopicCompression::Fixed(Compression::Zstd)
+    {
+        return Err(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
     }
+    let diverging = diverging(partition, requested.last_fetched_epoch, requested.fetch_offset)?;
+    let preferred_replica = reader.rack.as_ref().filter(|_| diverging.is_none()).and_then(|rack| {
+        let replication = context.node.replication.get()?;
+        replication.preferred_read_replica(partition, requested.fetch_offset, rack, &context.session.listener)
+    });
+    let is_throttled = reader
+        .follower
+        .as_ref()
+        .is_some_and(|follower| follower.replication.traffic().sent.is_throttled(partition, follower.id));
+    if diverging.is_none() && preferred_replica.is_none() && !is_throttled {
+        return Ok(None);
+    }
+    let fetched = FetchedPartition::without_records(partition)?;
+    let Offsets { log_start, log_end, .. } = fetched.read.offsets;
+    let is_beyond = diverging.is_none() && requested.fetch_offset > log_end;
+    if partition.is_replicated && (requested.fetch_offset < log_start || is_beyond) {
+        return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
+    }
+    Ok(Some(FetchedPartition { diverging, preferred_replica, ..fetched }))
+}
+
+fn records(
+    context: &RequestContext,
+    partition: &Partition,
+    requested: &SessionPartition,
+    reader: &Reader,
+    budget: &mut Budget,
+) -> Result<FetchedPartition, ErrorCode> {
     let (max_bytes, at_least_one) = (requested.max_bytes.min(budget.left), budget.used == 0);
     let limits = ReadLimits { max_bytes, at_least_one, may_stay: context.sends_files };
-    match partition.read(requested.fetch_offset, isolation, limits) {
-        Ok(read) => {
-            budget.used += read.size;
-            budget.left = budget.left.saturating_sub(read.size);
-            FetchedPartition { error: ErrorCode::NONE, read, diverging: None }
+    let read = partition.read(requested.fetch_offset, reader.isolation, limits).map_err(|error| {
+        if let ReadError::Log(error) = &error {
+            tracing::warn!(topic = partition.topic, partition = partition.index, %error, "can't read");
         }
-        Err(error) => {
-            if let ReadError::Log(error) = &error {
-                tracing::warn!(topic = partition.topic, partition = partition.index, %error, "can't read");
-            }
-            FetchedPartition::failed(error.code())
-        }
-    }
+        error.code()
+    })?;
+    budget.used += read.size;
+    budget.left = budget.left.saturating_sub(read.size);
+    Ok(FetchedPartition::of(read))
 }
 
 /// Where the log of a client that read `epoch` up to `offset` diverges from this one (KIP-595).
@@ -156,10 +199,7 @@ fn diverging(partition: &Partition, epoch: i32, offset: i64) -> Result<Option<Ep
     if epoch < 0 {
         return Ok(None);
     }
-    let (found, end_offset) = partition.epoch_end(epoch).map_err(|absent| absent.code())?;
-    if found < 0 {
-        return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
-    }
-    let parts = found < epoch || end_offset < offset;
-    Ok(parts.then_some(EpochEndOffset { epoch: found, end_offset }))
+    let found = EpochEnd::known(partition.epoch_end(epoch).map_err(Absent::code)?);
+    Ok(diverging_epoch(epoch, offset, found)?
+        .map(|EpochEnd { epoch, end_offset }| EpochEndOffset { epoch, end_offset }))
 }

@@ -3,22 +3,31 @@
 use std::sync::Arc;
 
 use strait_broker_core::acl::{Operation, ResourceType};
+use strait_broker_core::replica::{FetchPosition, FollowerFetch};
 use strait_broker_log::FileRange;
 use strait_wire::api_key::ApiKey;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse};
+use strait_wire::message::fetch::{
+    FetchRequest, FetchResponse, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
+};
 
 use super::partition::{FetchTarget, FetchedPartition};
+use super::reader::{Follower, Reader};
 use crate::request::RequestContext;
 use crate::state::fetch_session::{Change, FetchSession, SessionPartition, TopicKey};
 use crate::state::partition::Partition;
+use crate::state::replication::{BrokerEndpoint, CurrentLeader};
+use crate::system::clock::monotonic_ms;
 
 /// First version with topics by id.
 const BY_ID: i16 = 13;
+/// First version whose responses name the leader (KIP-951).
+const WITH_LEADER: i16 = 16;
 
 /// A request with its session.
 #[derive(Debug)]
 pub(super) struct Fetch {
+    pub(super) reader: Reader,
     targets: Vec<FetchTarget>,
     /// None where the client did not request one.
     session: Option<FetchSession>,
@@ -27,20 +36,45 @@ pub(super) struct Fetch {
 }
 
 /// Finds the session of a request and the partitions that it requests.
-pub(super) fn fetch(context: &RequestContext, request: FetchRequest) -> Result<Fetch, ErrorCode> {
+pub(super) fn fetch(
+    context: &RequestContext,
+    reader: Reader,
+    request: FetchRequest,
+) -> Result<Fetch, ErrorCode> {
     let (session_id, session_epoch) = (request.session_id, request.session_epoch);
     let is_by_id = context.version >= BY_ID;
-    let change = change(request, is_by_id);
+    let change = Change { is_privileged: reader.is_exempt(), ..change(request, is_by_id) };
     let (session, requested, is_incremental) =
         context.node.fetch_sessions.begin(session_id, session_epoch, is_by_id, change)?;
     let targets = requested.into_iter().map(|requested| {
-        let partition = find(context, &requested);
+        let partition = find(context, &reader, &requested);
         FetchTarget { requested, partition }
     });
     let mut targets: Vec<FetchTarget> = targets.collect();
+    if let Some(follower) = &reader.follower {
+        note_progress(follower, &mut targets);
+    }
     // As in Kafka those that do not exist are answered last.
     targets.sort_by_key(|target| target.partition.is_err());
-    Ok(Fetch { targets, session, is_incremental })
+    Ok(Fetch { reader, targets, session, is_incremental })
+}
+
+/// A follower's fetch offsets acknowledge the records before them, once for each request.
+fn note_progress(follower: &Follower, targets: &mut [FetchTarget]) {
+    let now_ms = monotonic_ms();
+    for target in targets {
+        let FetchTarget { requested, partition: Ok(partition) } = target else { continue };
+        let position = FetchPosition {
+            leader_epoch: requested.current_leader_epoch.max(-1),
+            offset: requested.fetch_offset,
+            last_epoch: requested.last_fetched_epoch,
+            log_start: requested.log_start_offset,
+        };
+        let fetch = FollowerFetch { replica: follower.id, broker_epoch: follower.broker_epoch, position };
+        if let Err(error) = follower.replication.follower_fetched(partition, &fetch, now_ms) {
+            target.partition = Err(error);
+        }
+    }
 }
 
 fn change(request: FetchRequest, is_by_id: bool) -> Change {
@@ -57,10 +91,15 @@ fn change(request: FetchRequest, is_by_id: bool) -> Change {
     change
 }
 
-fn find(context: &RequestContext, requested: &SessionPartition) -> Result<Arc<Partition>, ErrorCode> {
-    let may_read = |name: &str| match context.may(Operation::Read, ResourceType::Topic, name) {
-        true => Ok(()),
-        false => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
+fn find(
+    context: &RequestContext,
+    reader: &Reader,
+    requested: &SessionPartition,
+) -> Result<Arc<Partition>, ErrorCode> {
+    let may_read = |name: &str| match &reader.follower {
+        Some(follower) if follower.is_allowed => Ok(()),
+        None if context.may(Operation::Read, ResourceType::Topic, name) => Ok(()),
+        _ => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
     };
     let topic = match &requested.topic {
         TopicKey::Name(name) => {
@@ -73,7 +112,7 @@ fn find(context: &RequestContext, requested: &SessionPartition) -> Result<Arc<Pa
             topic
         }
     };
-    if context.is_sent_away_from(&topic) {
+    if reader.follower.is_none() && context.is_sent_away_from(&topic) {
         return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
     topic.partition(requested.index).cloned().ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
@@ -107,7 +146,7 @@ impl Fetch {
         context: &RequestContext,
         fetched: Vec<FetchedPartition>,
     ) -> (FetchResponse, Vec<FileRange>) {
-        let mut files = Vec::new();
+        let (mut files, mut node_endpoints) = (Vec::new(), Vec::new());
         let mut responses: Vec<FetchableTopicResponse> = Vec::new();
         let mut last: Option<TopicKey> = None;
         for (target, fetched) in self.targets.into_iter().zip(fetched) {
@@ -123,10 +162,15 @@ impl Fetch {
             if !is_shown {
                 continue;
             }
+            let size = fetched.size();
+            let (mut data, file) = fetched.into_data(target.requested.index);
             if let Ok(partition) = &target.partition {
-                partition.traffic.read(fetched.size());
+                match &self.reader.follower {
+                    Some(follower) => follower.replication.traffic().sent.count(partition, follower.id, size),
+                    None => partition.traffic.read(size),
+                }
+                name_leader(context, partition, &mut data, &mut node_endpoints);
             }
-            let (data, file) = fetched.into_data(target.requested.index);
             context.node.errors.count(ApiKey::FETCH.0, std::iter::once(data.error_code));
             files.extend(file);
             match responses.last_mut().filter(|_| last.as_ref() == Some(&target.requested.topic)) {
@@ -136,14 +180,31 @@ impl Fetch {
             last = Some(target.requested.topic);
         }
         let session_id = self.session.map_or(0, |session| context.node.fetch_sessions.keep(session));
-        (FetchResponse { session_id, responses, ..Default::default() }, files)
+        (FetchResponse { session_id, responses, node_endpoints, ..Default::default() }, files)
     }
 }
 
-fn topic_response(
-    key: &TopicKey,
-    data: strait_wire::message::fetch::PartitionData,
-) -> FetchableTopicResponse {
+/// Tells a client that asked the wrong broker, or in an old epoch, where the leader is.
+fn name_leader(
+    context: &RequestContext,
+    partition: &Partition,
+    data: &mut PartitionData,
+    endpoints: &mut Vec<NodeEndpoint>,
+) {
+    let Some(replication) = context.node.replication.get().filter(|_| context.version >= WITH_LEADER) else {
+        return;
+    };
+    let leader = replication.current_leader(partition, ErrorCode(data.error_code), &context.session.listener);
+    let Some(CurrentLeader { id, epoch, endpoint: BrokerEndpoint { host, port, rack } }) = leader else {
+        return;
+    };
+    data.current_leader = LeaderIdAndEpoch { leader_id: id, leader_epoch: epoch };
+    if endpoints.iter().all(|known| known.node_id != id) {
+        endpoints.push(NodeEndpoint { node_id: id, host, port, rack });
+    }
+}
+
+fn topic_response(key: &TopicKey, data: PartitionData) -> FetchableTopicResponse {
     let partitions = vec![data];
     match key.clone() {
         TopicKey::Name(topic) => FetchableTopicResponse { topic, partitions, ..Default::default() },

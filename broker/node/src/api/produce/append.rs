@@ -12,7 +12,7 @@ use strait_wire::error_code::ErrorCode;
 use strait_wire::message::produce::{BatchIndexAndErrorMessage, PartitionProduceResponse};
 
 use super::by_partition::PartitionRecords;
-use super::{Pending, failed, transaction};
+use super::{ALL, Pending, failed, transaction};
 use crate::state::partition::{AppendError, Partition};
 use crate::system::clock::now_ms;
 
@@ -40,6 +40,10 @@ pub(super) fn append(
     let (mut batches, mut slots) = (Vec::new(), Vec::new());
     for PartitionRecords { slot, records } in produced {
         let request = &mut pending[slot.request];
+        if let Err(error) = partition.check_append(request.acks == ALL) {
+            *request.answer(slot) = failed(partition.index, error);
+            continue;
+        }
         match valid(request, partition, &records, now_ms) {
             Ok((valid, append)) => {
                 slots.push((slot, valid.log_append_time_ms));
@@ -70,7 +74,11 @@ pub(super) fn append(
                 if let Some(offset) = appended.flush_to {
                     request.unflushed.add((slot.topic, slot.partition), partition, offset);
                 }
+                if partition.is_replicated && request.acks == ALL {
+                    request.unreplicated.add(slot, partition, appended.end);
+                }
             }
+            Err(AppendError::Replica(error)) => *request.answer(slot) = failed(partition.index, error),
             Err(error) => *request.answer(slot) = not_appended(request, partition, &error),
         }
     }

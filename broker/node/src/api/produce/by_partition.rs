@@ -105,6 +105,9 @@ impl RecordsByPartition {
         if is_internal(&topic.name) {
             return failed(index, ErrorCode::INVALID_TOPIC_EXCEPTION);
         }
+        if let Err(error) = partition.check_append(false) {
+            return failed(index, error);
+        }
         let mut records = data.records.unwrap_or_default().into_bytes();
         if records.len().saturating_mul(SMALL_PART) < context.request_bytes {
             records = Bytes::copy_from_slice(&records);

@@ -1,4 +1,5 @@
-//! Produce (0), versions 3 to 13. With one replica every acknowledgement comes after the append. Requests that came one
+//! Produce (0), versions 3 to 13. Acknowledgements follow the append, with `acks=all` in a cluster the ISR.
+//! Requests that came one
 //! after the other are answered together, so that what they have for a partition is one write.
 
 // Appending what there is for one partition.
@@ -9,6 +10,8 @@ mod by_partition;
 mod transaction;
 // Batches that wait for the disk.
 mod unflushed;
+// Batches that wait for followers.
+mod unreplicated;
 
 use strait_broker_core::quota::QuotaKind;
 use strait_wire::api_key::ApiKey;
@@ -17,12 +20,18 @@ use strait_wire::message::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
     TopicProduceResponse,
 };
+use tokio::time::Instant;
 
+use super::deadline_after;
 use crate::api::response::HandlerResponse;
 use crate::request::RequestContext;
 
 use by_partition::{RecordsByPartition, ResponseSlot};
 use unflushed::Unflushed;
+use unreplicated::Unreplicated;
+
+/// `acks=all`.
+const ALL: i16 = -1;
 
 /// A request while it is answered.
 struct Pending<'a> {
@@ -31,6 +40,8 @@ struct Pending<'a> {
     transactional_id: Option<String>,
     responses: Vec<TopicProduceResponse>,
     unflushed: Unflushed,
+    unreplicated: Unreplicated,
+    deadline: Instant,
 }
 
 pub(crate) async fn handle(
@@ -85,7 +96,7 @@ impl<'a> Pending<'a> {
         index: usize,
         by_partition: &mut RecordsByPartition,
     ) -> Self {
-        let ProduceRequest { acks, transactional_id, topic_data, .. } = request;
+        let ProduceRequest { acks, transactional_id, topic_data, timeout_ms } = request;
         let all_failed = |error| move |data| all_failed(data, error);
         let responses = match acks {
             // Without permission for the transactional id all topics are refused.
@@ -99,22 +110,32 @@ impl<'a> Pending<'a> {
             }
             _ => topic_data.into_iter().map(all_failed(ErrorCode::INVALID_REQUIRED_ACKS)).collect(),
         };
-        Self { context, acks, transactional_id, responses, unflushed: Unflushed::default() }
+        Self {
+            context,
+            acks,
+            transactional_id,
+            responses,
+            unflushed: Unflushed::default(),
+            unreplicated: Unreplicated::default(),
+            deadline: deadline_after(timeout_ms),
+        }
     }
 
     fn answer(&mut self, slot: ResponseSlot) -> &mut PartitionProduceResponse {
         &mut self.responses[slot.topic].partition_responses[slot.partition]
     }
 
-    /// Waits for the disk where that is due.
+    /// Waits for the disk and for followers where that is due.
     async fn answered(self) -> HandlerResponse<ProduceResponse> {
-        let Self { context, acks, mut responses, unflushed, .. } = self;
+        let Self { context, acks, mut responses, unflushed, unreplicated, deadline, .. } = self;
         unflushed.settle(&mut responses).await;
+        unreplicated.settle(&mut responses, deadline).await;
         let partitions = responses.iter().flat_map(|topic| &topic.partition_responses);
         context.node.errors.count(ApiKey::PRODUCE.0, partitions.map(|partition| partition.error_code));
         let throttle_time_ms = context.used(QuotaKind::ProducerByteRate, context.request_bytes);
         if acks != 0 {
-            return ProduceResponse { responses, throttle_time_ms, ..Default::default() }.into();
+            let node_endpoints = unreplicated::name_leaders(context, &mut responses);
+            return ProduceResponse { responses, throttle_time_ms, node_endpoints }.into();
         }
         // There is no response for an error, so the connection is closed: the client then refreshes its metadata.
         let mut partitions = responses.iter().flat_map(|topic| topic.partition_responses.iter());

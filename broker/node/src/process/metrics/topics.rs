@@ -48,7 +48,7 @@ impl Sum {
         let count = |counter: fn(&PartitionTraffic) -> &AtomicU64| {
             counter(&partition.traffic).load(Ordering::Relaxed)
         };
-        self.partitions += 1;
+        self.partitions += u64::from(partition.is_local());
         self.offline += u64::from(partition.is_offline);
         self.log_bytes += partition.look(|log, _| log.size()).unwrap_or(0);
         self.records_in += count(|traffic| &traffic.records_in);

@@ -24,6 +24,7 @@ pub(crate) struct AcceptedConnection {
     pub(crate) peer: SocketAddr,
     /// The address of the broker for this client.
     pub(crate) endpoint: Arc<Endpoint>,
+    pub(crate) listener: String,
     pub(crate) tls: Option<Arc<Tls>>,
     pub(crate) sasl: Option<Arc<Sasl>>,
 }
@@ -61,8 +62,8 @@ impl AcceptedConnection {
         let memory = Arc::clone(&self.node.request_memory);
         let frames =
             Frames::new(reader, self.node.settings.size(broker_keys::SOCKET_REQUEST_MAX_BYTES), memory);
-        let (peer, endpoint) = (self.peer, self.endpoint);
-        let session = Arc::new(Session { principal, peer, endpoint, is_strait: Arc::default() });
+        let (peer, endpoint, listener) = (self.peer, self.endpoint, self.listener);
+        let session = Arc::new(Session { principal, peer, endpoint, listener, is_strait: Arc::default() });
         let (node, sasl) = (self.node, self.sasl);
         Ok(Connection { node, session, sasl, sasl_session: None, frames, writer, idle })
     }

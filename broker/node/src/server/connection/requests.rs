@@ -2,7 +2,7 @@
 //! answered together, since one long write costs the file system less than its parts.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use strait_broker_core::quota::QuotaKind;
 use strait_wire::api_key::ApiKey;
@@ -150,6 +150,7 @@ impl Connection {
             request_bytes,
             sends_files: matches!(self.writer, WriteHalf::Plain(_)),
             thread_time: ThreadTime::default(),
+            exemption: OnceLock::new(),
         }
     }
 }

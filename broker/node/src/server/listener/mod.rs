@@ -148,8 +148,8 @@ impl Listener {
 
     fn accepted(&self, node: &Arc<Node>, stream: TcpStream, peer: SocketAddr) -> Option<AcceptedConnection> {
         let endpoint = self.endpoint(stream.local_addr().ok()?);
-        let (tls, sasl) = (self.tls.clone(), self.sasl.clone());
-        Some(AcceptedConnection { node: Arc::clone(node), stream, peer, endpoint, tls, sasl })
+        let (listener, tls, sasl) = (self.name().to_owned(), self.tls.clone(), self.sasl.clone());
+        Some(AcceptedConnection { node: Arc::clone(node), stream, peer, endpoint, listener, tls, sasl })
     }
 
     /// The address for a client that connected to `local`.

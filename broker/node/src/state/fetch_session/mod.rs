@@ -70,22 +70,33 @@ impl FetchSessions {
 
     fn create(&self, is_by_id: bool, change: &Change) -> Option<FetchSession> {
         let mut sessions = self.sessions();
-        if sessions.len() >= self.slots {
-            let oldest = sessions.iter().min_by_key(|(_, (used, _))| *used);
-            let oldest = oldest.filter(|(_, (used, _))| used.elapsed() > EVICTABLE).map(|(id, _)| *id)?;
-            sessions.remove(&oldest);
+        if !self.make_room(&mut sessions, change.is_privileged) {
+            return None;
         }
         let mut bytes = [0; 4];
         rand::fill(&mut bytes).ok()?;
         let id = (i32::from_be_bytes(bytes) & i32::MAX).max(1);
         let is_free = !sessions.contains_key(&id);
-        is_free.then(|| FetchSession::new(id, is_by_id, &change.requested))
+        is_free.then(|| FetchSession::new(id, is_by_id, change))
+    }
+
+    /// Evicts the session that was unused longest, of those that may be.
+    fn make_room(&self, sessions: &mut HashMap<i32, (Instant, FetchSession)>, is_privileged: bool) -> bool {
+        if sessions.len() < self.slots {
+            return true;
+        }
+        let now = Instant::now();
+        let evictable = sessions.iter().filter(|(_, (used, session))| {
+            now - *used > EVICTABLE || (is_privileged && !session.is_privileged)
+        });
+        let oldest = evictable.min_by_key(|(_, (used, _))| *used).map(|(id, _)| *id);
+        oldest.is_some_and(|id| sessions.remove(&id).is_some())
     }
 
     /// Keeps a session for its next request. Returns its id, or 0 where there is no room.
     pub(crate) fn keep(&self, session: FetchSession) -> i32 {
         let mut sessions = self.sessions();
-        if sessions.len() >= self.slots {
+        if !self.make_room(&mut sessions, session.is_privileged) {
             return 0;
         }
         let id = session.id();

@@ -20,6 +20,8 @@ pub(crate) struct SessionPartition {
     pub(crate) current_leader_epoch: i32,
     pub(crate) fetch_offset: i64,
     pub(crate) last_fetched_epoch: i32,
+    /// Of a follower's log.
+    pub(crate) log_start_offset: i64,
     pub(crate) max_bytes: usize,
 }
 
@@ -31,6 +33,7 @@ impl SessionPartition {
             current_leader_epoch: requested.current_leader_epoch,
             fetch_offset: requested.fetch_offset,
             last_fetched_epoch: requested.last_fetched_epoch,
+            log_start_offset: requested.log_start_offset,
             max_bytes: usize::try_from(requested.partition_max_bytes).unwrap_or(0),
         }
     }
@@ -53,6 +56,8 @@ pub(crate) struct SentOffsets {
 pub(crate) struct Change {
     pub(crate) requested: Vec<SessionPartition>,
     pub(crate) forgotten: Vec<(TopicKey, i32)>,
+    /// A follower's: where there is no room, its session takes that of a consumer.
+    pub(crate) is_privileged: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -68,15 +73,23 @@ struct CachedPartition {
 pub(crate) struct FetchSession {
     id: i32,
     is_by_id: bool,
+    pub(super) is_privileged: bool,
     expected_epoch: i32,
     entries: HashMap<(TopicKey, i32), CachedPartition>,
     turns: u64,
 }
 
 impl FetchSession {
-    pub(super) fn new(id: i32, is_by_id: bool, requested: &[SessionPartition]) -> Self {
-        let mut session = Self { id, is_by_id, expected_epoch: 0, entries: HashMap::new(), turns: 0 };
-        session.apply(Change { requested: requested.to_vec(), forgotten: Vec::new() });
+    pub(super) fn new(id: i32, is_by_id: bool, first: &Change) -> Self {
+        let mut session = Self {
+            id,
+            is_by_id,
+            is_privileged: first.is_privileged,
+            expected_epoch: 0,
+            entries: HashMap::new(),
+            turns: 0,
+        };
+        session.apply(first.clone());
         session
     }
 

@@ -7,6 +7,7 @@ fn requested(index: i32, fetch_offset: i64) -> SessionPartition {
         topic: TopicKey::Name("orders".to_owned()),
         index,
         current_leader_epoch: -1,
+        log_start_offset: -1,
         fetch_offset,
         last_fetched_epoch: -1,
         max_bytes: 1,
@@ -14,7 +15,7 @@ fn requested(index: i32, fetch_offset: i64) -> SessionPartition {
 }
 
 fn change(requested: Vec<SessionPartition>) -> Change {
-    Change { requested, forgotten: Vec::new() }
+    Change { requested, ..Change::default() }
 }
 
 const SENT: SentOffsets = SentOffsets { log_start: 0, last_stable: 5, high_watermark: 5 };
@@ -69,6 +70,6 @@ fn forgotten_partitions_are_gone() {
     let id = sessions.keep(session.expect("a session"));
     let forgotten = vec![(TopicKey::Name("orders".to_owned()), 0)];
     let (_, wanted, _) =
-        sessions.begin(id, 1, false, Change { requested: Vec::new(), forgotten }).expect("the next");
+        sessions.begin(id, 1, false, Change { forgotten, ..Change::default() }).expect("the next");
     assert_eq!(indexes(&wanted), [1]);
 }

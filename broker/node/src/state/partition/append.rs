@@ -3,15 +3,15 @@
 use strait_broker_core::batch_header::{assign_offset, assigned_header};
 use strait_broker_core::control_batch::marker_batch;
 use strait_broker_core::producer_state::{
-    Admission, Append, Marker, ProducerStateError, Producers, VerificationGuard, follows,
+    Admission, Append, Marker, ProducerStateError, VerificationGuard, follows,
 };
-use strait_broker_log::{AbortedTransaction, LogError, PartitionLog, PlacedBatch};
+use strait_broker_log::{AppendInfo, LogError, PlacedBatch};
 use strait_wire::batch::{BatchError, ClosedBatch};
 use strait_wire::error_code::ErrorCode;
 
 use super::flush::FlushError;
-use super::open::write_snapshot;
-use super::{Absent, Partition, State};
+use super::producers::{index_aborted, keep_snapshot};
+use super::{Absent, LogEnd, Partition, State};
 
 /// Where a batch is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +20,8 @@ pub(crate) struct Appended {
     pub(crate) log_start_offset: i64,
     /// The batch is to be flushed up to this offset before it is acknowledged ([`Partition::flushed`]).
     pub(crate) flush_to: Option<i64>,
+    /// What followers have to reach for `acks=all` ([`Partition::replicated`]).
+    pub(crate) end: LogEnd,
     /// Of the batch that was there before, for a duplicate.
     pub(crate) duplicate_timestamp: Option<i64>,
 }
@@ -29,6 +31,9 @@ pub(crate) struct Appended {
 pub(crate) enum AppendError {
     #[error(transparent)]
     Absent(#[from] Absent),
+    /// This broker does not lead, or too few replicas are in sync.
+    #[error("{0}")]
+    Replica(ErrorCode),
     #[error(transparent)]
     Producer(#[from] ProducerStateError),
     #[error(transparent)]
@@ -44,6 +49,7 @@ impl AppendError {
     pub(crate) fn code(&self) -> ErrorCode {
         match self {
             Self::Absent(absent) => absent.code(),
+            Self::Replica(code) => *code,
             Self::Producer(error) => error.code(),
             Self::Log(LogError::BatchTooLarge { .. }) => ErrorCode::RECORD_LIST_TOO_LARGE,
             Self::Marker(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
@@ -64,13 +70,17 @@ impl Partition {
         now_ms: i64,
     ) -> Vec<Result<Appended, AppendError>> {
         let mut state = self.exclusive();
+        if let Err(code) = state.check_append(false) {
+            return batches.iter().map(|_| Err(AppendError::Replica(code))).collect();
+        }
+        let leader_epoch = self.leader_epoch();
         let mut results = Vec::with_capacity(batches.len());
         while let Some(rest) = batches.get(results.len()..).filter(|rest| !rest.is_empty()) {
-            match state.append_run(&rest[..run_length(rest)], self.leader_epoch, now_ms) {
+            match state.append_run(&rest[..run_length(rest)], leader_epoch, now_ms) {
                 Ok(appended) => results.extend(appended.into_iter().map(Ok)),
                 // Alone each may go in, and has an error of its own.
                 Err(_) if run_length(rest) > 1 => {
-                    results.push(state.append(&rest[0], self.leader_epoch, now_ms));
+                    results.push(state.append(&rest[0], leader_epoch, now_ms));
                 }
                 Err(error) => results.push(Err(error)),
             }
@@ -88,35 +98,59 @@ impl Partition {
         self.exclusive().producers.verify(batch.header(), raises_epoch, now_ms)
     }
 
-    /// Adds a batch, wakes waiting fetches, and flushes where that is due.
+    /// Adds a batch as one with `acks=all`, wakes waiting fetches, and flushes where that is due.
     pub(crate) fn append_flushed(
         &self,
         batch: &ClosedBatch,
         append: Append,
         now_ms: i64,
     ) -> Result<Appended, AppendError> {
-        let appended = self.exclusive().append(&(batch.clone(), append), self.leader_epoch, now_ms)?;
+        self.append_in_epoch(batch, append, None, now_ms)
+    }
+
+    /// The same, but only in this leader epoch.
+    pub(crate) fn append_in_epoch(
+        &self,
+        batch: &ClosedBatch,
+        append: Append,
+        epoch: Option<i32>,
+        now_ms: i64,
+    ) -> Result<Appended, AppendError> {
+        let mut state = self.exclusive();
+        if epoch.is_some_and(|epoch| epoch != self.leader_epoch()) {
+            return Err(AppendError::Replica(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+        }
+        state.check_append(true).map_err(AppendError::Replica)?;
+        let appended = state.append(&(batch.clone(), append), self.leader_epoch(), now_ms)?;
+        drop(state);
         self.wake();
         appended.flush_to.map_or(Ok(()), |offset| self.flush_to(offset))?;
         Ok(appended)
     }
 
     /// Ends a transaction here, flushed where that is due.
-    pub(crate) fn append_marker(&self, marker: Marker, now_ms: i64) -> Result<(), AppendError> {
-        let flush_to = self.exclusive().append_marker(marker, self.leader_epoch, now_ms)?;
-        self.waiters.wake();
-        Ok(flush_to.map_or(Ok(()), |offset| self.flush_to(offset))?)
+    pub(crate) fn append_marker(&self, marker: Marker, now_ms: i64) -> Result<LogEnd, AppendError> {
+        let mut state = self.exclusive();
+        state.check_append(true).map_err(AppendError::Replica)?;
+        let leader_epoch = self.leader_epoch();
+        let info = state.append_marker(marker, leader_epoch, now_ms)?;
+        drop(state);
+        self.wake();
+        let end = LogEnd { offset: info.last_offset.saturating_add(1), leader_epoch };
+        if info.is_flush_due {
+            self.flush_to(end.offset)?;
+        }
+        Ok(end)
     }
 }
 
 impl State {
-    /// Returns up to where the log is to be flushed.
     fn append_marker(
         &mut self,
         marker: Marker,
         leader_epoch: i32,
         now_ms: i64,
-    ) -> Result<Option<i64>, AppendError> {
+    ) -> Result<AppendInfo, AppendError> {
         let log = self.log.as_mut().map_err(|absent| *absent)?;
         let marker = Marker { offset: log.end_offset(), timestamp: now_ms, ..marker };
         self.producers.admit_marker(&marker, Append::COORDINATOR)?;
@@ -127,17 +161,9 @@ impl State {
         if let Some(rolled_at) = info.rolled_at {
             keep_snapshot(log, &self.producers, rolled_at);
         }
-        let completed = self.producers.marker_appended(&marker);
-        if let Some(completed) = completed.filter(|completed| completed.is_aborted) {
-            log.append_aborted(AbortedTransaction {
-                producer_id: completed.producer_id,
-                first_offset: completed.first_offset,
-                last_offset: completed.last_offset,
-                last_stable_offset: completed.last_stable_offset,
-            });
-        }
-        self.producers.high_watermark_moved(log.high_watermark());
-        Ok(info.is_flush_due.then_some(header.next_offset()))
+        index_aborted(log, self.producers.marker_appended(&marker));
+        self.advance_high_watermark();
+        Ok(info)
     }
 
     fn append(
@@ -170,12 +196,13 @@ impl State {
         let (Some(first), Some((_, append))) = (headers.first(), batches.first()) else {
             return Ok(Vec::new());
         };
+        let after = |last_offset: i64| LogEnd { offset: last_offset.saturating_add(1), leader_epoch };
         if let Admission::Duplicate(before) = self.producers.admit(first, *append)? {
             let duplicate_timestamp = Some(before.timestamp);
             // It may still wait for its flush.
-            let flush_to = (log.high_watermark() < log.end_offset()).then_some(log.end_offset());
-            let base_offset = before.first_offset;
-            return Ok(vec![Appended { base_offset, log_start_offset, flush_to, duplicate_timestamp }]);
+            let flush_to = (log.stored_end() < log.end_offset()).then_some(log.end_offset());
+            let (base_offset, end) = (before.first_offset, after(before.last_offset));
+            return Ok(vec![Appended { base_offset, log_start_offset, flush_to, end, duplicate_timestamp }]);
         }
         let slices = batches.iter().zip(&headers).map(|((batch, _), header)| {
             let placed = assign_offset(batch, header.base_offset, leader_epoch);
@@ -188,11 +215,12 @@ impl State {
             keep_snapshot(log, &self.producers, rolled_at);
         }
         headers.iter().take(infos.len()).for_each(|header| self.producers.appended(header));
-        self.producers.high_watermark_moved(log.high_watermark());
+        self.advance_high_watermark();
         let appended = infos.iter().map(|info| Appended {
             base_offset: info.base_offset,
             log_start_offset,
             flush_to: info.is_flush_due.then_some(info.last_offset.saturating_add(1)),
+            end: after(info.last_offset),
             duplicate_timestamp: None,
         });
         Ok(appended.collect())
@@ -203,11 +231,4 @@ impl State {
 fn run_length(batches: &[(ClosedBatch, Append)]) -> usize {
     let pairs = batches.array_windows();
     1 + pairs.take_while(|[(before, _), (batch, _)]| follows(before.header(), batch.header())).count()
-}
-
-/// A snapshot is only a shorter way for the next start: without it more of the log is read.
-fn keep_snapshot(log: &mut PartitionLog, producers: &Producers, offset: i64) {
-    if let Err(error) = write_snapshot(log, producers, offset) {
-        tracing::warn!(%error, "producer snapshot not written");
-    }
 }

@@ -3,7 +3,7 @@
 
 use strait_broker_log::LogError;
 
-use super::{Absent, Partition, State};
+use super::{Absent, Partition};
 use crate::system::threads::blocking;
 
 impl Partition {
@@ -54,10 +54,8 @@ impl Partition {
             let Some(plan) = plan else { return Ok(()) };
             let flushed = plan.run();
             let mut state = self.exclusive();
-            let State { log, producers, .. } = &mut *state;
-            let log = log.as_mut().map_err(|absent| *absent)?;
-            log.finish_flush(flushed)?;
-            producers.high_watermark_moved(log.high_watermark());
+            state.log.as_mut().map_err(|absent| *absent)?.finish_flush(flushed)?;
+            state.advance_high_watermark();
             drop(state);
             self.waiters.wake();
         }

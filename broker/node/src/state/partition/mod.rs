@@ -11,22 +11,33 @@ mod read;
 mod flush;
 // Compaction and flushing.
 mod upkeep;
-// Fetches that wait for records.
+// Leading and following in a cluster.
+mod replica;
+mod replica_log;
+// Producer state in the log's files.
+mod producers;
+// Requests that wait for records or for followers.
 mod waiters;
 
+use std::sync::atomic::AtomicI32;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use strait_broker_core::produce_validation::TopicSettings;
 use strait_broker_core::producer_state::Producers;
 use strait_broker_log::PartitionLog;
 use strait_wire::error_code::ErrorCode;
+use strait_wire::ids::Uuid;
 
 pub(crate) use append::AppendError;
+pub(crate) use flush::FlushError;
 pub(crate) use open::{Budgets, OpenError, Opening};
 pub(crate) use read::{PartitionRead, ReadError};
+pub(crate) use replica::{SharedBrokers, Throttling};
+pub(crate) use strait_broker_core::replica::LogEnd;
 pub(crate) use waiters::{Waiter, Waiting};
 
 use crate::state::counters::PartitionTraffic;
+use replica::Replicated;
 use waiters::Waiters;
 
 /// Which records a reader may see.
@@ -34,14 +45,28 @@ use waiters::Waiters;
 pub(crate) enum Isolation {
     Uncommitted,
     Committed,
+    /// Also those above the high watermark.
+    Replica,
 }
 
-/// A partition that this broker leads.
+impl Isolation {
+    /// A consumer's `isolation.level`.
+    pub(crate) fn of_level(level: i8) -> Self {
+        if level == 1 { Self::Committed } else { Self::Uncommitted }
+    }
+}
+
+/// A partition, with its log where this broker has a replica.
 #[derive(Debug)]
 pub(crate) struct Partition {
     pub(crate) topic: String,
     pub(crate) index: i32,
-    pub(crate) leader_epoch: i32,
+    /// Zero without a log.
+    pub(crate) topic_id: Uuid,
+    /// Changes under the lock only.
+    leader_epoch: AtomicI32,
+    /// Part of a cluster: other brokers may lead or follow.
+    pub(crate) is_replicated: bool,
     /// The log could not be opened at the start.
     pub(crate) is_offline: bool,
     pub(crate) traffic: PartitionTraffic,
@@ -53,7 +78,8 @@ pub(crate) struct Partition {
 
 #[derive(Debug)]
 struct State {
-    log: Result<PartitionLog, Absent>,
+    log: Result<Box<PartitionLog>, Absent>,
+    replicated: Option<Box<Replicated>>,
     producers: Producers,
     rules: TopicSettings,
     /// Where the next compaction begins.
@@ -68,6 +94,8 @@ pub(crate) enum Absent {
     /// Its files have to be repaired by hand.
     #[error("the partition's log can't be opened")]
     Offline,
+    #[error("this broker has no replica of the partition")]
+    Elsewhere,
 }
 
 impl Absent {
@@ -76,6 +104,7 @@ impl Absent {
         match self {
             Self::Deleted => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
             Self::Offline => ErrorCode::KAFKA_STORAGE_ERROR,
+            Self::Elsewhere => ErrorCode::NOT_LEADER_OR_FOLLOWER,
         }
     }
 }
@@ -86,6 +115,7 @@ pub(crate) struct Offsets {
     pub(crate) log_start: i64,
     pub(crate) last_stable: i64,
     pub(crate) high_watermark: i64,
+    pub(crate) log_end: i64,
 }
 
 impl Offsets {
@@ -94,6 +124,7 @@ impl Offsets {
         match isolation {
             Isolation::Uncommitted => self.high_watermark,
             Isolation::Committed => self.last_stable,
+            Isolation::Replica => self.log_end,
         }
     }
 }
@@ -103,7 +134,7 @@ impl State {
         let log = self.log.as_ref().map_err(|absent| *absent)?;
         let high_watermark = log.high_watermark();
         let last_stable = self.producers.last_stable_offset(high_watermark);
-        Ok(Offsets { log_start: log.start_offset(), last_stable, high_watermark })
+        Ok(Offsets { log_start: log.start_offset(), last_stable, high_watermark, log_end: log.end_offset() })
     }
 }
 
@@ -133,6 +164,12 @@ impl Partition {
         if let Ok(log) = &mut state.log {
             log.set_config(rules.log.clone());
         }
+        if let Some(replicated) = &mut state.replicated {
+            replicated.set_rules(self.index, rules);
+        }
+        state.advance_high_watermark();
+        drop(state);
+        self.waiters.wake();
     }
 
     /// Reads something of the log and the producers.

@@ -1,14 +1,16 @@
 //! A partition's log is opened, with producer state from its snapshot and batches, and closed with a new snapshot.
 
 use std::path::PathBuf;
+use std::sync::atomic::AtomicI32;
 use std::sync::{Arc, RwLock};
 
-use strait_broker_core::producer_state::{Producers, SnapshotEntry};
-use strait_broker_log::{
-    Budget, DataFolder, LogError, PartitionLog, ProducerSnapshotEntry, ReadBuffers, Recovered,
-};
+use strait_broker_core::producer_state::Producers;
+use strait_broker_core::replica::Replica;
+use strait_broker_log::{Budget, DataFolder, LogError, PartitionLog, ReadBuffers, Recovered};
 use strait_wire::ids::Uuid;
 
+use super::producers::{Recovery, write_snapshot};
+use super::replica::{Replicated, SharedBrokers};
 use super::waiters::Waiters;
 use super::{Absent, Partition, State};
 use crate::settings::TopicRules;
@@ -52,62 +54,62 @@ impl Partition {
     /// Opens the log, created when missing. After a stop that was not clean records may be missing at its end, so the
     /// leader's epoch grows and clients notice.
     pub(crate) fn open(folder: &DataFolder, opening: Opening<'_>) -> Result<Self, OpenError> {
-        let Opening { topic, topic_id, index, rules, now_ms, producer_expiration_ms, is_new, budgets } =
-            opening;
-        let mut producers: Option<Producers> = None;
-        let mut observer = |recovered: Recovered<'_>| match recovered {
-            Recovered::Snapshot { offset, entries } => {
-                let entries = entries.iter().map(from_file);
-                producers = Some(Producers::from_snapshot(offset, entries, now_ms, producer_expiration_ms));
-            }
-            Recovered::Earlier { header } => producers.get_or_insert_default().recall(header),
-            Recovered::Batch { header, marker } => {
-                producers.get_or_insert_default().replay(header, marker);
-            }
-        };
+        let Opening { topic, topic_id, index, rules, now_ms, is_new, .. } = opening;
+        let mut recovery = Recovery::new(now_ms, opening.producer_expiration_ms);
+        let mut observer = |recovered: Recovered<'_>| recovery.observe(recovered);
         let mut log = match is_new {
             true => folder.create_log((topic, index), rules.log.clone(), now_ms, &mut observer)?,
             false => folder.open_log((topic, index), rules.log.clone(), now_ms, &mut observer)?,
         };
-        for damage in log.take_damages() {
-            tracing::error!(topic, partition = index, %damage, "log damaged");
-        }
-        log.set_random(crate::system::random::jitter);
-        log.share_recent_batches_budget(Arc::clone(&budgets.recent_batches));
-        log.share_file_budget(Arc::clone(&budgets.files));
-        log.share_read_buffers(Arc::clone(&budgets.buffers));
-        let mut producers = producers.unwrap_or_else(|| Producers::new(log.start_offset()));
-        producers.remove_expired(now_ms, producer_expiration_ms);
-        producers.high_watermark_moved(log.end_offset());
-        match log.topic_id()? {
-            None => log.set_topic_id(topic_id)?,
-            // A folder that was left by an older topic of this name.
-            Some(found) if found != topic_id => return Err(OpenError::OtherTopic { found }),
-            Some(_) => {}
-        }
         let known = log.latest_epoch();
         let grows = known.is_some() && !folder.is_clean();
         let leader_epoch = known.unwrap_or(0).saturating_add(i32::from(grows));
         if grows {
             log.assign_epoch(leader_epoch, log.end_offset());
         }
-        let first_dirty = if is_new { 0 } else { folder.cleaner_offset(topic, index) };
-        let state = State { log: Ok(log), producers, rules: rules.produce, first_dirty };
-        Ok(Self::new((topic, index), leader_epoch, state))
+        let state = State::opened(folder, opening, log, recovery)?;
+        Ok(Self::new((topic, index), topic_id, leader_epoch, state))
+    }
+
+    /// Opens the log of one replica of several. Its leader epochs come from the controller alone.
+    pub(crate) fn open_replica(
+        folder: &DataFolder,
+        opening: Opening<'_>,
+        replica: Replica,
+        brokers: Arc<dyn SharedBrokers>,
+    ) -> Result<Self, OpenError> {
+        let Opening { topic, topic_id, index, rules, now_ms, is_new, .. } = opening;
+        let mut log = folder.open_replica_log((topic, index), rules.log.clone(), is_new, now_ms)?;
+        let mut recovery = Recovery::new(now_ms, opening.producer_expiration_ms);
+        log.replay(&mut |recovered| recovery.observe(recovered))?;
+        let mut state = State::opened(folder, opening, log, recovery)?;
+        state.replicated.insert(Box::new(Replicated::new(replica, brokers))).set_rules(index, rules);
+        Ok(Self::new((topic, index), topic_id, -1, state))
     }
 
     /// A partition whose log can't be opened. Clients get an error; its files stay as they are.
     pub(crate) fn offline(topic: &str, index: i32, rules: &TopicRules) -> Self {
-        let (log, producers) = (Err(Absent::Offline), Producers::default());
-        Self::new((topic, index), 0, State { log, producers, rules: rules.produce, first_dirty: 0 })
+        Self::new((topic, index), Uuid::ZERO, 0, State::absent(Absent::Offline, rules))
     }
 
-    fn new((topic, index): (&str, i32), leader_epoch: i32, state: State) -> Self {
-        let is_offline = state.log.is_err();
-        let (topic, state) = (topic.to_owned(), RwLock::new(state));
-        let (flushing, waiters) = (tokio::sync::Mutex::default(), Waiters::default());
-        let traffic = PartitionTraffic::default();
-        Self { topic, index, leader_epoch, is_offline, traffic, state, flushing, waiters }
+    /// A partition whose replicas are all on other brokers.
+    pub(crate) fn elsewhere(topic: &str, index: i32, rules: &TopicRules) -> Self {
+        Self::new((topic, index), Uuid::ZERO, -1, State::absent(Absent::Elsewhere, rules))
+    }
+
+    fn new((topic, index): (&str, i32), topic_id: Uuid, leader_epoch: i32, state: State) -> Self {
+        Self {
+            topic: topic.to_owned(),
+            index,
+            topic_id,
+            leader_epoch: AtomicI32::new(leader_epoch),
+            is_replicated: state.replicated.is_some() || matches!(state.log, Err(Absent::Elsewhere)),
+            is_offline: matches!(state.log, Err(Absent::Offline)),
+            traffic: PartitionTraffic::default(),
+            state: RwLock::new(state),
+            flushing: tokio::sync::Mutex::default(),
+            waiters: Waiters::default(),
+        }
     }
 
     /// Writes what is known of producers and closes the log.
@@ -123,48 +125,46 @@ impl Partition {
 
     /// Deletes the partition: its folder is renamed, waiting fetches are woken. Returns the folder, to be removed later.
     pub(crate) fn delete(&self, unique: Uuid) -> Result<Option<PathBuf>, LogError> {
-        let log = std::mem::replace(&mut self.exclusive().log, Err(Absent::Deleted));
+        let absent = if self.is_replicated { Absent::Elsewhere } else { Absent::Deleted };
+        let log = std::mem::replace(&mut self.exclusive().log, Err(absent));
         self.waiters.wake();
         log.ok().map(|mut log| log.rename_for_deletion(&self.topic, self.index, unique)).transpose()
     }
 }
 
-/// Stores what was known of producers before `offset`.
-pub(super) fn write_snapshot(
-    log: &mut PartitionLog,
-    producers: &Producers,
-    offset: i64,
-) -> Result<(), LogError> {
-    log.write_producer_snapshot(offset, &snapshot_entries(producers))
-}
-
-/// What is known of producers, as a snapshot file holds it.
-pub(super) fn snapshot_entries(producers: &Producers) -> Vec<ProducerSnapshotEntry> {
-    producers.snapshot().map(|entry| to_file(&entry)).collect()
-}
-
-fn from_file(entry: &ProducerSnapshotEntry) -> SnapshotEntry {
-    SnapshotEntry {
-        producer_id: entry.producer_id,
-        epoch: entry.producer_epoch,
-        last_sequence: entry.last_sequence,
-        last_offset: entry.last_offset,
-        offset_delta: entry.offset_delta,
-        timestamp: entry.timestamp,
-        coordinator_epoch: entry.coordinator_epoch,
-        transaction_first_offset: entry.current_txn_first_offset,
+impl State {
+    fn opened(
+        folder: &DataFolder,
+        opening: Opening<'_>,
+        mut log: PartitionLog,
+        recovery: Recovery,
+    ) -> Result<Self, OpenError> {
+        let Opening { topic, topic_id, index, rules, is_new, budgets, .. } = opening;
+        for damage in log.take_damages() {
+            tracing::error!(topic, partition = index, %damage, "log damaged");
+        }
+        log.set_random(crate::system::random::jitter);
+        log.share_recent_batches_budget(Arc::clone(&budgets.recent_batches));
+        log.share_file_budget(Arc::clone(&budgets.files));
+        log.share_read_buffers(Arc::clone(&budgets.buffers));
+        match log.topic_id()? {
+            None => log.set_topic_id(topic_id)?,
+            // A folder that was left by an older topic of this name.
+            Some(found) if found != topic_id => return Err(OpenError::OtherTopic { found }),
+            Some(_) => {}
+        }
+        let first_dirty = if is_new { 0 } else { folder.cleaner_offset(topic, index) };
+        let producers = recovery.finish(&log);
+        Ok(Self { log: Ok(Box::new(log)), replicated: None, producers, rules: rules.produce, first_dirty })
     }
-}
 
-fn to_file(entry: &SnapshotEntry) -> ProducerSnapshotEntry {
-    ProducerSnapshotEntry {
-        producer_id: entry.producer_id,
-        producer_epoch: entry.epoch,
-        last_sequence: entry.last_sequence,
-        last_offset: entry.last_offset,
-        offset_delta: entry.offset_delta,
-        timestamp: entry.timestamp,
-        coordinator_epoch: entry.coordinator_epoch,
-        current_txn_first_offset: entry.transaction_first_offset,
+    fn absent(absent: Absent, rules: &TopicRules) -> Self {
+        Self {
+            log: Err(absent),
+            replicated: None,
+            producers: Producers::default(),
+            rules: rules.produce,
+            first_dirty: 0,
+        }
     }
 }

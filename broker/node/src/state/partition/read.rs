@@ -48,7 +48,7 @@ impl Partition {
     pub(crate) fn epoch_end(&self, epoch: i32) -> Result<(i32, i64), Absent> {
         self.look(|log, _| match epoch {
             // An epoch that has no batch yet ends where the log does.
-            _ if epoch == self.leader_epoch => (epoch, log.end_offset()),
+            _ if !self.is_replicated && epoch == self.leader_epoch() => (epoch, log.end_offset()),
             _ => log.epoch_end_offset(epoch),
         })
     }
@@ -63,13 +63,15 @@ impl Partition {
         let state = self.shared();
         let log = state.log.as_ref().map_err(|absent| *absent)?;
         let offsets = state.offsets()?;
-        if offset < offsets.log_start || offset > offsets.high_watermark {
+        // A consumer may come from a replica that knew a higher high watermark.
+        let last = if self.is_replicated { offsets.log_end } else { offsets.high_watermark };
+        if offset < offsets.log_start || offset > last {
             return Err(ReadError::OutOfRange { offset });
         }
         let end = offsets.readable_end(isolation);
         let read = log.read(offset, end, limits)?;
         let aborted = match isolation {
-            Isolation::Uncommitted => None,
+            Isolation::Uncommitted | Isolation::Replica => None,
             // As in Kafka the list is missing where the limits leave no room for the next batch.
             Isolation::Committed if read.size == 0 && offset < end => None,
             Isolation::Committed => Some(log.aborted_transactions(offset, read.next_offset)?),

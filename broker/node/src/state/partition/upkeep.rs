@@ -3,7 +3,7 @@
 use strait_broker_core::producer_state::Producers;
 use strait_broker_log::{LogError, PartitionCheckpoints, PartitionLog};
 
-use super::open::snapshot_entries;
+use super::producers::snapshot_entries;
 use super::{Partition, State};
 use crate::system::clock::now_ms;
 

@@ -51,7 +51,7 @@ impl MarkerWriter {
         let written = match (topic.as_str(), shard) {
             (GROUP_TOPIC, Some(shard)) => shard.write_marker(marker),
             _ => match self.topics.partition(topic, index) {
-                Some(partition) => partition.append_marker(marker, now_ms()),
+                Some(partition) => partition.append_marker(marker, now_ms()).map(drop),
                 None => Ok(()),
             },
         };

@@ -180,7 +180,7 @@ fn give_up(state: &mut State) {
 }
 
 fn read(partition: &Partition, settings: TransactionSettings) -> Result<Transactions, InternalReadError> {
-    let mut transactions = Transactions::new(settings, partition.leader_epoch);
+    let mut transactions = Transactions::new(settings, partition.leader_epoch());
     internal_log::each_batch(partition, |batch| {
         if batch.header().attributes.is_control() {
             return Ok(());
