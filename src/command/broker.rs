@@ -35,6 +35,13 @@ pub(crate) struct Arguments {
     /// Address that clients connect to, if it differs (`advertised.listeners`).
     #[arg(long, value_name = "HOST:PORT")]
     advertise: Option<String>,
+    /// Experimental: join the Apache Kafka 4.x cluster that has a broker at this address, instead of running alone. Several
+    /// addresses are separated by commas.
+    #[arg(long, value_name = "HOST:PORT")]
+    join: Option<String>,
+    /// The id of this broker (`node.id`); with --join one that no other node of the cluster has.
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
+    node_id: Option<i32>,
     /// Default number of partitions of a new topic (`num.partitions`).
     #[arg(long, value_parser = clap::value_parser!(i32).range(1..=10_000))]
     partitions: Option<i32>,
@@ -88,6 +95,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 fn settings(arguments: &Arguments) -> Result<Settings, Failure> {
     let listen = arguments.listen.as_deref().unwrap_or(DEFAULT_LISTEN);
     let mut settings = Settings::new(arguments.data.clone(), listen.to_owned());
+    if let Some(addresses) = &arguments.join {
+        settings = settings.with_join(addresses.clone());
+    }
     if let Some(http) = &arguments.http {
         settings = settings.with_http(http.clone());
     }
@@ -107,6 +117,9 @@ fn settings(arguments: &Arguments) -> Result<Settings, Failure> {
     };
     if let Some(address) = &arguments.advertise {
         set("advertised.listeners", &format!("PLAINTEXT://{address}"))?;
+    }
+    if let Some(id) = arguments.node_id {
+        set("node.id", &id.to_string())?;
     }
     if let Some(partitions) = arguments.partitions {
         set("num.partitions", &partitions.to_string())?;

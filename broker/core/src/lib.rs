@@ -31,6 +31,8 @@ pub mod transactions;
 pub mod topic_config;
 // Features and their levels.
 pub mod features;
+// A broker's registration with the controllers of a cluster.
+pub mod lifecycle;
 // Quotas of clients.
 pub mod quota;
 // Limits for connections.

@@ -10,7 +10,7 @@ pub struct Outcome<T, E> {
 
 impl<T, E: Default> Outcome<T, E> {
     /// A response without effects.
-    pub(crate) fn only(response: T) -> Self {
+    pub fn only(response: T) -> Self {
         Self { response, effects: E::default() }
     }
 }

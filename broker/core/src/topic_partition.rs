@@ -1,5 +1,7 @@
 //! Topics with partitions, and which partition of an internal topic coordinates an id.
 
+use std::collections::BTreeMap;
+
 /// A partition of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicPartition {
@@ -24,6 +26,17 @@ pub fn coordinator_partition(id: &str, partitions: i32) -> i32 {
 /// Java's `String.hashCode`: over units of UTF-16.
 pub fn java_hash(text: &str) -> i32 {
     text.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()))
+}
+
+/// Indexes of partitions by topic, as requests and records list them.
+pub fn by_topic<'a>(
+    partitions: impl IntoIterator<Item = &'a TopicPartition>,
+) -> impl Iterator<Item = (String, Vec<i32>)> {
+    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for TopicPartition { topic, partition } in partitions {
+        topics.entry(topic).or_default().push(*partition);
+    }
+    topics.into_iter().map(|(topic, indexes)| (topic.to_owned(), indexes))
 }
 
 #[cfg(test)]

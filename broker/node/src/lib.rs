@@ -26,6 +26,7 @@ mod system;
 pub use process::broker::{BrokerError, run, run_on};
 pub use process::data_folder::DataFolderError;
 pub use process::identity::IdentityError;
+pub use process::joined::JoinError;
 pub use process::lock::LockError;
 pub use quorum::{ObserverError, QuorumError};
 pub use server::listener::ListenError;

@@ -163,12 +163,26 @@ impl Producers {
     /// The guard for a transactional batch. Where it is a number, the coordinator has to be asked before the append.
     /// `raises_epoch` is true for transaction version 2.
     pub fn verify(&mut self, header: &BatchHeader, raises_epoch: bool, now_ms: i64) -> VerificationGuard {
-        let (producer_id, epoch) = (header.producer_id, header.producer_epoch);
+        self.verify_write(
+            (header.producer_id, header.producer_epoch),
+            header.base_sequence,
+            raises_epoch,
+            now_ms,
+        )
+    }
+
+    /// The same for a batch that is not built yet.
+    pub fn verify_write(
+        &mut self,
+        (producer_id, epoch): (i64, i16),
+        sequence: i32,
+        raises_epoch: bool,
+        now_ms: i64,
+    ) -> VerificationGuard {
         let known = self.entries.get(&producer_id);
         if known.is_some_and(|entry| entry.open_since.is_some() && entry.epoch == epoch) {
             return VerificationGuard::Ongoing;
         }
-        let sequence = header.base_sequence;
         let verification = self.verifications.entry(producer_id).or_insert_with(|| {
             self.guards += 1;
             let guard = VerificationGuard::Number(self.guards);

@@ -1,20 +1,13 @@
 //! A transaction as its record, and back.
 
-use std::collections::BTreeMap;
-
 use super::transaction::{NO_EPOCH, State, Transaction, TransactionVersion};
 use crate::internal_record::transaction_log::{PartitionsSchema, TransactionLogValue};
-use crate::topic_partition::TopicPartition;
+use crate::topic_partition::{TopicPartition, by_topic};
 
 impl Transaction {
     pub(super) fn value(&self) -> TransactionLogValue {
-        let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for TopicPartition { topic, partition } in &self.partitions {
-            topics.entry(topic).or_default().push(*partition);
-        }
-        let topics = topics
-            .into_iter()
-            .map(|(topic, partition_ids)| PartitionsSchema { topic: topic.to_owned(), partition_ids });
+        let topics = by_topic(&self.partitions)
+            .map(|(topic, partition_ids)| PartitionsSchema { topic, partition_ids });
         TransactionLogValue {
             producer_id: self.producer_id,
             previous_producer_id: self.previous_producer_id,

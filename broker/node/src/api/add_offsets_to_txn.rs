@@ -27,16 +27,19 @@ pub(crate) async fn handle(
         }
     });
     let code = match allowed.and_then(|()| group_partition(context, &request.group_id)) {
-        Ok(partition) => add_to(
-            context,
-            Addition {
-                transactional_id: &request.transactional_id,
-                producer_id: request.producer_id,
-                producer_epoch: request.producer_epoch,
-                partitions: &BTreeSet::from([partition]),
-                version: TransactionVersion::V0,
-            },
-        ),
+        Ok(partition) => {
+            add_to(
+                context,
+                Addition {
+                    transactional_id: &request.transactional_id,
+                    producer_id: request.producer_id,
+                    producer_epoch: request.producer_epoch,
+                    partitions: &BTreeSet::from([partition]),
+                    version: TransactionVersion::V0,
+                },
+            )
+            .await
+        }
         Err(error) => error,
     };
     let is_new = code == ErrorCode::PRODUCER_FENCED && context.version < FENCED;
@@ -46,7 +49,11 @@ pub(crate) async fn handle(
 
 /// The partition that coordinates a group.
 pub(super) fn group_partition(context: &RequestContext, group: &str) -> Result<TopicPartition, ErrorCode> {
-    context.node.groups.ensure_started(&context.node.controller)?;
-    let partitions = i32::try_from(context.node.groups.shards().len()).unwrap_or(i32::MAX);
+    let node = &context.node;
+    let partitions = match &node.cluster {
+        Some(cluster) => node.coordinator_partitions(cluster, GROUP_TOPIC)?,
+        None => node.groups.ensure_started(&node.controller).map(|()| node.groups.shards().len())?,
+    };
+    let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
     Ok(TopicPartition::new(GROUP_TOPIC, coordinator_partition(group, partitions)))
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::join_all;
 use strait_broker_core::acl::{Operation, ResourceType};
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_broker_core::transactions::{Addition, TransactionVersion};
+use strait_broker_core::transactions::{Addition, Outcome, TransactionVersion, Transactions};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::add_partitions_to_txn::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse,
@@ -30,12 +31,13 @@ pub(crate) async fn handle(
             let error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0;
             return AddPartitionsToTxnResponse { error_code, ..Default::default() };
         }
-        let results = request.transactions.into_iter().map(|transaction| {
-            let topic_results = add(context, &transaction, TransactionVersion::V2);
+        context.exempt_from_quotas();
+        let results = request.transactions.into_iter().map(|transaction| async move {
+            let topic_results = add(context, &transaction, TransactionVersion::V2).await;
             AddPartitionsToTxnResult { transactional_id: transaction.transactional_id, topic_results }
         });
         return AddPartitionsToTxnResponse {
-            results_by_transaction: results.collect(),
+            results_by_transaction: join_all(results).await,
             ..Default::default()
         };
     }
@@ -46,11 +48,11 @@ pub(crate) async fn handle(
         verify_only: false,
         topics: request.v3_and_below_topics,
     };
-    let results_by_topic_v3_and_below = add(context, &transaction, TransactionVersion::V0);
+    let results_by_topic_v3_and_below = add(context, &transaction, TransactionVersion::V0).await;
     AddPartitionsToTxnResponse { results_by_topic_v3_and_below, ..Default::default() }
 }
 
-fn add(
+async fn add(
     context: &RequestContext,
     transaction: &AddPartitionsToTxnTransaction,
     version: TransactionVersion,
@@ -85,12 +87,8 @@ fn add(
         version,
     };
     if transaction.verify_only {
-        let verified = context
-            .node
-            .transactions
-            .shard(&transaction.transactional_id)
-            .and_then(|shard| shard.ask(|transactions| transactions.verify_partitions(addition))?);
-        return match verified {
+        let verify = |known: &mut Transactions, _| Outcome::only(known.verify_partitions(addition));
+        return match context.node.transactions.change(addition.transactional_id, verify).await.flatten() {
             Ok(codes) => results(&transaction.topics, |partition| {
                 let code = codes.iter().find(|(verified, _)| verified == partition);
                 code.map_or(ErrorCode::NONE, |(_, code)| *code)
@@ -98,18 +96,16 @@ fn add(
             Err(error) => results(&transaction.topics, |_| error),
         };
     }
-    let code = add_to(context, addition);
+    let code = add_to(context, addition).await;
     let is_new = code == ErrorCode::PRODUCER_FENCED && context.version < FENCED;
     let code = if is_new { ErrorCode::INVALID_PRODUCER_EPOCH } else { code };
     results(&transaction.topics, |_| code)
 }
 
 /// Adds partitions to a transaction.
-pub(super) fn add_to(context: &RequestContext, addition: Addition<'_>) -> ErrorCode {
-    let shard = context.node.transactions.shard(addition.transactional_id);
-    let added = shard
-        .and_then(|shard| shard.change(|transactions, now_ms| transactions.add_partitions(addition, now_ms)));
-    added.unwrap_or_else(|error| error)
+pub(super) async fn add_to(context: &RequestContext, addition: Addition<'_>) -> ErrorCode {
+    let add = |known: &mut Transactions, now_ms| known.add_partitions(addition, now_ms);
+    context.node.transactions.change(addition.transactional_id, add).await.unwrap_or_else(|error| error)
 }
 
 fn partitions(topics: &[AddPartitionsToTxnTopic]) -> impl Iterator<Item = TopicPartition> {

@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use strait_broker_core::features::FEATURES;
+use strait_broker_core::metadata;
 use strait_wire::api_key::ApiKey;
 use strait_wire::codec::{EncodeError, Message, response_frame};
 use strait_wire::error_code::ErrorCode;
@@ -10,8 +11,10 @@ use strait_wire::message::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
 
+use super::forward::is_forwarded;
 use super::table::SERVED;
 use crate::request::RequestContext;
+use crate::state::cluster::Cluster;
 
 /// What Strait's client says that it is.
 const STRAIT: &str = "strait";
@@ -37,13 +40,35 @@ pub(crate) async fn handle(context: &RequestContext, request: ApiVersionsRequest
         max_version_level: level,
         min_version_level: level,
     });
-    ApiVersionsResponse {
+    let mut response = ApiVersionsResponse {
         api_keys: api_keys(),
         supported_features: supported_features(context.version),
         finalized_features_epoch: finalized.epoch,
         finalized_features: in_force.collect(),
         ..Default::default()
+    };
+    if let Some(cluster) = &context.node.cluster {
+        narrow(&mut response, cluster);
     }
+    response
+}
+
+/// In a cluster: versions of forwarded requests that the controller serves too, and the features of the registration.
+fn narrow(response: &mut ApiVersionsResponse, cluster: &Cluster) {
+    for api in response.api_keys.iter_mut().filter(|api| is_forwarded(ApiKey(api.api_key))) {
+        if let Some(theirs) = cluster.controller_versions.iter().find(|theirs| theirs.api_key == api.api_key)
+        {
+            api.min_version = api.min_version.max(theirs.min_version);
+            api.max_version = api.max_version.min(theirs.max_version);
+        }
+    }
+    let registered = metadata::supported_features();
+    response.supported_features.retain_mut(|feature| {
+        let Some(range) = registered.iter().find(|range| range.name == feature.name) else { return false };
+        (feature.min_version, feature.max_version) =
+            (range.min_supported_version, range.max_supported_version);
+        feature.max_version > 0
+    });
 }
 
 /// Letters, digits, dots and hyphens, with a letter or digit at both ends (KIP-511).

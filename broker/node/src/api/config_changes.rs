@@ -9,6 +9,7 @@ use strait_broker_core::topic_config::{AlterOperation, Alteration};
 use strait_wire::error_code::ErrorCode;
 
 use crate::request::RequestContext;
+use crate::state::cluster::ForwardError;
 use crate::state::controller::ChangeError;
 use crate::state::metadata::{
     BROKER_LOGGER_RESOURCE, BROKER_RESOURCE, CLIENT_METRICS_RESOURCE, GROUP_RESOURCE, TOPIC_RESOURCE,
@@ -34,7 +35,7 @@ pub(super) struct ResourceChange {
     pub(super) replaces: bool,
 }
 
-/// Changes resources, each as a whole or not at all.
+/// Changes resources, each as a whole or not at all. In a cluster they are only checked, to be forwarded.
 pub(super) fn change(
     context: &RequestContext,
     resources: &[ResourceChange],
@@ -53,6 +54,37 @@ pub(super) fn change(
     changed.collect()
 }
 
+/// The resources of a request that passed the checks.
+pub(super) fn accepted<T>(resources: Vec<T>, checked: &[Result<(), ChangeError>]) -> Vec<T> {
+    resources
+        .into_iter()
+        .zip(checked)
+        .filter_map(|(resource, checked)| checked.is_ok().then_some(resource))
+        .collect()
+}
+
+/// Puts the controller's results, by type and name of resource, in the place of checks that passed.
+pub(super) fn take_results(
+    resources: &[ResourceChange],
+    checked: &mut [Result<(), ChangeError>],
+    results: Result<impl Iterator<Item = ((i8, String), (i16, Option<String>))>, ForwardError>,
+) {
+    let mut results = results.map(HashMap::<_, _>::from_iter);
+    for (resource, outcome) in resources.iter().zip(checked).filter(|(_, checked)| checked.is_ok()) {
+        let (code, message) = match &mut results {
+            Ok(results) => results
+                .remove(&(resource.kind, resource.name.clone()))
+                .unwrap_or((ErrorCode::UNKNOWN_SERVER_ERROR.0, None)),
+            Err(error) => (ErrorCode::REQUEST_TIMED_OUT.0, Some(error.to_string())),
+        };
+        let error = ErrorCode(code);
+        if error != ErrorCode::NONE {
+            *outcome =
+                Err(ChangeError::Refused { error, reason: message.unwrap_or_else(|| error.to_string()) });
+        }
+    }
+}
+
 fn change_one(
     context: &RequestContext,
     resource: &ResourceChange,
@@ -65,7 +97,10 @@ fn change_one(
         controller.check_broker_configs(&resource.name, &alterations, resource.replaces)?;
     }
     may_change(context, resource)?;
+    let is_forwarded = context.node.cluster.is_some();
+    let validate_only = validate_only || is_forwarded;
     match resource.kind {
+        TOPIC_RESOURCE | GROUP_RESOURCE | CLIENT_METRICS_RESOURCE if is_forwarded => Ok(()),
         TOPIC_RESOURCE => {
             let change = || {
                 controller.change_topic_configs(

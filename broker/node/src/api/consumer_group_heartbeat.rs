@@ -2,7 +2,6 @@
 
 use strait_broker_core::acl::{Operation, ResourceType};
 use strait_broker_core::group::{Caller, ConsumerHeartbeat};
-use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
@@ -17,10 +16,11 @@ pub(crate) async fn handle(
     request: ConsumerGroupHeartbeatRequest,
 ) -> ConsumerGroupHeartbeatResponse {
     heartbeat(context, &request)
+        .await
         .unwrap_or_else(|error| ConsumerGroupHeartbeatResponse { error_code: error.0, ..Default::default() })
 }
 
-fn heartbeat(
+async fn heartbeat(
     context: &RequestContext,
     request: &ConsumerGroupHeartbeatRequest,
 ) -> Result<ConsumerGroupHeartbeatResponse, ErrorCode> {
@@ -33,11 +33,12 @@ fn heartbeat(
     if !named.all(|topic| may_describe(topic)) {
         return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
     }
-    let shard = context.node.groups.shard(&request.group_id)?;
     let new_member_id = random::uuid().map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
     let host = format!("/{}", context.session.peer.ip());
     let caller = Caller { version: context.version, client_id: &context.client_id, client_host: &host };
-    let heartbeat = ConsumerHeartbeat { request, caller, new_member_id, may_describe: &may_describe };
-    let cluster = context.node.groups.cluster();
-    shard.perform(Stamp::NONE, |groups, now_ms| groups.consumer_heartbeat(heartbeat, cluster, now_ms))
+    let changed = context.node.groups.change(&request.group_id, |groups, now_ms| {
+        let heartbeat = ConsumerHeartbeat { request, caller, new_member_id, may_describe: &may_describe };
+        groups.consumer_heartbeat(heartbeat, context.node.groups.cluster(), now_ms)
+    });
+    changed.await
 }

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use strait_broker_core::acl::{Operation, ResourceType};
-use strait_broker_core::group::Outcome;
 use strait_broker_core::topic_config::definitions::FILE_DELETE_DELAY_MS;
-use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use strait_wire::message::delete_topics::{
@@ -81,24 +79,11 @@ fn delete(
         Ok(folders) => {
             node.remove_later(folders, delay(node, &topic));
             blocking(|| node.follow_coordinated_topics());
-            forget_offsets(node, &topic.name);
+            node.groups.forget_offsets(&topic.name);
             let (name, topic_id) = (Some(topic.name.clone()), topic.id);
             DeletableTopicResult { name, topic_id, ..Default::default() }
         }
         Err(error) => failed(Some(topic.name.clone()), error.code(), error.message()),
-    }
-}
-
-/// What groups committed for the topic goes with it.
-fn forget_offsets(node: &Node, topic: &str) {
-    for shard in node.groups.shards().iter() {
-        let forgotten = shard.perform(Stamp::NONE, |groups, _| {
-            let effects = groups.topic_deleted(topic);
-            Outcome { response: (), effects }
-        });
-        if let Err(error) = forgotten {
-            tracing::warn!(topic, %error, "offsets of a deleted topic not removed");
-        }
     }
 }
 

@@ -1,12 +1,10 @@
 //! DescribeCluster (60), versions 0 to 2.
 
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::describe_cluster::{
-    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse,
-};
+use strait_wire::message::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 
+use super::topology;
 use crate::request::{NOT_ASKED, RequestContext};
-use crate::settings::broker_keys;
 
 const BROKERS: i8 = 1;
 
@@ -21,13 +19,7 @@ pub(crate) async fn handle(
             ..Default::default()
         };
     }
-    let broker = DescribeClusterBroker {
-        broker_id: context.node.id,
-        host: context.session.endpoint.host.clone(),
-        port: context.session.endpoint.port.into(),
-        rack: context.node.settings.given(broker_keys::BROKER_RACK).map(str::to_owned),
-        is_fenced: false,
-    };
+    let brokers = topology::brokers(context, request.include_fenced_brokers);
     let cluster_authorized_operations = match request.include_cluster_authorized_operations {
         true => context.cluster_operations(),
         false => NOT_ASKED,
@@ -35,8 +27,8 @@ pub(crate) async fn handle(
     DescribeClusterResponse {
         cluster_authorized_operations,
         cluster_id: context.node.cluster_id.clone(),
-        controller_id: context.node.id,
-        brokers: vec![broker],
+        controller_id: topology::controller_id(context, &brokers),
+        brokers,
         ..Default::default()
     }
 }

@@ -45,6 +45,7 @@ pub(crate) async fn handle(
     let result = DescribeLogDirsResult {
         total_bytes,
         usable_bytes,
+        is_cordoned: context.node.settings.is_cordoned(),
         log_dir: context.node.settings.data.display().to_string(),
         topics: topics.collect(),
         ..Default::default()

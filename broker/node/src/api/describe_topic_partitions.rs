@@ -9,6 +9,7 @@ use strait_wire::message::describe_topic_partitions::{
     DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
 
+use super::topology;
 use crate::request::RequestContext;
 use crate::state::controller::is_legal_name;
 use crate::state::topics::is_internal;
@@ -88,6 +89,18 @@ fn describe(
         };
         return (described, None);
     };
+    described.topic_id = topic.id;
+    if let Some(cluster) = &context.node.cluster {
+        let image = cluster.image();
+        let mut rest = topology::partitions(context, &image, (topic.id, from));
+        // A partition without a leader has no error here.
+        let page = rest
+            .by_ref()
+            .take(limit)
+            .map(|one| DescribeTopicPartitionsResponsePartition { error_code: 0, ..one });
+        described.partitions = page.collect();
+        return (described, rest.next().map(|partition| partition.partition_index));
+    }
     let id = context.node.id;
     let mut rest = topic.partitions.iter().filter(|partition| partition.index >= from);
     let page = rest.by_ref().take(limit).map(|partition| DescribeTopicPartitionsResponsePartition {
@@ -100,7 +113,6 @@ fn describe(
         last_known_elr: Some(Vec::new()),
         ..Default::default()
     });
-    described.topic_id = topic.id;
     described.partitions = page.collect();
     (described, rest.next().map(|partition| partition.index))
 }

@@ -7,7 +7,7 @@ use strait_wire::codec::{DecodeError, Decoder, EncodeError, Message, Request, re
 use strait_wire::message;
 use strait_wire::message::produce::ProduceRequest;
 
-use crate::api::{self, HandlerResponse, served_requests, served_version};
+use crate::api::{self, HandlerResponse, forward, served_requests, served_version};
 use crate::request::RequestContext;
 use crate::state::memory::ResponseShare;
 
@@ -54,7 +54,13 @@ macro_rules! handlers {
                     drop(body);
                     // Boxed: the longest future of all handlers would be held for each connection.
                     let answer: HandlerResponse<<message::$file::$request as Request>::Response> =
-                        Box::pin(api::$file::handle(context, request)).await.into();
+                        if const { forward::is_forwarded(<message::$file::$request as Request>::KEY) }
+                            && let Some(cluster) = &context.node.cluster
+                        {
+                            Box::pin(forward::handle(context, cluster, request)).await
+                        } else {
+                            Box::pin(api::$file::handle(context, request)).await.into()
+                        };
                     reply::<message::$file::$request>(context, answer, |response| {
                         throttle_time!(response $($without)?)
                     })

@@ -1,10 +1,11 @@
-//! EndTxn (26), versions 0 to 5. The response is sent when the markers are written.
+//! EndTxn (26), versions 0 to 5. The response is sent when the markers are written; in a cluster when the decision is
+//! replicated.
 
 use strait_broker_core::transactions::{EndedTransaction, ProducerIdentity, TransactionVersion};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::end_txn::{EndTxnRequest, EndTxnResponse};
 
-use super::init_producer_id::{may_write_in_transaction, new_id};
+use super::init_producer_id::may_write_in_transaction;
 use crate::request::RequestContext;
 
 /// First version whose clients know `PRODUCER_FENCED`.
@@ -13,7 +14,7 @@ const FENCED: i16 = 2;
 const RAISES_EPOCH: i16 = 5;
 
 pub(crate) async fn handle(context: &RequestContext, request: EndTxnRequest) -> EndTxnResponse {
-    match end(context, &request) {
+    match end(context, &request).await {
         Ok(next) if context.version >= RAISES_EPOCH => EndTxnResponse {
             producer_id: next.producer_id,
             producer_epoch: next.producer_epoch,
@@ -28,7 +29,7 @@ pub(crate) async fn handle(context: &RequestContext, request: EndTxnRequest) -> 
     }
 }
 
-fn end(context: &RequestContext, request: &EndTxnRequest) -> Result<ProducerIdentity, ErrorCode> {
+async fn end(context: &RequestContext, request: &EndTxnRequest) -> Result<ProducerIdentity, ErrorCode> {
     may_write_in_transaction(context, &request.transactional_id)?;
     let (producer_id, producer_epoch) = (request.producer_id, request.producer_epoch);
     let end = EndedTransaction {
@@ -40,6 +41,9 @@ fn end(context: &RequestContext, request: &EndTxnRequest) -> Result<ProducerIden
             _ => TransactionVersion::V0,
         },
     };
-    let shard = context.node.transactions.shard(&request.transactional_id)?;
-    shard.change(|transactions, now_ms| transactions.end(end, now_ms, &mut || new_id(context)))?
+    let node = &context.node;
+    let mut new_id = || node.next_producer_id();
+    node.transactions
+        .change(end.transactional_id, |known, now_ms| known.end(end, now_ms, &mut new_id))
+        .await?
 }

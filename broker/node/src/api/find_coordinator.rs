@@ -1,10 +1,13 @@
-//! FindCoordinator (10), versions 0 to 6: this broker coordinates everything but share groups, which it does not have.
+//! FindCoordinator (10), versions 0 to 6: a single node coordinates everything but share groups, which it does not have. In
+//! a cluster the leader of the key's partition does.
 
 use strait_broker_core::acl::{Operation, ResourceType};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 
+use super::topology;
 use crate::request::RequestContext;
+use crate::state::topics::{GROUP_TOPIC, TRANSACTION_TOPIC};
 
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
@@ -47,22 +50,36 @@ fn transactions_started(context: &RequestContext, transactional_id: &str) -> Res
     found.map_err(|_| ErrorCode::COORDINATOR_NOT_AVAILABLE)
 }
 
-fn coordinator(context: &RequestContext, key_type: i8, key: String) -> Coordinator {
-    let error = match key_type {
-        GROUP if !context.may(Operation::Describe, ResourceType::Group, &key) => {
-            ErrorCode::GROUP_AUTHORIZATION_FAILED
+/// The id of the coordinator of a key in one of the two topics.
+fn leader(context: &RequestContext, topic: &str, key: &str) -> Result<i32, ErrorCode> {
+    match &context.node.cluster {
+        Some(cluster) => {
+            context.node.coordinator_partitions(cluster, topic)?;
+            cluster.coordinator(topic, key).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
         }
-        GROUP => started(context, &key).err().unwrap_or(ErrorCode::NONE),
-        TRANSACTION if !context.may(Operation::Describe, ResourceType::TransactionalId, &key) => {
-            ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-        }
-        TRANSACTION if key.is_empty() => ErrorCode::INVALID_REQUEST,
-        TRANSACTION => transactions_started(context, &key).err().unwrap_or(ErrorCode::NONE),
-        _ => ErrorCode::INVALID_REQUEST,
-    };
-    if error != ErrorCode::NONE {
-        return Coordinator { key, error_code: error.0, node_id: -1, port: -1, ..Default::default() };
+        None if topic == GROUP_TOPIC => started(context, key).map(|()| context.node.id),
+        None => transactions_started(context, key).map(|()| context.node.id),
     }
-    let (host, port) = (context.session.endpoint.host.clone(), context.session.endpoint.port.into());
-    Coordinator { key, node_id: context.node.id, host, port, error_code: 0, error_message: None }
+}
+
+fn coordinator(context: &RequestContext, key_type: i8, key: String) -> Coordinator {
+    let id = match key_type {
+        GROUP if !context.may(Operation::Describe, ResourceType::Group, &key) => {
+            Err(ErrorCode::GROUP_AUTHORIZATION_FAILED)
+        }
+        GROUP => leader(context, GROUP_TOPIC, &key),
+        TRANSACTION if !context.may(Operation::Describe, ResourceType::TransactionalId, &key) => {
+            Err(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        }
+        TRANSACTION if !key.is_empty() => leader(context, TRANSACTION_TOPIC, &key),
+        _ => Err(ErrorCode::INVALID_REQUEST),
+    };
+    let broker = |id| topology::brokers(context, false).into_iter().find(|broker| broker.broker_id == id);
+    match id.and_then(|id| broker(id).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)) {
+        Ok(broker) => {
+            let (node_id, host, port) = (broker.broker_id, broker.host, broker.port);
+            Coordinator { key, node_id, host, port, error_code: 0, error_message: None }
+        }
+        Err(error) => Coordinator { key, error_code: error.0, node_id: -1, port: -1, ..Default::default() },
+    }
 }

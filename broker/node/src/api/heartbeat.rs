@@ -16,5 +16,10 @@ pub(crate) async fn handle(context: &RequestContext, request: HeartbeatRequest) 
         let cluster = context.node.groups.cluster();
         shard.perform(Stamp::NONE, |groups, now_ms| groups.heartbeat(&request, cluster, now_ms))
     });
-    HeartbeatResponse { throttle_time_ms: 0, error_code: outcome.unwrap_or_else(|error| error).0 }
+    let code = match outcome {
+        // As in Kafka: the member's session begins again when the group is loaded.
+        Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => ErrorCode::NONE,
+        Ok(code) | Err(code) => code,
+    };
+    HeartbeatResponse { throttle_time_ms: 0, error_code: code.0 }
 }

@@ -16,8 +16,11 @@ pub(crate) async fn handle(
 ) -> InitProducerIdResponse {
     let identity = match &request.transactional_id {
         None if !may_write_idempotently(context) => Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED),
-        None => new_id(context).map(|producer_id| ProducerIdentity { producer_id, producer_epoch: 0 }),
-        Some(id) => transactional(context, id, &request),
+        None => context
+            .node
+            .next_producer_id()
+            .map(|producer_id| ProducerIdentity { producer_id, producer_epoch: 0 }),
+        Some(id) => transactional(context, id, &request).await,
     };
     match identity {
         Ok(ProducerIdentity { producer_id, producer_epoch }) => {
@@ -49,15 +52,7 @@ pub(super) fn may_write_in_transaction(
     }
 }
 
-/// A new producer id.
-pub(super) fn new_id(context: &RequestContext) -> Result<i64, ErrorCode> {
-    context.node.next_producer_id().map_err(|error| {
-        tracing::warn!(%error, "no producer id");
-        ErrorCode::COORDINATOR_NOT_AVAILABLE
-    })
-}
-
-fn transactional(
+async fn transactional(
     context: &RequestContext,
     transactional_id: &str,
     request: &InitProducerIdRequest,
@@ -69,6 +64,9 @@ fn transactional(
         timeout_ms: request.transaction_timeout_ms,
         current: ProducerIdentity { producer_id, producer_epoch },
     };
-    let shard = context.node.transactions.shard(transactional_id)?;
-    shard.change(|transactions, now_ms| transactions.init_producer(init, now_ms, &mut || new_id(context)))?
+    let node = &context.node;
+    let mut new_id = || node.next_producer_id();
+    node.transactions
+        .change(transactional_id, |known, now_ms| known.init_producer(init, now_ms, &mut new_id))
+        .await?
 }

@@ -44,7 +44,7 @@ async fn join(context: &RequestContext, request: JoinGroupRequest) -> Result<Joi
         () = context.node.stopped() => None,
     };
     match answer {
-        Some(GroupResponse::Join(response)) => Ok(response),
+        Some(GroupResponse::Join(response)) => shard.committed().await.map(|()| response),
         Some(GroupResponse::Sync(_)) | None => Err(ErrorCode::NOT_COORDINATOR),
     }
 }

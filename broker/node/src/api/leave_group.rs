@@ -1,7 +1,6 @@
 //! LeaveGroup (13), versions 0 to 5.
 
 use strait_broker_core::acl::{Operation, ResourceType};
-use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
 
@@ -12,9 +11,10 @@ pub(crate) async fn handle(context: &RequestContext, request: LeaveGroupRequest)
         let error_code = ErrorCode::GROUP_AUTHORIZATION_FAILED.0;
         return LeaveGroupResponse { error_code, ..Default::default() };
     }
-    let left = context.node.groups.shard(&request.group_id).and_then(|shard| {
-        let cluster = context.node.groups.cluster();
-        shard.perform(Stamp::NONE, |groups, now_ms| groups.leave(&request, context.version, cluster, now_ms))
-    });
-    left.unwrap_or_else(|error| LeaveGroupResponse { error_code: error.0, ..Default::default() })
+    let cluster = context.node.groups.cluster();
+    let left = context
+        .node
+        .groups
+        .change(&request.group_id, |groups, now_ms| groups.leave(&request, context.version, cluster, now_ms));
+    left.await.unwrap_or_else(|error| LeaveGroupResponse { error_code: error.0, ..Default::default() })
 }

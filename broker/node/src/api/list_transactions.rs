@@ -14,6 +14,10 @@ pub(crate) async fn handle(
     context: &RequestContext,
     request: ListTransactionsRequest,
 ) -> ListTransactionsResponse {
+    if context.node.transactions.is_loading() {
+        let error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS.0;
+        return ListTransactionsResponse { error_code, ..Default::default() };
+    }
     let pattern =
         match TransactionFilter::pattern(request.transactional_id_pattern.as_deref().unwrap_or_default()) {
             Ok(pattern) => pattern,

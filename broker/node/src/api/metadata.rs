@@ -11,8 +11,10 @@ use strait_wire::message::metadata::{
 };
 
 use super::mutation_quota::MutationQuota;
+use super::topology;
 use crate::request::{NOT_ASKED, RequestContext};
 use crate::settings::broker_keys;
+use crate::state::cluster::Cluster;
 use crate::state::controller::{ChangeError, is_legal_name};
 use crate::state::node::Node;
 use crate::state::topics::{Topic, is_internal};
@@ -20,12 +22,14 @@ use crate::system::threads::blocking;
 
 const DENIED: ErrorCode = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
 
+/// First version whose clients know `LISTENER_NOT_FOUND`.
+const KNOWS_LISTENERS: i16 = 6;
 /// First version that can send a client back to its bootstrap addresses (KIP-1102).
 const REBOOTSTRAP: i16 = 13;
 
 pub(crate) async fn handle(context: &RequestContext, request: MetadataRequest) -> MetadataResponse {
     let node = &context.node;
-    if context.version >= REBOOTSTRAP && node.is_stopping() {
+    if context.version >= REBOOTSTRAP && node.is_stopping() && node.cluster.is_none() {
         return MetadataResponse { error_code: ErrorCode::REBOOTSTRAP_REQUIRED.0, ..Default::default() };
     }
     let mut topics: Vec<_> = match request.topics {
@@ -48,15 +52,18 @@ pub(crate) async fn handle(context: &RequestContext, request: MetadataRequest) -
         true => context.cluster_operations(),
         false => NOT_ASKED,
     };
+    let brokers = topology::brokers(context, false);
+    let controller_id = topology::controller_id(context, &brokers);
+    let brokers = brokers.into_iter().map(|broker| MetadataResponseBroker {
+        node_id: broker.broker_id,
+        host: broker.host,
+        port: broker.port,
+        rack: broker.rack,
+    });
     MetadataResponse {
-        brokers: vec![MetadataResponseBroker {
-            node_id: node.id,
-            host: context.session.endpoint.host.clone(),
-            port: context.session.endpoint.port.into(),
-            rack: node.settings.given(broker_keys::BROKER_RACK).map(str::to_owned),
-        }],
+        brokers: brokers.collect(),
         cluster_id: Some(node.cluster_id.clone()),
-        controller_id: node.id,
+        controller_id,
         topics,
         cluster_authorized_operations,
         // What else is in the response is for clients that do not bootstrap again (`metadata.recovery.strategy=none`).
@@ -79,7 +86,7 @@ fn is_sent_away(context: &RequestContext, topics: &[MetadataResponseTopic]) -> b
 fn all(context: &RequestContext) -> Vec<MetadataResponseTopic> {
     let topics = context.node.topics.all();
     let shown = topics.iter().filter(|topic| may_describe(context, &topic.name));
-    shown.map(|topic| described(&context.node, topic)).collect()
+    shown.map(|topic| described(context, topic)).collect()
 }
 
 fn may_describe(context: &RequestContext, topic: &str) -> bool {
@@ -99,7 +106,7 @@ fn one(context: &RequestContext, wanted: MetadataRequestTopic, creates: bool) ->
         return MetadataResponseTopic { is_internal: false, ..missing(Some(name), Uuid::ZERO, DENIED) };
     }
     if let Some(topic) = node.topics.by_name(&name) {
-        return described(node, &topic);
+        return described(context, &topic);
     }
     if !is_legal_name(&name) {
         return missing(Some(name), Uuid::ZERO, ErrorCode::INVALID_TOPIC_EXCEPTION);
@@ -109,7 +116,7 @@ fn one(context: &RequestContext, wanted: MetadataRequestTopic, creates: bool) ->
         return missing(Some(name), Uuid::ZERO, DENIED);
     }
     match if creates { created(context, &name) } else { Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) } {
-        Ok(topic) => described(node, &topic),
+        Ok(topic) => described(context, &topic),
         Err(error) => missing(Some(name), Uuid::ZERO, error),
     }
 }
@@ -117,7 +124,7 @@ fn one(context: &RequestContext, wanted: MetadataRequestTopic, creates: bool) ->
 fn by_id(context: &RequestContext, id: Uuid) -> MetadataResponseTopic {
     match context.node.topics.by_id(id) {
         Some(topic) if !may_describe(context, &topic.name) => missing(None, id, DENIED),
-        Some(topic) => described(&context.node, &topic),
+        Some(topic) => described(context, &topic),
         None => missing(None, id, ErrorCode::UNKNOWN_TOPIC_ID),
     }
 }
@@ -125,6 +132,10 @@ fn by_id(context: &RequestContext, id: Uuid) -> MetadataResponseTopic {
 fn created(context: &RequestContext, name: &str) -> Result<Arc<Topic>, ErrorCode> {
     let node = &context.node;
     let (wanted, mutations) = (node.controller.internal(name), MutationQuota::new(context, 0));
+    if let Some(cluster) = &node.cluster {
+        cluster.create_topic(wanted, Some(context.sender()));
+        return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    }
     match blocking(|| node.controller.create_topic(wanted, false, |partitions| mutations.ask(partitions))) {
         Ok(_) | Err(ChangeError::TopicExists { .. }) => {
             node.topics.by_name(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
@@ -145,7 +156,49 @@ fn missing(name: Option<String>, topic_id: Uuid, error: ErrorCode) -> MetadataRe
     MetadataResponseTopic { error_code: error.0, name, topic_id, is_internal, ..Default::default() }
 }
 
-fn described(node: &Node, topic: &Topic) -> MetadataResponseTopic {
+fn described(context: &RequestContext, topic: &Topic) -> MetadataResponseTopic {
+    let partitions = match &context.node.cluster {
+        Some(cluster) => cluster_partitions(context, cluster, topic),
+        None => own_partitions(&context.node, topic),
+    };
+    // The newest image has deleted it.
+    if partitions.is_empty() {
+        return missing(Some(topic.name.clone()), Uuid::ZERO, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    }
+    MetadataResponseTopic {
+        name: Some(topic.name.clone()),
+        topic_id: topic.id,
+        is_internal: topic.is_internal(),
+        partitions,
+        ..Default::default()
+    }
+}
+
+fn cluster_partitions(
+    context: &RequestContext,
+    cluster: &Cluster,
+    topic: &Topic,
+) -> Vec<MetadataResponsePartition> {
+    let image = cluster.image();
+    let partitions =
+        topology::partitions(context, &image, (topic.id, 0)).map(|partition| MetadataResponsePartition {
+            partition_index: partition.partition_index,
+            error_code: match ErrorCode(partition.error_code) {
+                ErrorCode::LISTENER_NOT_FOUND if context.version < KNOWS_LISTENERS => {
+                    ErrorCode::LEADER_NOT_AVAILABLE.0
+                }
+                code => code.0,
+            },
+            leader_id: partition.leader_id,
+            leader_epoch: partition.leader_epoch,
+            replica_nodes: partition.replica_nodes,
+            isr_nodes: partition.isr_nodes,
+            offline_replicas: partition.offline_replicas,
+        });
+    partitions.collect()
+}
+
+fn own_partitions(node: &Node, topic: &Topic) -> Vec<MetadataResponsePartition> {
     let partitions = topic.partitions.iter().map(|partition| MetadataResponsePartition {
         partition_index: partition.index,
         error_code: if partition.is_offline { ErrorCode::LEADER_NOT_AVAILABLE.0 } else { 0 },
@@ -155,11 +208,5 @@ fn described(node: &Node, topic: &Topic) -> MetadataResponseTopic {
         isr_nodes: vec![node.id],
         offline_replicas: if partition.is_offline { vec![node.id] } else { Vec::new() },
     });
-    MetadataResponseTopic {
-        name: Some(topic.name.clone()),
-        topic_id: topic.id,
-        is_internal: topic.is_internal(),
-        partitions: partitions.collect(),
-        ..Default::default()
-    }
+    partitions.collect()
 }

@@ -66,8 +66,10 @@ mod response;
 mod table;
 // What several of them share.
 mod config_changes;
+mod forward;
 mod mutation_quota;
 mod offsets_of;
+mod topology;
 
 use strait_broker_core::features::GROUP_VERSION;
 use strait_broker_core::principal::ANONYMOUS;

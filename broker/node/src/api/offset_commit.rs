@@ -1,7 +1,6 @@
 //! OffsetCommit (8), versions 2 to 9. Partitions that do not exist are refused, the others are committed.
 
 use strait_broker_core::acl::{Operation, ResourceType};
-use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::offset_commit::{
     OffsetCommitRequest, OffsetCommitRequestTopic, OffsetCommitResponse, OffsetCommitResponsePartition,
@@ -22,11 +21,11 @@ pub(crate) async fn handle(
     if request.topics.is_empty() {
         return OffsetCommitResponse { throttle_time_ms: 0, topics: refused };
     }
-    let committed = context.node.groups.shard(&request.group_id).and_then(|shard| {
-        let cluster = context.node.groups.cluster();
-        shard.perform(Stamp::NONE, |groups, now_ms| groups.commit(&request, context.version, cluster, now_ms))
+    let cluster = context.node.groups.cluster();
+    let committed = context.node.groups.change(&request.group_id, |groups, now_ms| {
+        groups.commit(&request, context.version, cluster, now_ms)
     });
-    let mut response = committed.unwrap_or_else(|error| all_refused(&request.topics, error));
+    let mut response = committed.await.unwrap_or_else(|error| all_refused(&request.topics, error));
     offsets_of::add_refused(&mut response.topics, refused, |topic| {
         (topic.name.as_str(), &mut topic.partitions)
     });

@@ -1,7 +1,6 @@
 //! OffsetDelete (47), version 0.
 
 use strait_broker_core::acl::{Operation, ResourceType};
-use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestTopic, OffsetDeleteResponse, OffsetDeleteResponsePartition,
@@ -20,9 +19,8 @@ pub(crate) async fn handle(
         return OffsetDeleteResponse { error_code, ..Default::default() };
     }
     let refused = take_refused(context, &mut request.topics);
-    let shard = context.node.groups.shard(&request.group_id);
     let deleted =
-        shard.and_then(|shard| shard.perform(Stamp::NONE, |groups, _| groups.delete_offsets(&request)));
+        context.node.groups.change(&request.group_id, |groups, _| groups.delete_offsets(&request)).await;
     let mut response =
         deleted.unwrap_or_else(|error| OffsetDeleteResponse { error_code: error.0, ..Default::default() });
     if response.error_code == ErrorCode::NONE.0 {

@@ -18,8 +18,11 @@ const GROUP_ERROR: i16 = 2;
 pub(crate) async fn handle(context: &RequestContext, request: OffsetFetchRequest) -> OffsetFetchResponse {
     let require_stable = request.require_stable;
     if context.version >= BATCHED {
-        let groups = request.groups.iter().map(|group| fetch(context, group, require_stable));
-        return OffsetFetchResponse { groups: groups.collect(), ..Default::default() };
+        let mut groups = Vec::with_capacity(request.groups.len());
+        for group in &request.groups {
+            groups.push(fetch(context, group, require_stable).await);
+        }
+        return OffsetFetchResponse { groups, ..Default::default() };
     }
     let topics = request.topics.map(|topics| {
         let topics = topics.into_iter().map(|topic| OffsetFetchRequestTopics {
@@ -30,13 +33,13 @@ pub(crate) async fn handle(context: &RequestContext, request: OffsetFetchRequest
         topics.collect()
     });
     let group = OffsetFetchRequestGroup { group_id: request.group_id, topics, ..Default::default() };
-    let fetched = fetch(context, &group, require_stable);
+    let fetched = fetch(context, &group, require_stable).await;
     let error_code = if context.version >= GROUP_ERROR { fetched.error_code } else { 0 };
     let topics = fetched.topics.into_iter().map(single);
     OffsetFetchResponse { error_code, topics: topics.collect(), ..Default::default() }
 }
 
-fn fetch(
+async fn fetch(
     context: &RequestContext,
     group: &OffsetFetchRequestGroup,
     require_stable: bool,
@@ -50,8 +53,8 @@ fn fetch(
         Some(topics) => topics.extract_if(.., |topic| !may_see(&topic.name)).collect(),
         None => Vec::new(),
     };
-    let shard = context.node.groups.shard(&group.group_id);
-    let fetched = shard.and_then(|shard| shard.look(|groups| groups.fetch(&allowed, require_stable)));
+    let fetched =
+        context.node.groups.read(&group.group_id, |groups| groups.fetch(&allowed, require_stable)).await;
     let mut fetched = fetched.unwrap_or_else(|error| refused(context, group, error));
     if fetched.error_code == ErrorCode::NONE.0 {
         // A request for all topics returns those that the client may describe.

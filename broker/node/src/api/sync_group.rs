@@ -10,6 +10,10 @@ use crate::request::RequestContext;
 pub(crate) async fn handle(context: &RequestContext, request: SyncGroupRequest) -> SyncGroupResponse {
     match sync(context, request).await {
         Ok(response) => response,
+        // As in Kafka: the rebalance did not survive the change of coordinator.
+        Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => {
+            SyncGroupResponse { error_code: ErrorCode::REBALANCE_IN_PROGRESS.0, ..Default::default() }
+        }
         Err(error) => SyncGroupResponse { error_code: error.0, ..Default::default() },
     }
 }
@@ -29,7 +33,7 @@ async fn sync(context: &RequestContext, request: SyncGroupRequest) -> Result<Syn
         () = context.node.stopped() => None,
     };
     match answer {
-        Some(GroupResponse::Sync(response)) => Ok(response),
+        Some(GroupResponse::Sync(response)) => shard.committed().await.map(|()| response),
         Some(GroupResponse::Join(_)) | None => Err(ErrorCode::NOT_COORDINATOR),
     }
 }

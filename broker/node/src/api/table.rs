@@ -24,7 +24,7 @@ macro_rules! served_requests {
     ($macro:ident) => {
         $macro! {
             produce::ProduceRequest, 3 to 13;
-            fetch::FetchRequest, 4 to 17;
+            fetch::FetchRequest, 4 to 18;
             list_offsets::ListOffsetsRequest, 1 to 11;
             metadata::MetadataRequest, 0 to 13;
             offset_commit::OffsetCommitRequest, 2 to 9;
@@ -46,7 +46,7 @@ macro_rules! served_requests {
             add_partitions_to_txn::AddPartitionsToTxnRequest, 0 to 5;
             add_offsets_to_txn::AddOffsetsToTxnRequest, 0 to 4;
             end_txn::EndTxnRequest, 0 to 5;
-            write_txn_markers::WriteTxnMarkersRequest, 1 to 1, no_throttle_time;
+            write_txn_markers::WriteTxnMarkersRequest, 1 to 2, no_throttle_time;
             txn_offset_commit::TxnOffsetCommitRequest, 0 to 5;
             describe_acls::DescribeAclsRequest, 1 to 3;
             create_acls::CreateAclsRequest, 1 to 3;

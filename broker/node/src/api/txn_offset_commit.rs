@@ -1,9 +1,11 @@
 //! TxnOffsetCommit (28), versions 0 to 5. From version 5 on the group's partition is added to the transaction automatically.
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use strait_broker_core::acl::{Operation, ResourceType};
-use strait_broker_core::transactions::{Addition, TransactionVersion};
+use strait_broker_core::group::Outcome;
+use strait_broker_core::producer_state::VerificationGuard;
+use strait_broker_core::transactions::ProducerIdentity;
 use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::txn_offset_commit::{
@@ -12,16 +14,21 @@ use strait_wire::message::txn_offset_commit::{
 };
 
 use super::add_offsets_to_txn::group_partition;
-use super::add_partitions_to_txn::add_to;
 use super::init_producer_id::may_write_in_transaction;
 use super::offsets_of;
 use crate::request::RequestContext;
 use crate::settings::broker_keys;
+use crate::state::cluster::Verification;
+use crate::state::partition::Partition;
 
 /// First version of clients that leave it to the broker (KIP-890).
 const ADDS_ITSELF: i16 = 5;
 /// First version whose clients know `TRANSACTION_ABORTABLE`.
 const ABORTABLE: i16 = 4;
+/// First version whose clients retry after `COORDINATOR_LOAD_IN_PROGRESS` (KAFKA-7296).
+const RETRIES_LOADING: i16 = 2;
+/// Batches of coordinators have none.
+const NO_SEQUENCE: i32 = -1;
 
 pub(crate) async fn handle(
     context: &RequestContext,
@@ -39,7 +46,9 @@ pub(crate) async fn handle(
     let refusals = take_refused(context, &mut request.topics);
     let mut response = match request.topics.is_empty() {
         true => TxnOffsetCommitResponse::default(),
-        false => commit(context, &request).unwrap_or_else(|error| refused(&request, error)),
+        false => commit(context, &request)
+            .await
+            .unwrap_or_else(|error| refused(&request, client_error(context.version, error))),
     };
     offsets_of::add_refused(&mut response.topics, refusals, |topic| {
         (topic.name.as_str(), &mut topic.partitions)
@@ -70,60 +79,77 @@ fn take_refused(
     )
 }
 
-fn commit(
+async fn commit(
     context: &RequestContext,
     request: &TxnOffsetCommitRequest,
 ) -> Result<TxnOffsetCommitResponse, ErrorCode> {
-    joined(context, request)?;
+    let transaction = Verification {
+        transactional_id: &request.transactional_id,
+        producer: ProducerIdentity {
+            producer_id: request.producer_id,
+            producer_epoch: request.producer_epoch,
+        },
+        adds: context.version >= ADDS_ITSELF,
+    };
+    let guard = verified(context, transaction, &request.group_id).await?;
     let stamp = Stamp {
         producer_id: request.producer_id,
         producer_epoch: request.producer_epoch,
-        base_sequence: -1,
+        base_sequence: NO_SEQUENCE,
         transactional: true,
     };
     let shard = context.node.groups.shard(&request.group_id)?;
     let cluster = context.node.groups.cluster();
-    shard.perform(stamp, |groups, now_ms| {
+    let response = shard.perform(stamp, |groups, now_ms| {
+        // Markers are written under the same lock. After one, these offsets would wait for another for ever.
+        if guard.is_some_and(|(partition, guard)| transaction.guard(&partition, NO_SEQUENCE) != guard) {
+            return Outcome::only(refused(request, ErrorCode::COORDINATOR_NOT_AVAILABLE));
+        }
         groups.commit_in_transaction(request, context.version, cluster, now_ms)
-    })
+    })?;
+    shard.committed().await.map(|()| response)
 }
 
-/// Makes sure that the group's partition belongs to the transaction, so that it gets a marker.
-fn joined(context: &RequestContext, request: &TxnOffsetCommitRequest) -> Result<(), ErrorCode> {
-    let partitions = BTreeSet::from([group_partition(context, &request.group_id)?]);
-    let addition = Addition {
-        transactional_id: &request.transactional_id,
-        producer_id: request.producer_id,
-        producer_epoch: request.producer_epoch,
-        partitions: &partitions,
-        version: TransactionVersion::V2,
+/// Makes sure that the group's partition belongs to the transaction, so that it gets a marker. In a cluster that holds
+/// while the partition has the guard that is returned.
+async fn verified(
+    context: &RequestContext,
+    transaction: Verification<'_>,
+    group: &str,
+) -> Result<Option<(Arc<Partition>, VerificationGuard)>, ErrorCode> {
+    let (node, name) = (&context.node, group_partition(context, group)?);
+    if !transaction.adds && !node.settings.flag(broker_keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE) {
+        return Ok(None);
+    }
+    let Some(cluster) = &node.cluster else {
+        return node.transactions.verify(transaction, name).map(|()| None);
     };
-    if context.version >= ADDS_ITSELF {
-        return match add_to(context, addition) {
-            ErrorCode::NONE => Ok(()),
-            error => Err(error),
-        };
-    }
-    if !context.node.settings.flag(broker_keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE) {
-        return Ok(());
-    }
-    let shard = context.node.transactions.shard(&request.transactional_id)?;
-    let verified = shard.ask(|transactions| transactions.verify_partitions(addition))??;
-    match verified.into_iter().find(|(_, code)| *code != ErrorCode::NONE) {
-        None => Ok(()),
-        // Older clients do not know the error that lets them abort.
-        Some((_, ErrorCode::TRANSACTION_ABORTABLE)) if context.version < ABORTABLE => {
-            Err(ErrorCode::INVALID_TXN_STATE)
+    node.groups.shard(group)?;
+    let partition = node.topics.partition(&name.topic, name.partition).ok_or(ErrorCode::NOT_COORDINATOR)?;
+    let guard = cluster.verify(transaction, &[(Arc::clone(&partition), NO_SEQUENCE)]).await.pop();
+    match guard.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE)) {
+        Ok(guard) => Ok(Some((partition, guard))),
+        // The client tries again, without looking for another group coordinator.
+        Err(ErrorCode::CONCURRENT_TRANSACTIONS | ErrorCode::NOT_COORDINATOR) => {
+            Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
         }
-        Some((_, error)) => Err(error),
+        Err(error) => Err(error),
+    }
+}
+
+/// An error as clients of a version know it.
+fn client_error(version: i16, error: ErrorCode) -> ErrorCode {
+    match error {
+        ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
+        ErrorCode::TRANSACTION_ABORTABLE if version < ABORTABLE => ErrorCode::INVALID_TXN_STATE,
+        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS if version < RETRIES_LOADING => {
+            ErrorCode::COORDINATOR_NOT_AVAILABLE
+        }
+        other => other,
     }
 }
 
 fn refused(request: &TxnOffsetCommitRequest, error: ErrorCode) -> TxnOffsetCommitResponse {
-    let error = match error {
-        ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
-        other => other,
-    };
     let topics = request.topics.iter().map(|topic| TxnOffsetCommitResponseTopic {
         name: topic.name.clone(),
         partitions: topic

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use strait_broker_log::{DiskStore, Store};
 use strait_http::Access;
 use tokio::task::JoinSet;
@@ -10,6 +11,7 @@ use tokio::task::JoinSet;
 use crate::process::data_folder::{self, DataFolderError};
 use crate::process::housekeeping;
 use crate::process::identity::{self, IdentityError};
+use crate::process::joined::{self, JoinError, Membership};
 use crate::process::lock::{FolderLock, LockError};
 use crate::process::metrics;
 use crate::process::open_files;
@@ -38,6 +40,8 @@ pub enum BrokerError {
     Metrics(#[from] prometheus::Error),
     #[error("the logs were not closed: {0}")]
     Close(#[from] strait_broker_log::LogError),
+    #[error(transparent)]
+    Join(#[from] JoinError),
 }
 
 /// Runs a broker until `stop` completes; `started` gets the bootstrap address once clients can connect. Needs a
@@ -67,13 +71,16 @@ pub async fn run_on(
     let listeners = settings.listeners().map_err(ListenError::from)?;
     let limiter =
         Arc::new(ConnectionLimiter::new(Arc::clone(&settings), listeners).map_err(ListenError::from)?);
+    if settings.join.is_some() {
+        return run_joined(store, settings, limiter, started, stop).await;
+    }
     data_folder::check(store.as_ref(), &settings.data)?;
     let _lock = FolderLock::take(&settings.data)?;
     data_folder::restore_metadata(store.as_ref(), &settings.data)?;
     let identity = identity::load(&settings.data, settings.node_id())?;
     let open_files = open_files::raise_limit();
     let controller = blocking(|| Controller::load(Arc::clone(&settings), store, open_files))?;
-    let node = Arc::new(Node::new(Arc::clone(&settings), identity.cluster_id, controller));
+    let node = Arc::new(Node::new(Arc::clone(&settings), identity.cluster_id, controller, None));
     let listeners = Listener::open_all(&settings).await?;
     let http = bind_http(&settings).await?;
     let mut stop = std::pin::pin!(stop);
@@ -86,15 +93,7 @@ pub async fn run_on(
     }
     blocking(|| node.controller.begin_changes())?;
     blocking(|| node.follow_coordinated_topics());
-    let bootstrap = listeners.first().map(Listener::bootstrap).unwrap_or_default();
-    for listener in &listeners {
-        tracing::info!(name = listener.name(), address = listener.bootstrap(), "listening");
-    }
-    tracing::info!(
-        %bootstrap, data = %settings.data.display(), cluster_id = %node.cluster_id,
-        "broker started"
-    );
-    started(&bootstrap);
+    announce(&node, &listening(&listeners), started);
     let mut services = services(&node);
     let mut acceptors = accept(listeners, &node, &limiter);
     let served = tokio::select! {
@@ -105,9 +104,74 @@ pub async fn run_on(
     node.stop();
     while acceptors.join_next().await.is_some() {}
     services.shutdown().await;
-    blocking(|| node.controller.close())?;
+    blocking(|| node.controller.close(0))?;
     tracing::info!("broker stopped");
     served
+}
+
+/// The same as a broker of an Apache Kafka cluster.
+async fn run_joined(
+    store: Arc<dyn Store>,
+    settings: Arc<Settings>,
+    limiter: Arc<ConnectionLimiter>,
+    started: impl FnOnce(&str),
+    stop: impl Future<Output = ()>,
+) -> Result<(), BrokerError> {
+    tracing::warn!("--join is experimental: keep replicas of all data on brokers of Apache Kafka");
+    data_folder::check_joined(store.as_ref(), &settings.data)?;
+    let _lock = FolderLock::take(&settings.data)?;
+    let mut stop = std::pin::pin!(stop);
+    let found = tokio::select! {
+        found = joined::discover(&settings) => found?,
+        () = &mut stop => return Ok(()),
+    };
+    let controller =
+        blocking(|| Controller::of_cluster(Arc::clone(&settings), store, open_files::raise_limit()))?;
+    let (listeners, http) = (Listener::open_all(&settings).await?, bind_http(&settings).await?);
+    let (cluster_id, cluster) = (found.identity.cluster_id.clone(), Arc::clone(&found.cluster));
+    let node = Arc::new(Node::new(settings, cluster_id, controller, Some(cluster)));
+    let mut member = Membership::start(&node, found, &listeners)?;
+    let (loaded, unfenced) = (member.loaded(), member.unfenced());
+    let (mut tasks, mut acceptors) = (JoinSet::new(), JoinSet::new());
+    let serve = async {
+        tokio::select! {
+            () = loaded => {}
+            _ = join_all(listeners.iter().map(Listener::refuse)) => {}
+        }
+        let bootstrap = listening(&listeners);
+        (tasks, acceptors) = (services(&node), accept(listeners, &node, &limiter));
+        unfenced.await;
+        announce(&node, &bootstrap, started);
+        serve_http(http, &node, &limiter).await
+    };
+    let served = tokio::select! {
+        served = serve => served,
+        error = member.failed() => Err(error.into()),
+        () = stop => Ok(()),
+    };
+    member.controlled_shutdown().await;
+    node.stop();
+    while acceptors.join_next().await.is_some() {}
+    tasks.shutdown().await;
+    // After a failure the stop is not marked as clean, and the next start checks the logs.
+    if let Some(broker_epoch) = member.stop().await.filter(|_| served.is_ok()) {
+        blocking(|| node.controller.close(broker_epoch))?;
+    }
+    tracing::info!("broker stopped");
+    served
+}
+
+/// Logs the addresses of the listeners, and returns the first.
+fn listening(listeners: &[Listener]) -> String {
+    for listener in listeners {
+        tracing::info!(name = listener.name(), address = listener.bootstrap(), "listening");
+    }
+    listeners.first().map(Listener::bootstrap).unwrap_or_default()
+}
+
+fn announce(node: &Node, bootstrap: &str, started: impl FnOnce(&str)) {
+    tracing::info!(%bootstrap, data = %node.settings.data.display(), cluster_id = %node.cluster_id, "broker started");
+    started(bootstrap);
 }
 
 /// Serves connections. Not generic, as `run_on` is: else all that answers requests would be compiled in each crate that

@@ -6,9 +6,13 @@ use std::path::{Path, PathBuf};
 
 use strait_broker_log::Store;
 
+use crate::process::identity::write_durably;
+
 /// The folder of the metadata log, in the data folder.
 const METADATA: &str = "__cluster_metadata-0";
 const FIRST_LOG: &str = "00000000000000000000.log";
+/// In the folder of a Strait broker that joined a cluster: the addresses of the controllers, one a line.
+const CONTROLLERS: &str = "strait-controllers";
 /// Written by a quorum of Kafka's controllers.
 const QUORUM_STATE: &str = "quorum-state";
 /// What a broker writes after its metadata log, besides partitions.
@@ -36,6 +40,13 @@ pub enum DataFolderError {
          changed; this broker needs a folder of its own", path.display()
     )]
     NoMetadata { path: PathBuf },
+    #[error("{} belongs to a broker of an Apache Kafka cluster: start it with --join", path.display())]
+    Joined { path: PathBuf },
+    #[error(
+        "{} belongs to a single node, whose topics the cluster does not know. Nothing in it was changed; --join needs an \
+         empty folder", path.display()
+    )]
+    SingleNode { path: PathBuf },
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
 }
@@ -47,6 +58,9 @@ pub enum DataFolderError {
 /// The owner of the folder.
 pub(crate) fn check(store: &dyn Store, folder: &Path) -> Result<(), DataFolderError> {
     let path = folder.to_owned();
+    if stored_controllers(folder)?.is_some() {
+        return Err(DataFolderError::Joined { path });
+    }
     match owner(store, &folder.join(METADATA))? {
         Owner::Kafka => return Err(DataFolderError::Metadata { path }),
         Owner::ThisBroker => return Ok(()),
@@ -58,6 +72,38 @@ pub(crate) fn check(store: &dyn Store, folder: &Path) -> Result<(), DataFolderEr
         true => Err(DataFolderError::NoMetadata { path }),
         false => Ok(()),
     }
+}
+
+/// The same for a broker that joins a cluster.
+pub(crate) fn check_joined(store: &dyn Store, folder: &Path) -> Result<(), DataFolderError> {
+    let path = folder.to_owned();
+    match owner(store, &folder.join(METADATA))? {
+        Owner::Kafka => Err(DataFolderError::Metadata { path }),
+        Owner::Nobody if stored_controllers(folder)?.is_some() => Ok(()),
+        Owner::Nobody if deleted_metadata(store, folder)?.is_none() => check(store, folder),
+        Owner::Nobody | Owner::ThisBroker => Err(DataFolderError::SingleNode { path }),
+    }
+}
+
+/// The controllers at the last start; none where the folder never was in a cluster.
+pub(crate) fn stored_controllers(folder: &Path) -> Result<Option<Vec<String>>, DataFolderError> {
+    let path = folder.join(CONTROLLERS);
+    match std::fs::read(&path) {
+        Ok(bytes) => {
+            Ok(Some(String::from_utf8_lossy(&bytes).split_whitespace().map(str::to_owned).collect()))
+        }
+        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => {
+            Ok(None)
+        }
+        Err(source) => Err(DataFolderError::Io { path, source }),
+    }
+}
+
+/// With them the next start needs no other broker.
+pub(crate) fn store_controllers(folder: &Path, addresses: &[String]) -> Result<(), DataFolderError> {
+    let path = folder.join(CONTROLLERS);
+    write_durably(&path, &(addresses.join("\n") + "\n"))
+        .map_err(|source| DataFolderError::Io { path, source })
 }
 
 /// Puts the metadata back that a client deleted: older releases let it be made a topic, and be deleted as one.

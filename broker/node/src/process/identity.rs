@@ -32,10 +32,22 @@ pub(crate) struct Identity {
 
 /// Reads the file, or writes it with new ids where there is none.
 pub(crate) fn load(folder: &Path, node_id: i32) -> Result<Identity, IdentityError> {
+    match read(folder, node_id)? {
+        Some(identity) => Ok(identity),
+        None => {
+            let identity =
+                Identity { cluster_id: random::uuid()?.to_string(), directory_id: random::uuid()? };
+            write(folder, node_id, &identity).map(|()| identity)
+        }
+    }
+}
+
+/// None where the folder has no such file.
+pub(crate) fn read(folder: &Path, node_id: i32) -> Result<Option<Identity>, IdentityError> {
     let path = folder.join(FILE);
     match fs::read_to_string(&path) {
-        Ok(text) => parse(&text, &path, node_id),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => create(&path, node_id),
+        Ok(text) => parse(&text, &path, node_id).map(Some),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(source) => Err(IdentityError::Io { path, source }),
     }
 }
@@ -61,17 +73,15 @@ fn parse(text: &str, path: &Path, node_id: i32) -> Result<Identity, IdentityErro
     })
 }
 
-fn create(path: &Path, node_id: i32) -> Result<Identity, IdentityError> {
-    let identity = Identity { cluster_id: random::uuid()?.to_string(), directory_id: random::uuid()? };
-    let Identity { cluster_id, directory_id } = &identity;
+pub(crate) fn write(folder: &Path, node_id: i32, identity: &Identity) -> Result<(), IdentityError> {
+    let (path, Identity { cluster_id, directory_id }) = (folder.join(FILE), identity);
     let text =
         format!("#\ncluster.id={cluster_id}\ndirectory.id={directory_id}\nnode.id={node_id}\nversion=1\n");
-    write_durably(path, &text).map_err(|source| IdentityError::Io { path: path.to_owned(), source })?;
-    Ok(identity)
+    write_durably(&path, &text).map_err(|source| IdentityError::Io { path, source })
 }
 
 /// The whole file or none: next to it, flushed, then renamed.
-fn write_durably(path: &Path, text: &str) -> io::Result<()> {
+pub(crate) fn write_durably(path: &Path, text: &str) -> io::Result<()> {
     let beside = path.with_extension("properties.tmp");
     let mut file = File::create(&beside)?;
     file.write_all(text.as_bytes())?;

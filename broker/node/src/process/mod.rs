@@ -2,6 +2,8 @@
 
 // Start and stop.
 pub(crate) mod broker;
+// As a member of an Apache Kafka cluster.
+pub(crate) mod joined;
 // The data folder: its owner, its ids, its lock.
 pub(crate) mod data_folder;
 pub(crate) mod identity;

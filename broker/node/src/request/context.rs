@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::thread_time::ThreadTime;
 use crate::settings::Endpoint;
+use crate::state::cluster::Sender;
 use crate::state::node::Node;
 
 /// What a handler needs besides the request.
@@ -22,6 +23,18 @@ pub(crate) struct RequestContext {
     pub(crate) thread_time: ThreadTime,
     /// Set where client quotas do not apply.
     pub(crate) exemption: OnceLock<()>,
+}
+
+impl RequestContext {
+    /// The client, for a request that is forwarded to the controller.
+    pub(crate) fn sender(&self) -> Sender {
+        Sender {
+            principal: self.session.principal.clone(),
+            address: self.session.peer.ip(),
+            client_id: self.client_id.clone(),
+            correlation_id: self.correlation_id,
+        }
+    }
 }
 
 /// The client of a connection: shared by its requests, replaced when it authenticates again.

@@ -43,11 +43,11 @@ keys! {
         CLIENT_QUOTA_CALLBACK_CLASS: TextKey = "client.quota.callback.class", PLUG_IN, None;
         /// Names of providers for values outside the file.
         CONFIG_PROVIDERS: TextKey = "config.providers", Kind::Texts, Some("");
-        /// Listeners for controllers, which are not opened: this broker is its own controller.
+        /// Listeners for controllers, which are not opened. In a cluster the first says how they are reached.
         CONTROLLER_LISTENER_NAMES: TextKey = "controller.listener.names", Kind::Texts, None;
-        /// Addresses of controllers. More than one belong to another cluster.
+        /// Addresses of the controllers of a cluster that is joined.
         CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: TextKey = "controller.quorum.bootstrap.servers", Kind::Texts, Some("");
-        /// Controllers by id and address. More than one belong to another cluster.
+        /// The same by id and address.
         CONTROLLER_QUORUM_VOTERS: TextKey = "controller.quorum.voters", Kind::Texts, Some("");
         /// A plug-in that checks new topics. None can be loaded.
         CREATE_TOPIC_POLICY_CLASS_NAME: TextKey = "create.topic.policy.class.name", PLUG_IN, None;
@@ -133,7 +133,7 @@ keys! {
         OFFSETS_TOPIC_NUM_PARTITIONS: NumberKey = "offsets.topic.num.partitions", COUNT, Some("50");
         /// The segment size of `__consumer_offsets`.
         OFFSETS_TOPIC_SEGMENT_BYTES: NumberKey = "offsets.topic.segment.bytes", COUNT, Some("104857600");
-        /// Must include the role of controller: this broker joins no other cluster.
+        /// With the role of controller on a single node, without it in a cluster.
         PROCESS_ROLES: TextKey = "process.roles", Kind::List(&["broker", "controller"]), None;
         /// How often expired producer ids are removed.
         PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS: NumberKey = "producer.id.expiration.check.interval.ms", COUNT, Some("600000");

@@ -29,7 +29,10 @@ impl Settings {
                 format!("must not be less than {}, which is {longest}", SOCKET_REQUEST_MAX_BYTES.name());
             return Err(self.wrong(&QUEUED_MAX_REQUEST_BYTES.key, allowed));
         }
-        self.check_controllers()?;
+        match &self.join {
+            Some(join) => self.check_joined(join)?,
+            None => self.check_controllers()?,
+        }
         for key in LIMITED {
             // Files of older releases may be beyond limits that they do not name.
             let limits = self.limits(key.name()).into_iter();
@@ -61,7 +64,7 @@ impl Settings {
         match key.or(is_broker_only.then_some(PROCESS_ROLES)) {
             None => Ok(()),
             Some(key) => {
-                let allowed = "this configuration is for a broker of a larger cluster. Strait's broker joins none: it is a \
+                let allowed = "this configuration is for a broker of a larger cluster. Without --join this broker is a \
                                cluster of its own, with the roles broker,controller, and would start empty";
                 Err(self.wrong(&key.key, allowed.to_owned()))
             }

@@ -4,6 +4,7 @@
 
 use strait_broker_core::topic_config::{ConfigDefinition, definitions};
 
+use super::cluster_keys::CLUSTER_KEYS;
 use super::definition::find;
 use super::listener_keys::{LISTENER_KEYS, plain_name};
 use super::unused_keys::UNUSED_KEYS;
@@ -47,6 +48,7 @@ const OF_ALL: &[&str] = &[
 
 /// The same, for one broker only.
 const OF_ONE_BROKER: &[&str] = &[
+    "cordoned.log.dirs",
     "sasl.kerberos.kinit.cmd",
     "sasl.kerberos.min.time.before.relogin",
     "sasl.kerberos.principal.to.local.rules",
@@ -99,7 +101,8 @@ pub(crate) enum Reach {
 pub(crate) fn reach(name: &str) -> Option<Reach> {
     if let Some(plain) = plain_name(name) {
         let is_fixed = find(LISTENER_KEYS, plain).is_some() && !STORES.contains(&plain);
-        let is_known = find(LISTENER_KEYS, plain).or_else(|| find(UNUSED_KEYS, plain)).is_some();
+        let is_known =
+            [LISTENER_KEYS, CLUSTER_KEYS, UNUSED_KEYS].iter().any(|keys| find(keys, plain).is_some());
         return match OF_LISTENERS.contains(&plain) {
             true => Some(Reach::Cluster),
             false => (is_known && !is_fixed).then_some(Reach::Broker),

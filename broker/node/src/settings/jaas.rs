@@ -28,20 +28,22 @@ const USER: &str = "user_";
 
 /// Passwords by username.
 pub(super) fn users(text: &str) -> Result<BTreeMap<String, String>, JaasError> {
+    let options = all_options(text)?.into_iter();
+    Ok(options.filter_map(|(key, password)| Some((key.strip_prefix(USER)?.to_owned(), password))).collect())
+}
+
+/// The options of all login modules.
+pub(super) fn all_options(text: &str) -> Result<BTreeMap<String, String>, JaasError> {
     let words = words(text)?;
-    let mut users = BTreeMap::new();
+    let mut all = BTreeMap::new();
     let mut rest = words.as_slice();
     while !rest.is_empty() {
         let end = rest.iter().position(|word| *word == Word::Semicolon).ok_or(JaasError::NoEnd)?;
         let (module, behind) = rest.split_at(end);
         rest = behind.get(1..).unwrap_or_default();
-        for (key, value) in options(module)? {
-            if let Some(name) = key.strip_prefix(USER) {
-                users.insert(name.to_owned(), value.to_owned());
-            }
-        }
+        all.extend(options(module)?.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())));
     }
-    Ok(users)
+    Ok(all)
 }
 
 fn options<'a>(module: &'a [Word]) -> Result<Vec<(&'a str, &'a str)>, JaasError> {

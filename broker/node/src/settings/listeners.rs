@@ -10,13 +10,13 @@ use super::broker_keys::{
 use super::definition::TextKey;
 use super::{Endpoint, SettingError, Settings};
 
-/// The security protocol of a listener (`SecurityProtocol`).
+/// The security protocol of a listener, with its id (`SecurityProtocol`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protocol {
-    Plaintext,
-    Ssl,
-    SaslPlaintext,
-    SaslSsl,
+    Plaintext = 0,
+    Ssl = 1,
+    SaslPlaintext = 2,
+    SaslSsl = 3,
 }
 
 impl Protocol {
@@ -58,7 +58,7 @@ pub(crate) struct Listener {
 const PLAIN: &str = "PLAINTEXT";
 
 impl Settings {
-    /// Listeners for clients. Those of controllers are left out: this broker is its own controller.
+    /// Listeners for clients. Those of controllers are left out.
     ///
     /// # Errors
     /// A listener that is there twice, has no protocol, or is advertised and not there.
@@ -131,7 +131,7 @@ impl Settings {
         Ok(advertised)
     }
 
-    fn protocols(&self) -> Result<BTreeMap<String, Protocol>, SettingError> {
+    pub(super) fn protocols(&self) -> Result<BTreeMap<String, Protocol>, SettingError> {
         let given = self.text(LISTENER_SECURITY_PROTOCOL_MAP);
         let mut protocols: BTreeMap<String, Protocol> =
             Protocol::ALL.iter().map(|(name, protocol)| ((*name).to_owned(), *protocol)).collect();
@@ -148,7 +148,7 @@ impl Settings {
         Ok(protocols)
     }
 
-    fn controller_listeners(&self) -> Vec<String> {
+    pub(super) fn controller_listeners(&self) -> Vec<String> {
         parts(self.given(CONTROLLER_LISTENER_NAMES).unwrap_or_default()).map(str::to_uppercase).collect()
     }
 
@@ -158,7 +158,7 @@ impl Settings {
     }
 }
 
-fn parts(list: &str) -> impl Iterator<Item = &str> {
+pub(super) fn parts(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim).filter(|part| !part.is_empty())
 }
 
@@ -172,7 +172,7 @@ fn entries(key: TextKey, list: &str) -> Result<Vec<(String, Endpoint)>, SettingE
     parts(list).map(|part| entry(part).ok_or_else(|| error(part))).collect()
 }
 
-fn endpoint(address: &str) -> Option<Endpoint> {
+pub(super) fn endpoint(address: &str) -> Option<Endpoint> {
     let (host, port) = address.trim().rsplit_once(':')?;
     let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
     Some(Endpoint { host, port: port.parse().ok()? })

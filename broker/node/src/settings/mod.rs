@@ -7,6 +7,9 @@ pub(crate) mod broker_keys;
 pub(crate) mod group_keys;
 mod listener_keys;
 pub(crate) mod replica_keys;
+// Keys of a broker in a cluster, and its connections to other nodes.
+mod cluster;
+pub(crate) mod cluster_keys;
 // Keys of Kafka without effect.
 mod unused_keys;
 // Login modules of Java.
@@ -31,6 +34,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, RwLock};
+use std::time::Duration;
 
 use strait_broker_core::topic_config::{BrokerConfigs, ConfigType, broker_setting, definitions};
 use tokio::sync::Notify;
@@ -46,6 +50,7 @@ pub(crate) use tls::{ClientAuth, IdentitySource, TlsSettings, TrustSource};
 pub(crate) use topic_rules::{TopicRules, topic_rules};
 
 use broker_keys::BROKER_KEYS;
+use cluster_keys::CLUSTER_KEYS;
 use definition::{FlagKey, TextKey, TypedKey, find};
 use listener_keys::LISTENER_KEYS;
 use replica_keys::REPLICA_KEYS;
@@ -84,6 +89,8 @@ pub struct Settings {
     pub(crate) data: PathBuf,
     pub(crate) listen: String,
     pub(crate) http: Option<String>,
+    /// Addresses of the cluster that the broker joins; none for a single node.
+    pub(crate) join: Option<String>,
     pub(crate) metrics_detail: MetricsDetail,
     /// As given, by Kafka's names; each was checked.
     given: Values,
@@ -101,6 +108,7 @@ impl Clone for Settings {
             data: self.data.clone(),
             listen: self.listen.clone(),
             http: self.http.clone(),
+            join: self.join.clone(),
             metrics_detail: self.metrics_detail,
             given: self.given.clone(),
             in_force: RwLock::new(self.in_force()),
@@ -116,7 +124,14 @@ impl Settings {
         let in_force = BrokerConfigs { given: given.clone(), ..BrokerConfigs::default() };
         let in_force = RwLock::new(Arc::new(in_force));
         let metrics_detail = MetricsDetail::default();
-        Self { data, listen, http: None, metrics_detail, given, in_force, changed: Notify::new() }
+        Self { data, listen, http: None, join: None, metrics_detail, given, in_force, changed: Notify::new() }
+    }
+
+    /// Joins the Apache Kafka cluster that has a broker at one of `addresses` (`host:port`, separated by commas).
+    /// Experimental. Comes before [`Settings::set`], since more keys have an effect then.
+    pub fn with_join(mut self, addresses: String) -> Self {
+        self.join = Some(addresses);
+        self
     }
 
     /// Serves health and metrics on `listen` (`host:port`).
@@ -137,7 +152,8 @@ impl Settings {
     /// # Errors
     /// A value that the key does not allow.
     pub fn set(&mut self, key: &str, value: &str) -> Result<bool, SettingError> {
-        let is_unused = unused_key(key).is_some();
+        let is_used = |known: &Key| self.join.is_some() && CLUSTER_KEYS.contains(known);
+        let is_unused = unused_key(key).is_some_and(|known| !is_used(known));
         // What has no effect may have any value, but for what could be set while the broker runs too.
         let is_free = is_unused && (reach(key).is_none() || listener_keys::plain_name(key).is_some());
         if DATA_KEYS.contains(&key) || !is_free && !check(key, value)? {
@@ -237,6 +253,11 @@ impl Settings {
         usize::try_from(self.number(key)).unwrap_or_default()
     }
 
+    /// The same as a time in milliseconds.
+    pub(crate) fn millis(&self, key: NumberKey) -> Duration {
+        Duration::from_millis(u64::try_from(self.number(key)).unwrap_or_default())
+    }
+
     /// The flag in force.
     pub(crate) fn flag(&self, key: FlagKey) -> bool {
         let in_force = self.in_force();
@@ -275,7 +296,7 @@ pub(crate) fn list_default(key: &str) -> Option<&'static str> {
 
 /// The keys of the broker that topics do not have.
 pub(crate) fn broker_keys() -> impl Iterator<Item = &'static Key> {
-    [BROKER_KEYS, LISTENER_KEYS, REPLICA_KEYS, UNUSED_KEYS].into_iter().flatten()
+    [BROKER_KEYS, LISTENER_KEYS, CLUSTER_KEYS, REPLICA_KEYS, UNUSED_KEYS].into_iter().flatten()
 }
 
 /// Whether the broker, its listeners or its topics have such a key in Kafka.
@@ -294,9 +315,10 @@ pub(crate) fn key_of_listener(name: &str) -> Option<&'static Key> {
     listener_keys::plain_name(name).and_then(broker_key)
 }
 
-/// A key without effect, also after the name of a listener.
+/// A key without effect on a single node, also after the name of a listener.
 fn unused_key(name: &str) -> Option<&'static Key> {
-    find(UNUSED_KEYS, listener_keys::without_mechanism(listener_keys::plain_name(name).unwrap_or(name)))
+    let name = listener_keys::without_mechanism(listener_keys::plain_name(name).unwrap_or(name));
+    find(UNUSED_KEYS, name).or_else(|| find(CLUSTER_KEYS, name))
 }
 
 /// The broker's key of this name, also after the name of a mechanism.

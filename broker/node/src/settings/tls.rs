@@ -94,7 +94,7 @@ impl Settings {
         self.given_at(listener, key).map(|value| Secret::new(value.to_owned()))
     }
 
-    fn identity(&self, listener: &str) -> Option<IdentitySource> {
+    pub(super) fn identity(&self, listener: &str) -> Option<IdentitySource> {
         let key_password = self.secret_at(listener, SSL_KEY_PASSWORD);
         if let Some(file) = self.given_at(listener, SSL_KEYSTORE_LOCATION) {
             let store = self.store(listener, file, SSL_KEYSTORE_PASSWORD);
@@ -105,7 +105,7 @@ impl Settings {
         Some(IdentitySource::Text { chain, key: self.secret_at(listener, SSL_KEYSTORE_KEY)?, key_password })
     }
 
-    fn trust(&self, listener: &str) -> TrustSource {
+    pub(super) fn trust(&self, listener: &str) -> TrustSource {
         match (
             self.given_at(listener, SSL_TRUSTSTORE_LOCATION),
             self.given_at(listener, SSL_TRUSTSTORE_CERTIFICATES),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use strait_broker_core::acl::{AclBinding, AclFilter, Authorizer};
+use strait_broker_core::acl::{AclBinding, AclFilter, Acls, Authorizer};
 
 use crate::settings::{Settings, broker_keys};
 
@@ -52,6 +52,15 @@ impl SharedAuthorizer {
     pub(crate) fn add(&self, bindings: impl IntoIterator<Item = AclBinding>) {
         if let Some(mut rules) = self.rules_to_change() {
             bindings.into_iter().for_each(|binding| rules.acls.add(binding));
+        }
+    }
+
+    /// Puts these in the place of all, at once.
+    pub(crate) fn replace(&self, bindings: impl IntoIterator<Item = AclBinding>) {
+        let mut acls = Acls::default();
+        bindings.into_iter().for_each(|binding| acls.add(binding));
+        if let Some(mut rules) = self.rules_to_change() {
+            rules.acls = acls;
         }
     }
 

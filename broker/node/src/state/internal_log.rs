@@ -9,8 +9,10 @@ use strait_wire::batch::{
     closed_batches,
 };
 use strait_wire::codec::EncodeError;
+use strait_wire::error_code::ErrorCode;
 
-use crate::state::partition::{AppendError, Isolation, Partition, ReadError};
+use crate::state::leadership::Leadership;
+use crate::state::partition::{AppendError, Isolation, ReadError};
 use crate::system::clock::now_ms;
 
 /// A topic of the broker's own can't be read.
@@ -35,21 +37,32 @@ pub(crate) enum InternalWriteError {
     Batch(#[from] BatchError),
 }
 
+impl InternalWriteError {
+    /// Whether the partition has another leader or too few replicas, which is no fault of this broker.
+    pub(crate) fn is_of_replication(&self) -> bool {
+        let codes = [ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::NOT_ENOUGH_REPLICAS];
+        matches!(self, Self::Append(error) if codes.contains(&error.code()))
+    }
+}
+
 const READ: ReadLimits = ReadLimits::in_memory(4 << 20);
 const OPENED: DecompressionLimit = DecompressionLimit(256 << 20);
 
 /// Shows every batch from the start of the log to its end.
 pub(crate) fn each_batch(
-    partition: &Partition,
+    leadership: &Leadership,
     mut visit: impl FnMut(&ClosedBatch) -> Result<(), InternalReadError>,
 ) -> Result<(), InternalReadError> {
+    let partition = &leadership.partition;
+    // A new leader's high watermark may be behind what its predecessor acknowledged.
+    let isolation = if leadership.is_replicated() { Isolation::Replica } else { Isolation::Uncommitted };
     let failed = |error: ReadError| {
         let (partition, reason) = (partition.index, error.to_string());
         InternalReadError::Read { partition, reason }
     };
     let mut offset = partition.offsets().map_err(|absent| failed(absent.into()))?.log_start;
     loop {
-        let read = partition.read(offset, Isolation::Uncommitted, READ).map_err(failed)?;
+        let read = partition.read(offset, isolation, READ).map_err(failed)?;
         if read.size == 0 {
             return Ok(());
         }
@@ -69,7 +82,7 @@ pub(crate) fn open(batch: &ClosedBatch) -> Result<Vec<Record>, InternalReadError
 
 /// Writes records as one batch; none are no batch.
 pub(crate) fn write(
-    partition: &Partition,
+    leadership: &Leadership,
     records: impl Iterator<Item = Result<EncodedRecord, EncodeError>>,
     stamp: Stamp,
 ) -> Result<(), InternalWriteError> {
@@ -80,7 +93,12 @@ pub(crate) fn write(
         builder.push(now_ms, Some(&key), value.as_ref(), &[]);
     }
     if !builder.is_empty() {
-        partition.append_flushed(&builder.finish(stamp, 0)?, Append::COORDINATOR, now_ms)?;
+        leadership.partition.append_in_epoch(
+            &builder.finish(stamp, 0)?,
+            Append::COORDINATOR,
+            leadership.epoch,
+            now_ms,
+        )?;
     }
     Ok(())
 }

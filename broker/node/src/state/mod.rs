@@ -10,6 +10,8 @@ pub(crate) mod replication;
 // The cluster's metadata: its log and its controller.
 pub(crate) mod controller;
 pub(crate) mod metadata;
+// The Apache Kafka cluster that was joined.
+pub(crate) mod cluster;
 // ACLs, quotas and settings of groups in force.
 pub(crate) mod authorizer;
 pub(crate) mod client_quotas;
@@ -17,6 +19,7 @@ pub(crate) mod group_configs;
 // Groups and transactions, over the broker's internal topics.
 pub(crate) mod groups;
 mod internal_log;
+mod leadership;
 mod shards;
 pub(crate) mod transactions;
 // What clients fetch again and again.

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use strait_wire::error_code::ErrorCode;
 use tokio::sync::watch;
 
 use crate::settings::{Settings, broker_keys};
 use crate::state::authorizer::SharedAuthorizer;
 use crate::state::client_quotas::ClientQuotas;
-use crate::state::controller::{ChangeError, Controller};
+use crate::state::cluster::Cluster;
+use crate::state::controller::Controller;
 use crate::state::counters::{ErrorCounts, FetchedBytes, RequestCounts, RequestDurations};
 use crate::state::decompressors::Decompressors;
 use crate::state::fetch_session::FetchSessions;
@@ -28,6 +30,8 @@ pub(crate) struct Node {
     pub(crate) cluster_id: String,
     pub(crate) id: i32,
     pub(crate) controller: Controller,
+    /// None on a single node.
+    pub(crate) cluster: Option<Arc<Cluster>>,
     pub(crate) authorizer: Arc<SharedAuthorizer>,
     pub(crate) quotas: Arc<ClientQuotas>,
     pub(crate) topics: Arc<Topics>,
@@ -48,7 +52,12 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub(crate) fn new(settings: Arc<Settings>, cluster_id: String, controller: Controller) -> Self {
+    pub(crate) fn new(
+        settings: Arc<Settings>,
+        cluster_id: String,
+        controller: Controller,
+        cluster: Option<Arc<Cluster>>,
+    ) -> Self {
         let groups = GroupCoordinator::new(&settings, controller.topics(), controller.group_configs());
         let groups = Arc::new(groups);
         Self {
@@ -57,7 +66,13 @@ impl Node {
             fetch_sessions: FetchSessions::new(
                 settings.size(broker_keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS),
             ),
-            transactions: TransactionCoordinator::new(&settings, controller.topics(), &groups),
+            transactions: TransactionCoordinator::new(
+                &settings,
+                controller.topics(),
+                &groups,
+                cluster.clone(),
+            ),
+            cluster,
             groups,
             topics: Arc::clone(controller.topics()),
             authorizer: Arc::clone(controller.authorizer()),
@@ -101,7 +116,7 @@ impl Node {
         });
     }
 
-    /// Coordinators unload deleted partitions of their topics, and load new ones.
+    /// Coordinators unload partitions of their topics that are deleted or led elsewhere, and load new ones.
     pub(crate) fn follow_coordinated_topics(&self) {
         self.groups.follow_topic();
         self.groups.move_misplaced();
@@ -109,13 +124,31 @@ impl Node {
         self.transactions.move_misplaced();
     }
 
+    /// In a cluster: the number of partitions of a coordinator's topic. The first request has it created.
+    pub(crate) fn coordinator_partitions(
+        &self,
+        cluster: &Arc<Cluster>,
+        topic: &str,
+    ) -> Result<usize, ErrorCode> {
+        self.topics.by_name(topic).map(|topic| topic.partitions.len()).ok_or_else(|| {
+            cluster.create_topic(self.controller.internal(topic), None);
+            ErrorCode::COORDINATOR_NOT_AVAILABLE
+        })
+    }
+
     /// A new producer id.
-    pub(crate) fn next_producer_id(&self) -> Result<i64, ChangeError> {
+    pub(crate) fn next_producer_id(&self) -> Result<i64, ErrorCode> {
         let mut ids = self.producer_ids.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(id) = ids.next() {
             return Ok(id);
         }
-        *ids = blocking(|| self.controller.allocate_producer_ids())?;
-        ids.next().ok_or(ChangeError::InvalidRequest { reason: "no producer ids left".to_owned() })
+        *ids = match &self.cluster {
+            Some(cluster) => cluster.take_producer_ids().ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)?,
+            None => blocking(|| self.controller.allocate_producer_ids()).map_err(|error| {
+                tracing::warn!(%error, "no producer id");
+                ErrorCode::COORDINATOR_NOT_AVAILABLE
+            })?,
+        };
+        ids.next().ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
     }
 }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use strait_broker_core::produce_validation::{
     Depth, ProduceError, ValidBatch, Validation, only_batch, validate,
 };
@@ -38,7 +37,8 @@ pub(super) fn append(
 ) -> bool {
     let now_ms = now_ms();
     let (mut batches, mut slots) = (Vec::new(), Vec::new());
-    for PartitionRecords { slot, records } in produced {
+    for records in produced {
+        let slot = records.slot;
         let request = &mut pending[slot.request];
         if let Err(error) = partition.check_append(request.acks == ALL) {
             *request.answer(slot) = failed(partition.index, error);
@@ -89,17 +89,17 @@ pub(super) fn append(
 fn valid(
     request: &Pending<'_>,
     partition: &Partition,
-    records: &Bytes,
+    PartitionRecords { records, verified, .. }: &PartitionRecords,
     now_ms: i64,
 ) -> Result<(ValidBatch, Append), Refusal> {
-    let Pending { context, transactional_id, .. } = request;
+    let context = request.context;
     let topic = partition.produce_rules();
     let limit = opened(topic.max_message_bytes);
     let (depth, version) = (Depth::Full, context.version);
     let validation = Validation { topic: &topic, depth, version, now_ms, decompression_limit: limit };
     // As in Kafka the coordinator verifies it before the records are validated.
     let batch = only_batch(records, &validation).map_err(Refusal::Content)?;
-    let guard = transaction::verified(context, transactional_id.as_deref(), partition, &batch);
+    let guard = transaction::verified(request, partition, batch.header(), *verified);
     let append = Append { origin: Origin::Client, guard: guard.map_err(Refusal::Transaction)? };
     let valid = context.node.decompressors.open(limit, |decompressor, decompression_limit| {
         validate(&batch, &Validation { decompression_limit, ..validation }, decompressor)

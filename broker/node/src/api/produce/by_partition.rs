@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use strait_broker_core::acl::{Operation, ResourceType};
+use strait_broker_core::producer_state::VerificationGuard;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use strait_wire::message::produce::{
@@ -35,6 +36,8 @@ pub(super) struct ResponseSlot {
 pub(super) struct PartitionRecords {
     pub(super) slot: ResponseSlot,
     pub(super) records: Bytes,
+    /// In a cluster: what the coordinator said of a transactional batch.
+    pub(super) verified: Option<Result<VerificationGuard, ErrorCode>>,
 }
 
 /// What requests have for partitions, in the order in which it came.
@@ -112,7 +115,7 @@ impl RecordsByPartition {
         if records.len().saturating_mul(SMALL_PART) < context.request_bytes {
             records = Bytes::copy_from_slice(&records);
         }
-        self.add(partition, PartitionRecords { slot, records });
+        self.add(partition, PartitionRecords { slot, records, verified: None });
         PartitionProduceResponse { index, ..Default::default() }
     }
 }

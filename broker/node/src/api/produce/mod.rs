@@ -74,8 +74,12 @@ async fn handle_together(
     let pending =
         requests.map(|(index, (context, request))| Pending::new(context, request, index, &mut by_partition));
     let mut pending: Vec<_> = pending.collect();
+    let mut partitions = by_partition.into_partitions();
+    if let Some(cluster) = pending.first().and_then(|request| request.context.node.cluster.as_ref()) {
+        Box::pin(transaction::verify_all(cluster, &pending, &mut partitions)).await;
+    }
     let mut appended = Vec::new();
-    for (partition, records) in by_partition.into_partitions() {
+    for (partition, records) in partitions {
         if append::append(&partition, records, &mut pending) {
             appended.push(partition);
         }

@@ -1,21 +1,22 @@
 //! A transactional batch is accepted when its partition belongs to the transaction (KIP-890): clients of version 2 have the
 //! leader add it, for older ones the leader checks whether it was added.
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use strait_broker_core::acl::{Operation, ResourceType};
 use strait_broker_core::producer_state::VerificationGuard;
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_broker_core::transactions::{Addition, TransactionVersion};
-use strait_wire::batch::ClosedBatch;
+use strait_broker_core::transactions::ProducerIdentity;
+use strait_wire::batch::{BatchHeader, Entry, closed_batches};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::produce::TopicProduceData;
 
-use crate::api::add_partitions_to_txn::add_to;
+use super::Pending;
+use super::by_partition::PartitionRecords;
 use crate::request::RequestContext;
 use crate::settings::broker_keys;
+use crate::state::cluster::{Cluster, Verification};
 use crate::state::partition::Partition;
-use crate::system::clock::now_ms;
 
 /// First version of clients that leave it to the broker.
 const ADDS_ITSELF: i16 = 12;
@@ -45,50 +46,73 @@ pub(super) fn is_allowed(
     !is_transactional || transactional_id.is_some_and(may_write)
 }
 
-/// The guard under which a batch may be appended.
-pub(super) fn verified(
-    context: &RequestContext,
-    transactional_id: Option<&str>,
-    partition: &Partition,
-    batch: &ClosedBatch,
-) -> Result<VerificationGuard, ErrorCode> {
-    let header = batch.header();
+/// The transaction of a batch, where it has one that is to be verified.
+fn transaction<'a>(
+    request: &'a Pending<'_>,
+    header: &BatchHeader,
+) -> Result<Option<Verification<'a>>, ErrorCode> {
     if !header.attributes.is_transactional() {
-        return Ok(VerificationGuard::NotAsked);
+        return Ok(None);
     }
-    let transactional_id = transactional_id.ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
-    if context.version < ADDS_ITSELF
-        && !context.node.settings.flag(broker_keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE)
-    {
-        return Ok(VerificationGuard::NotAsked);
+    let transactional_id =
+        request.transactional_id.as_deref().ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
+    let adds = request.context.version >= ADDS_ITSELF;
+    let is_verified =
+        adds || request.context.node.settings.flag(broker_keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE);
+    let producer =
+        ProducerIdentity { producer_id: header.producer_id, producer_epoch: header.producer_epoch };
+    Ok(is_verified.then_some(Verification { transactional_id, producer, adds }))
+}
+
+/// In a cluster: asks the coordinator of each transaction, once for all its partitions.
+pub(super) async fn verify_all(
+    cluster: &Cluster,
+    pending: &[Pending<'_>],
+    partitions: &mut [(Arc<Partition>, Vec<PartitionRecords>)],
+) {
+    let mut batches = Vec::new();
+    for (partition, produced) in partitions {
+        for records in
+            produced.iter_mut().filter(|records| pending[records.slot.request].transactional_id.is_some())
+        {
+            // What can't be read is refused by the validation.
+            if let Some(Ok(Entry::Closed(batch))) = closed_batches(records.records.clone()).next()
+                && let Ok(Some(transaction)) = transaction(&pending[records.slot.request], batch.header())
+            {
+                batches.push((transaction, (Arc::clone(partition), batch.header().base_sequence), records));
+            }
+        }
     }
-    let guard = partition.verify(batch, context.version >= ADDS_ITSELF, now_ms());
-    if !matches!(guard, VerificationGuard::Number(_)) {
-        return Ok(guard);
-    }
-    let partitions = BTreeSet::from([TopicPartition::new(&partition.topic, partition.index)]);
-    let addition = Addition {
-        transactional_id,
-        producer_id: header.producer_id,
-        producer_epoch: header.producer_epoch,
-        partitions: &partitions,
-        version: TransactionVersion::V2,
-    };
-    let code =
-        if context.version >= ADDS_ITSELF { add_to(context, addition) } else { ask(context, addition) };
-    match code {
-        ErrorCode::NONE => Ok(guard),
-        error => Err(producer_error(context.version, error)),
+    while let Some(&(transaction, ..)) = batches.first() {
+        let (writes, records): (Vec<_>, Vec<_>) = batches
+            .extract_if(.., |(other, ..)| *other == transaction)
+            .map(|(_, write, records)| (write, records))
+            .unzip();
+        let verified = cluster.verify(transaction, &writes).await;
+        records.into_iter().zip(verified).for_each(|(records, verified)| records.verified = Some(verified));
     }
 }
 
-fn ask(context: &RequestContext, addition: Addition<'_>) -> ErrorCode {
-    let shard = context.node.transactions.shard(addition.transactional_id);
-    let verified = shard.and_then(|shard| shard.ask(|known| known.verify_partitions(addition))?);
-    match verified {
-        Ok(codes) => codes.first().map_or(ErrorCode::NONE, |(_, code)| *code),
-        Err(error) => error,
-    }
+/// The guard under which a batch may be appended. `in_cluster` is what [`verify_all`] found for it.
+pub(super) fn verified(
+    request: &Pending<'_>,
+    partition: &Partition,
+    header: &BatchHeader,
+    in_cluster: Option<Result<VerificationGuard, ErrorCode>>,
+) -> Result<VerificationGuard, ErrorCode> {
+    let Some(transaction) = transaction(request, header)? else { return Ok(VerificationGuard::NotAsked) };
+    let node = &request.context.node;
+    let verified = match node.cluster {
+        Some(_) => in_cluster.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE)),
+        None => match transaction.guard(partition, header.base_sequence) {
+            guard @ VerificationGuard::Number(_) => node
+                .transactions
+                .verify(transaction, TopicPartition::new(&partition.topic, partition.index))
+                .map(|()| guard),
+            guard => Ok(guard),
+        },
+    };
+    verified.map_err(|error| producer_error(request.context.version, error))
 }
 
 /// The coordinator's errors as producers get them (`ReplicaManager`, `AddPartitionsToTxnManager`).

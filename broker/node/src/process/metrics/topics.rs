@@ -24,12 +24,16 @@ pub(super) fn collect(node: &Node, families: &mut Families) {
     let (detail, mut whole) = (node.settings.metrics_detail, Sum::default());
     for topic in node.topics.all() {
         let mut sum = Sum::default();
-        topic.partitions.iter().for_each(|partition| sum.add(partition));
+        let local = || topic.partitions.iter().filter(|partition| partition.is_local());
+        if local().next().is_none() {
+            continue;
+        }
+        local().for_each(|partition| sum.add(partition));
         if detail >= MetricsDetail::Topic {
             sum.show(&[("topic", topic.name.as_str())], families);
         }
         if detail == MetricsDetail::Partition {
-            topic.partitions.iter().for_each(|partition| show_partition(partition, families));
+            local().for_each(|partition| show_partition(partition, families));
         }
         whole.offline += sum.offline;
         if detail == MetricsDetail::Broker {

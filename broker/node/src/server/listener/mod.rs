@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker_core::sasl::Mechanism;
+use strait_wire::message::broker_registration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -95,6 +96,22 @@ impl Listener {
 
     pub(crate) fn name(&self) -> &str {
         &self.configured.name
+    }
+
+    /// The listener as the controller of a cluster gets it.
+    pub(crate) fn registered(&self) -> broker_registration::Listener {
+        let Endpoint { host, port } = Endpoint::clone(&self.endpoint(self.local));
+        let (name, security_protocol) = (self.name().to_owned(), self.configured.protocol as i16);
+        broker_registration::Listener { name, host, port, security_protocol }
+    }
+
+    /// Closes each new connection, without end: clients of a broker that is starting go to another one at once.
+    pub(crate) async fn refuse(&self) {
+        loop {
+            if self.socket.accept().await.is_err() {
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+            }
+        }
     }
 
     /// Accepts connections until the broker stops, then waits for them a while.

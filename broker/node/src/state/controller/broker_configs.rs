@@ -88,6 +88,9 @@ fn check_listeners<'a>(
     mut changed: impl Iterator<Item = &'a str>,
 ) -> Result<(), ChangeError> {
     let unusable = |error: SettingError| ChangeError::InvalidRequest { reason: error.to_string() };
+    if settings.join.is_some() {
+        settings.check_cordoned().map_err(unusable)?;
+    }
     let listeners = settings.listeners().map_err(unusable)?;
     settings.connection_limits(&listeners).map_err(unusable)?;
     if changed.any(is_of_certificates) {
@@ -100,7 +103,7 @@ fn check_listeners<'a>(
 }
 
 /// Topics follow the broker in what they leave open.
-fn apply(settings: &Settings, topics: &Topics) {
+pub(super) fn apply(settings: &Settings, topics: &Topics) {
     let broker = settings.in_force();
     for topic in topics.all() {
         let rules = topic_rules(&broker, &topic.configs);

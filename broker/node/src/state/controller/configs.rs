@@ -50,9 +50,14 @@ impl Controller {
         let set = configs.iter().filter(|(name, value)| topic.configs.own(name) != Some(value));
         records.extend(set.map(|(name, value)| record(name, Some(value))));
         state.commit(records)?;
+        self.put_topic_configs(topic, configs);
+        Ok(())
+    }
+
+    /// Puts settings of a topic in force.
+    pub(super) fn put_topic_configs(&self, topic: &Topic, configs: TopicConfigs) {
         let rules = self.rules(&configs);
         topic.partitions.iter().for_each(|partition| partition.set_rules(&rules));
         self.topics.put(Topic { configs, ..topic.clone() });
-        Ok(())
     }
 }

@@ -41,6 +41,9 @@ pub(crate) enum ChangeError {
     InvalidRequest { reason: String },
     #[error("{reason}")]
     Policy { reason: String },
+    /// By the controller of a cluster.
+    #[error("{reason}")]
+    Refused { error: ErrorCode, reason: String },
     #[error("The throttling quota has been exceeded.")]
     Throttled,
     #[error("Topic deletion is disabled.")]
@@ -63,7 +66,7 @@ impl ChangeError {
         match self {
             Self::TopicExists { .. } => ErrorCode::TOPIC_ALREADY_EXISTS,
             Self::UnknownTopic | Self::NoSuchTopic { .. } => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-            Self::Denied { error } => *error,
+            Self::Denied { error } | Self::Refused { error, .. } => *error,
             Self::InvalidTopicName { .. } | Self::CollidingTopicName { .. } => {
                 ErrorCode::INVALID_TOPIC_EXCEPTION
             }

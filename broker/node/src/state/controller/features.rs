@@ -30,7 +30,7 @@ impl CurrentFeatures {
         self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn replace(&self, finalized: FinalizedFeatures) {
+    pub(super) fn replace(&self, finalized: FinalizedFeatures) {
         *self.0.write().unwrap_or_else(PoisonError::into_inner) = finalized;
     }
 }
@@ -75,7 +75,7 @@ impl Controller {
         records.extend(last.into_iter().map(record));
         state.commit(records).map_err(ChangeError::from)?;
         broker_configs::put_in_force(&self.settings, &state.image);
-        let (levels, epoch) = (state.image.features().clone(), state.log.end_offset());
+        let (levels, epoch) = (state.image.features().clone(), state.end_offset());
         self.features.replace(FinalizedFeatures { levels, epoch });
         Ok(())
     }

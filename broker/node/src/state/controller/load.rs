@@ -47,8 +47,8 @@ impl Controller {
         let folder = DataFolder::open(Arc::clone(&store), &settings.data)?;
         let was_topic = repair(store.as_ref(), &settings.data)?;
         let (log, image) = MetadataLog::open(&folder, was_topic, now_ms())?;
-        let mut state = State { log, image };
-        if state.log.end_offset() == 0 {
+        let mut state = State { log: Some(log), image };
+        if state.end_offset() == 0 {
             state.commit(bootstrap::read(store.as_ref(), &settings.data)?)?;
         }
         // A new cluster has the feature, and an older one gets it.
@@ -56,29 +56,7 @@ impl Controller {
             state.commit(eligible_leaders::safety_records(&state.image, &settings))?;
         }
         let image = state.image.clone();
-        broker_configs::put_in_force(&settings, &image);
-        let authorizer = Arc::new(SharedAuthorizer::new(&settings));
-        authorizer.add(image.acls().values().cloned());
-        let quotas = Arc::new(ClientQuotas::default());
-        quotas.set(image.quotas());
-        let group_configs = Arc::new(GroupConfigs::default());
-        for group in image.resources(GROUP_RESOURCE) {
-            group_configs.put(group, image.configs(GROUP_RESOURCE, group));
-        }
-        let (levels, epoch) = (image.features().clone(), state.log.end_offset());
-        let controller = Self {
-            settings,
-            folder,
-            topics: Arc::new(Topics::default()),
-            budgets: budgets(open_files),
-            authorizer,
-            quotas,
-            group_configs,
-            scram_users: ScramUsers::new(image.scram_users().clone()),
-            features: CurrentFeatures::new(FinalizedFeatures { levels, epoch }),
-            state: Mutex::new(state),
-            checkpointing: Mutex::new(()),
-        };
+        let controller = Self::new(settings, folder, state, open_files);
         let known = image
             .topics()
             .flat_map(|(_, topic)| (0..topic.partitions).map(|index| (topic.name.clone(), index)));
@@ -94,6 +72,44 @@ impl Controller {
             controller.checkpoint()?;
         }
         Ok(controller)
+    }
+
+    /// Of a broker in a cluster: it has no topics, and opens no log, before the first image is applied.
+    pub(crate) fn of_cluster(
+        settings: Arc<Settings>,
+        store: Arc<dyn Store>,
+        open_files: usize,
+    ) -> Result<Self, LoadError> {
+        let folder = DataFolder::open(store, &settings.data)?;
+        Ok(Self::new(settings, folder, State { log: None, image: MetadataImage::default() }, open_files))
+    }
+
+    /// With all of the image in force but its topics.
+    fn new(settings: Arc<Settings>, folder: DataFolder, state: State, open_files: usize) -> Self {
+        let image = &state.image;
+        broker_configs::put_in_force(&settings, image);
+        let authorizer = Arc::new(SharedAuthorizer::new(&settings));
+        authorizer.add(image.acls().values().cloned());
+        let quotas = Arc::new(ClientQuotas::default());
+        quotas.set(image.quotas());
+        let group_configs = Arc::new(GroupConfigs::default());
+        for group in image.resources(GROUP_RESOURCE) {
+            group_configs.put(group, image.configs(GROUP_RESOURCE, group));
+        }
+        let (levels, epoch) = (image.features().clone(), state.end_offset());
+        Self {
+            settings,
+            folder,
+            topics: Arc::new(Topics::default()),
+            budgets: budgets(open_files),
+            authorizer,
+            quotas,
+            group_configs,
+            scram_users: ScramUsers::new(image.scram_users().clone()),
+            features: CurrentFeatures::new(FinalizedFeatures { levels, epoch }),
+            state: Mutex::new(state),
+            checkpointing: Mutex::new(()),
+        }
     }
 
     fn open_topics(&self, image: &MetadataImage) {

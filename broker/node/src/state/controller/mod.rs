@@ -1,4 +1,5 @@
-//! Changes of the cluster's metadata, one at a time: checked, written to the metadata log, then applied.
+//! Changes of the cluster's metadata, one at a time: checked, written to the metadata log, then applied. In an Apache
+//! Kafka cluster its controllers check and write them, and they are only applied here.
 
 // Why a change is refused.
 mod error;
@@ -26,6 +27,8 @@ mod quotas;
 mod producer_ids;
 // What the data folder holds at a start.
 mod load;
+// Changes that Kafka's controllers made.
+mod cluster_image;
 // Logs of partitions.
 mod open;
 // Folders of no topic.
@@ -37,6 +40,7 @@ use strait_broker_core::topic_config::TopicConfigs;
 use strait_broker_log::{Budget, DataFolder, LogError, PartitionCheckpoints, PartitionOffset, ReadBuffers};
 
 pub(crate) use assignment::check_replicas;
+pub(crate) use cluster_image::ImageUpdate;
 pub(crate) use create::{NewTopic, check_partitions};
 pub(crate) use error::{ChangeError, denial};
 pub(crate) use features::{CurrentFeatures, FeatureChangeError};
@@ -90,17 +94,23 @@ pub(crate) struct Controller {
 
 #[derive(Debug)]
 struct State {
-    log: MetadataLog,
+    /// None in a cluster.
+    log: Option<MetadataLog>,
+    /// In a cluster only quotas, features and settings other than those of topics.
     image: MetadataImage,
 }
 
 impl State {
+    fn end_offset(&self) -> i64 {
+        self.log.as_ref().map_or(0, MetadataLog::end_offset)
+    }
+
     /// Writes records and takes them into account.
     fn commit(&mut self, records: Vec<MetadataRecord>) -> Result<(), MetadataError> {
         if records.is_empty() {
             return Ok(());
         }
-        self.log.append(&records, now_ms())?;
+        self.log.as_mut().ok_or(MetadataError::NotController)?.append(&records, now_ms())?;
         records.into_iter().for_each(|record| self.image.replay(record));
         Ok(())
     }
@@ -125,7 +135,7 @@ impl Controller {
 
     /// Where the metadata log ends.
     pub(crate) fn metadata_end_offset(&self) -> i64 {
-        self.state().log.end_offset()
+        self.state().end_offset()
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -157,8 +167,10 @@ impl Controller {
             log_starts.extend(checkpoints.log_start.map(at));
             first_dirty.extend(checkpoints.cleaner_offset.map(at));
         }
-        let (topic, partition, offset) = (METADATA_TOPIC.to_owned(), 0, state.log.recovery_point());
-        recovery_points.push(PartitionOffset { topic, partition, offset });
+        if let Some(log) = &state.log {
+            let (topic, partition, offset) = (METADATA_TOPIC.to_owned(), 0, log.recovery_point());
+            recovery_points.push(PartitionOffset { topic, partition, offset });
+        }
         let _one = self.checkpointing.lock().unwrap_or_else(PoisonError::into_inner);
         self.folder.write_recovery_points(&recovery_points)?;
         self.folder.write_log_starts(&log_starts)?;
@@ -184,23 +196,28 @@ impl Controller {
         self.folder.write_log_starts(&log_starts)
     }
 
+    /// The broker epoch of the last process, if it stopped cleanly (KIP-966).
+    pub(crate) fn previous_broker_epoch(&self) -> Option<i64> {
+        self.folder.broker_epoch()
+    }
+
     /// From here on the folder is that of a broker that did not stop.
     pub(crate) fn begin_changes(&self) -> Result<(), LogError> {
         self.folder.begin_changes()
     }
 
     /// Closes all logs, and marks a clean stop if all could be closed.
-    pub(crate) fn close(&self) -> Result<(), LogError> {
+    pub(crate) fn close(&self, broker_epoch: i64) -> Result<(), LogError> {
         let topics = self.topics.all();
         let partitions: Vec<&Arc<Partition>> = topics.iter().flat_map(|topic| &topic.partitions).collect();
         let closed = threads::flush_each(&partitions, |partition| partition.close());
         let closed = closed.into_iter().collect::<Result<Vec<()>, _>>().map(drop);
-        let log_closed = self.state().log.close();
+        let log_closed = self.state().log.as_mut().map_or(Ok(()), MetadataLog::close);
         self.checkpoint()?;
         closed.and(log_closed)?;
         match partitions.iter().any(|partition| partition.is_offline) {
             true => Ok(()),
-            false => self.folder.mark_clean(0),
+            false => self.folder.mark_clean(broker_epoch),
         }
     }
 }

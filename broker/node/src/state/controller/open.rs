@@ -8,6 +8,7 @@ use strait_wire::ids::Uuid;
 use super::{ChangeError, Controller, stray};
 use crate::settings::{TopicRules, broker_keys};
 use crate::state::partition::{OpenError, Opening, Partition};
+use crate::state::replication::Replication;
 use crate::system::clock::now_ms;
 use crate::system::threads;
 
@@ -75,15 +76,35 @@ impl Controller {
         }
     }
 
-    /// Opens a partition. A folder of an older topic of this name is renamed first.
+    /// Opens this broker's replica of a partition in a cluster.
+    pub(super) fn open_replica(
+        &self,
+        topic: OpenedTopic<'_>,
+        index: i32,
+        is_new: bool,
+        replication: &Replication,
+    ) -> Result<Partition, ChangeError> {
+        let opening = self.opening(topic, index, is_new);
+        self.open_with(opening, |opening| replication.open(&self.folder, opening))
+    }
+
     fn open_partition(&self, opening: Opening<'_>) -> Result<Partition, ChangeError> {
-        let found = match Partition::open(&self.folder, opening) {
+        self.open_with(opening, |opening| Partition::open(&self.folder, opening))
+    }
+
+    /// Opens a partition. A folder of an older topic of this name is renamed first, and its checkpoints do not count.
+    fn open_with(
+        &self,
+        opening: Opening<'_>,
+        open: impl Fn(Opening<'_>) -> Result<Partition, OpenError>,
+    ) -> Result<Partition, ChangeError> {
+        let found = match open(opening) {
             Ok(partition) => return Ok(partition),
             Err(OpenError::Log(error)) => return Err(error.into()),
             Err(OpenError::OtherTopic { found }) => found,
         };
         stray::rename(&self.folder, (opening.topic, opening.index))?;
-        match Partition::open(&self.folder, opening) {
+        match open(Opening { is_new: true, ..opening }) {
             Ok(partition) => Ok(partition),
             Err(OpenError::Log(error)) => Err(error.into()),
             Err(OpenError::OtherTopic { .. }) => Err(ChangeError::OtherTopic { found }),

@@ -94,7 +94,7 @@ impl ScramUsers {
         self.0.read().unwrap_or_else(PoisonError::into_inner).contains_key(user)
     }
 
-    fn replace(&self, users: BTreeMap<ScramUser, ScramCredential>) {
+    pub(super) fn replace(&self, users: BTreeMap<ScramUser, ScramCredential>) {
         *self.0.write().unwrap_or_else(PoisonError::into_inner) = users;
     }
 }

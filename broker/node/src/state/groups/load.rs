@@ -5,11 +5,11 @@ use strait_broker_core::internal_record::GroupRecord;
 use strait_wire::batch::{ClosedBatch, ControlKind, control_record};
 
 use crate::state::internal_log::{self, InternalReadError};
-use crate::state::partition::Partition;
+use crate::state::leadership::Leadership;
 
-pub(super) fn groups(partition: &Partition, settings: GroupSettings) -> Result<Groups, InternalReadError> {
+pub(super) fn groups(leadership: &Leadership, settings: GroupSettings) -> Result<Groups, InternalReadError> {
     let mut groups = Groups::new(settings);
-    internal_log::each_batch(partition, |batch| replay(batch, &mut groups))?;
+    internal_log::each_batch(leadership, |batch| replay(batch, &mut groups))?;
     Ok(groups)
 }
 

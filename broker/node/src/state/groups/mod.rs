@@ -12,14 +12,14 @@ mod deadline_timer;
 
 use std::sync::Arc;
 
-use strait_broker_core::group::{Assignors, GroupSettings, MigrationPolicy};
+use strait_broker_core::group::{Assignors, GroupSettings, Groups, MigrationPolicy, Outcome};
 use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
 
 use crate::settings::{Settings, broker_keys};
 use crate::state::controller::Controller;
 use crate::state::group_configs::GroupConfigs;
-use crate::state::partition::Partition;
+use crate::state::leadership::Leadership;
 use crate::state::shards::Shards;
 use crate::state::topics::{GROUP_TOPIC, Topics};
 
@@ -41,6 +41,7 @@ impl GroupCoordinator {
     /// A coordinator without groups.
     pub(crate) fn new(settings: &Settings, topics: &Arc<Topics>, configs: &Arc<GroupConfigs>) -> Self {
         let cluster = ClusterView::new(settings, Arc::clone(topics), Arc::clone(configs));
+        let shards = Shards::new(GROUP_TOPIC, Arc::clone(topics), settings);
         let int = |key| i32::try_from(settings.number(key)).unwrap_or(i32::MAX);
         let assignors = settings.text(broker_keys::GROUP_CONSUMER_ASSIGNORS).split(',').map(str::trim);
         let settings = GroupSettings {
@@ -60,14 +61,13 @@ impl GroupCoordinator {
                 .saturating_mul(60_000),
             ..GroupSettings::default()
         };
-        let shards = Shards::new(GROUP_TOPIC, Arc::clone(topics));
         Self { settings, cluster: Arc::new(cluster), shards, timer: Arc::new(DeadlineTimer::default()) }
     }
 
     /// Loads the groups of new partitions, and unloads those of deleted ones. A partition that can't be read
     /// has no groups until it can.
     pub(crate) fn follow_topic(&self) {
-        self.shards.follow(|partition| self.load(partition));
+        self.shards.follow(|leadership| self.load(leadership));
     }
 
     /// Moves groups to the partitions that coordinate them since the topic has more than before.
@@ -91,12 +91,16 @@ impl GroupCoordinator {
 
     /// Creates the topic when it is missing, so that there can be groups.
     pub(crate) fn ensure_started(&self, controller: &Controller) -> Result<(), ErrorCode> {
-        self.shards.ensure(controller, |partition| self.load(partition))
+        self.shards.ensure(controller, |leadership| self.load(leadership))
     }
 
-    fn load(&self, partition: &Arc<Partition>) -> GroupShard {
-        let (partition, cluster) = (Arc::clone(partition), Arc::clone(&self.cluster));
-        GroupShard::load(partition, self.settings, cluster, Arc::clone(&self.timer))
+    fn load(&self, leadership: Leadership) -> Arc<GroupShard> {
+        Arc::new(GroupShard::load(
+            leadership,
+            self.settings,
+            Arc::clone(&self.cluster),
+            Arc::clone(&self.timer),
+        ))
     }
 
     /// What groups see of the broker.
@@ -109,9 +113,50 @@ impl GroupCoordinator {
         self.shards.of(group)
     }
 
-    /// All shards; none before the topic is there.
+    /// The shard of a partition.
+    pub(crate) fn shard_at(&self, index: i32) -> Result<Arc<GroupShard>, ErrorCode> {
+        self.shards.at(index)
+    }
+
+    /// Changes a group. The result is given when its records are committed.
+    pub(crate) async fn change<T>(
+        &self,
+        group: &str,
+        change: impl FnOnce(&mut Groups, i64) -> Outcome<T>,
+    ) -> Result<T, ErrorCode> {
+        let shard = self.shard(group)?;
+        let response = shard.perform(Stamp::NONE, change)?;
+        shard.committed().await.map(|()| response)
+    }
+
+    /// Reads something of a group. The result is given when all that it shows is committed.
+    pub(crate) async fn read<T>(&self, group: &str, look: impl FnOnce(&Groups) -> T) -> Result<T, ErrorCode> {
+        let shard = self.shard(group)?;
+        let response = shard.look(look)?;
+        shard.committed().await.map(|()| response)
+    }
+
+    /// Removes what groups committed for a deleted topic.
+    pub(crate) fn forget_offsets(&self, topic: &str) {
+        for shard in self.shards().iter() {
+            let forgotten = shard.perform(Stamp::NONE, |groups, _| Outcome {
+                response: (),
+                effects: groups.topic_deleted(topic),
+            });
+            if let Err(error) = forgotten {
+                tracing::warn!(topic, %error, "offsets of a deleted topic not removed");
+            }
+        }
+    }
+
+    /// The shards of the partitions that this broker leads; none before the topic is there.
     pub(crate) fn shards(&self) -> Arc<[Arc<GroupShard>]> {
-        self.shards.all()
+        self.shards.led()
+    }
+
+    /// Whether this broker leads a partition that it has not loaded yet.
+    pub(crate) fn is_loading(&self) -> bool {
+        self.shards.is_loading()
     }
 
     /// Expires members and offsets of all shards at their deadlines, without end.

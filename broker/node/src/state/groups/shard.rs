@@ -15,14 +15,15 @@ use super::cluster::ClusterView;
 use super::deadline_timer::DeadlineTimer;
 use super::load;
 use crate::state::internal_log::{self, InternalWriteError};
-use crate::state::partition::{AppendError, Partition};
+use crate::state::leadership::Leadership;
+use crate::state::partition::{Absent, AppendError, LogEnd};
 use crate::state::shards::{Shard, is_deleted};
 use crate::system::clock::now_ms;
 
 /// The groups of one partition.
 #[derive(Debug)]
 pub(crate) struct GroupShard {
-    partition: Arc<Partition>,
+    leadership: Leadership,
     settings: GroupSettings,
     cluster: Arc<ClusterView>,
     timer: Arc<DeadlineTimer>,
@@ -40,8 +41,8 @@ struct State {
 }
 
 impl Shard for GroupShard {
-    fn partition(&self) -> &Arc<Partition> {
-        &self.partition
+    fn leadership(&self) -> &Leadership {
+        &self.leadership
     }
 
     fn resign(&self) {
@@ -51,13 +52,13 @@ impl Shard for GroupShard {
 
 impl GroupShard {
     pub(super) fn load(
-        partition: Arc<Partition>,
+        leadership: Leadership,
         settings: GroupSettings,
         cluster: Arc<ClusterView>,
         timer: Arc<DeadlineTimer>,
     ) -> Self {
         let state = State { groups: None, unreadable: None, waiting: HashMap::new(), tokens: 0 };
-        let shard = Self { partition, settings, cluster, timer, state: Mutex::new(state) };
+        let shard = Self { leadership, settings, cluster, timer, state: Mutex::new(state) };
         shard.read_if_lost();
         shard
     }
@@ -65,7 +66,7 @@ impl GroupShard {
     /// Reads the groups where that has failed until now.
     pub(crate) fn read_if_lost(&self) {
         let mut state = self.state();
-        if state.groups.is_some() {
+        if state.groups.is_some() || self.leadership.check().is_err() {
             return;
         }
         self.read(&mut state);
@@ -79,11 +80,13 @@ impl GroupShard {
 
     /// A failure is logged once, not at each attempt.
     fn read(&self, state: &mut State) {
-        let read = load::groups(&self.partition, self.settings).map_err(|error| error.to_string());
-        let partition = self.partition.index;
+        let read = load::groups(&self.leadership, self.settings).map_err(|error| error.to_string());
+        let partition = self.leadership.partition.index;
         match &read {
             Ok(_) if state.unreadable.is_some() => tracing::info!(partition, "groups can be read again"),
-            Err(error) if state.unreadable.as_ref() != Some(error) && !is_deleted(&self.partition) => {
+            Err(error)
+                if state.unreadable.as_ref() != Some(error) && !is_deleted(&self.leadership.partition) =>
+            {
                 tracing::error!(partition, %error, "groups of this partition can't be read");
             }
             Ok(_) | Err(_) => {}
@@ -96,6 +99,11 @@ impl GroupShard {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until the replicas have all that a response may depend on.
+    pub(crate) async fn committed(&self) -> Result<(), ErrorCode> {
+        self.leadership.committed().await
     }
 
     /// Reads something of the groups.
@@ -147,11 +155,11 @@ impl GroupShard {
     /// Records first, then responses.
     fn settle(&self, state: &mut State, effects: Effects, stamp: Stamp) -> Result<(), ErrorCode> {
         if let Err(error) = self.write(&effects.records, stamp) {
-            if is_deleted(&self.partition) {
+            if is_deleted(&self.leadership.partition) || error.is_of_replication() {
                 give_up(state);
                 return Err(ErrorCode::NOT_COORDINATOR);
             }
-            tracing::error!(partition = self.partition.index, %error, "groups not written, reading them again");
+            tracing::error!(partition = self.leadership.partition.index, %error, "groups not written, reading them again");
             give_up(state);
             self.read(state);
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
@@ -164,17 +172,19 @@ impl GroupShard {
     }
 
     fn write(&self, records: &[GroupRecord], stamp: Stamp) -> Result<(), InternalWriteError> {
-        internal_log::write(&self.partition, records.iter().map(GroupRecord::encode), stamp)
+        internal_log::write(&self.leadership, records.iter().map(GroupRecord::encode), stamp)
     }
 
     /// Ends a transaction that committed offsets here: the marker is written, then the offsets count.
-    pub(crate) fn write_marker(&self, marker: Marker) -> Result<(), AppendError> {
+    pub(crate) fn write_marker(&self, marker: Marker) -> Result<LogEnd, AppendError> {
         let mut state = self.state();
-        self.partition.append_marker(marker, now_ms())?;
+        // A shard that is loaded in a later epoch would miss the marker.
+        self.leadership.check().map_err(|_| Absent::Elsewhere)?;
+        let end = self.leadership.partition.append_marker(marker, now_ms())?;
         if let Some(groups) = &mut state.groups {
             groups.end_transaction(marker.producer_id, marker.kind == ControlKind::Commit);
         }
-        Ok(())
+        Ok(end)
     }
 }
 

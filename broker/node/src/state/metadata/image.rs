@@ -94,6 +94,28 @@ impl MetadataImage {
         }
     }
 
+    /// Replaces all settings of a resource.
+    pub(crate) fn set_configs(
+        &mut self,
+        resource_type: i8,
+        resource: &str,
+        configs: BTreeMap<String, String>,
+    ) {
+        let key = (resource_type, resource.to_owned());
+        match configs.is_empty() {
+            true => self.configs.remove(&key),
+            false => self.configs.insert(key, configs),
+        };
+    }
+
+    pub(crate) fn set_quotas(&mut self, quotas: Quotas) {
+        self.quotas = quotas;
+    }
+
+    pub(crate) fn set_features(&mut self, features: FeatureLevels) {
+        self.features = features;
+    }
+
     pub(crate) fn topics(&self) -> impl Iterator<Item = (Uuid, &TopicDescription)> {
         self.topics.iter().map(|(id, topic)| (*id, topic))
     }

@@ -27,6 +27,8 @@ pub enum MetadataError {
     Record { offset: i64, source: MetadataRecordError },
     #[error("a metadata record can't be written: {0}")]
     Encode(#[from] EncodeError),
+    #[error("only the controllers of the cluster change its metadata")]
+    NotController,
 }
 
 /// The log, open for changes.

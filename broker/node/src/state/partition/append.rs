@@ -94,8 +94,14 @@ impl Partition {
     }
 
     /// The guard for a transactional batch; where it is a number the coordinator has to verify it first (KIP-890).
-    pub(crate) fn verify(&self, batch: &ClosedBatch, raises_epoch: bool, now_ms: i64) -> VerificationGuard {
-        self.exclusive().producers.verify(batch.header(), raises_epoch, now_ms)
+    pub(crate) fn verify(
+        &self,
+        producer: (i64, i16),
+        sequence: i32,
+        raises_epoch: bool,
+        now_ms: i64,
+    ) -> VerificationGuard {
+        self.exclusive().producers.verify_write(producer, sequence, raises_epoch, now_ms)
     }
 
     /// Adds a batch as one with `acks=all`, wakes waiting fetches, and flushes where that is due.

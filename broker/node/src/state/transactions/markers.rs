@@ -8,8 +8,9 @@ use strait_broker_core::transactions::Markers;
 use strait_wire::batch::ControlKind;
 use strait_wire::error_code::ErrorCode;
 
+use crate::state::cluster::Cluster;
 use crate::state::groups::GroupCoordinator;
-use crate::state::partition::{Absent, AppendError};
+use crate::state::partition::{Absent, AppendError, LogEnd, Partition};
 use crate::state::topics::{GROUP_TOPIC, Topics};
 use crate::system::clock::now_ms;
 
@@ -35,32 +36,48 @@ pub(super) fn of_transaction(markers: &Markers) -> Marker {
 pub(super) struct MarkerWriter {
     topics: Arc<Topics>,
     groups: Arc<GroupCoordinator>,
+    /// In a cluster, coordinators send their markers to the leaders.
+    pub(super) cluster: Option<Arc<Cluster>>,
 }
 
 impl MarkerWriter {
-    pub(super) fn new(topics: Arc<Topics>, groups: Arc<GroupCoordinator>) -> Self {
-        Self { topics, groups }
+    pub(super) fn new(
+        topics: Arc<Topics>,
+        groups: Arc<GroupCoordinator>,
+        cluster: Option<Arc<Cluster>>,
+    ) -> Self {
+        Self { topics, groups, cluster }
     }
 
     /// Writes a marker. A partition that was deleted needs none.
     pub(super) fn write(&self, partition: &TopicPartition, marker: Marker) -> Result<(), ErrorCode> {
-        let TopicPartition { topic, partition: index } = partition;
-        let index = *index;
-        let shards = self.groups.shards();
-        let shard = usize::try_from(index).ok().and_then(|at| shards.get(at));
-        let written = match (topic.as_str(), shard) {
-            (GROUP_TOPIC, Some(shard)) => shard.write_marker(marker),
-            _ => match self.topics.partition(topic, index) {
-                Some(partition) => partition.append_marker(marker, now_ms()).map(drop),
-                None => Ok(()),
-            },
+        let Some(partition) = self.topics.partition(&partition.topic, partition.partition) else {
+            return Ok(());
         };
-        match written {
-            Ok(()) | Err(AppendError::Absent(Absent::Deleted)) => Ok(()),
-            Err(error) => {
-                tracing::warn!(topic, partition = index, %error, "marker not written");
-                Err(error.code())
-            }
+        match self.append(&partition, marker) {
+            Ok(_) | Err(AppendError::Absent(Absent::Deleted)) => Ok(()),
+            Err(error) => Err(error.code()),
         }
+    }
+
+    /// Returns the end of the log behind the marker.
+    pub(super) fn append(&self, partition: &Partition, marker: Marker) -> Result<LogEnd, AppendError> {
+        let written = match (partition.topic == GROUP_TOPIC).then(|| self.groups.shard_at(partition.index)) {
+            Some(Ok(shard)) => shard.write_marker(marker),
+            // The coordinator tries again, when the groups are loaded.
+            Some(Err(_)) if self.cluster.is_some() => Err(Absent::Elsewhere.into()),
+            Some(Err(_)) | None => partition.append_marker(marker, now_ms()),
+        };
+        let usual = [
+            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            ErrorCode::NOT_ENOUGH_REPLICAS,
+        ];
+        if let Err(error) = &written
+            && !usual.contains(&error.code())
+        {
+            tracing::warn!(topic = partition.topic, partition = partition.index, %error, "marker not written");
+        }
+        written
     }
 }

@@ -1,0 +1,51 @@
+//! Why a broker can't join a cluster, or can't stay in it.
+
+use std::io;
+use std::path::PathBuf;
+
+use strait_broker_core::lifecycle::LifecycleError;
+
+use crate::process::data_folder::DataFolderError;
+use crate::process::identity::IdentityError;
+use crate::quorum::{ObserverError, QuorumError};
+use crate::settings::SettingError;
+use crate::state::controller::ChangeError;
+use crate::system::random::NoRandomnessError;
+
+/// A broker can't join a cluster, or can't stay in it.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct JoinError(Box<Reason>);
+
+impl From<Reason> for JoinError {
+    fn from(reason: Reason) -> Self {
+        Self(Box::new(reason))
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Reason {
+    #[error(transparent)]
+    Setting(#[from] SettingError),
+    #[error(transparent)]
+    Folder(#[from] DataFolderError),
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    #[error("{} belongs to cluster {found}, but --join leads to cluster {wanted}: use an empty folder", path.display())]
+    OtherCluster { path: PathBuf, found: String, wanted: String },
+    #[error("the cluster's controllers can't be reached: {0}")]
+    Quorum(#[from] QuorumError),
+    #[error("the cluster's metadata can't be read: {0}")]
+    Observer(#[from] ObserverError),
+    #[error(transparent)]
+    Lifecycle(#[from] LifecycleError),
+    /// As Kafka with its only log directory, the broker stops, so that others lead.
+    #[error("the data folder has failed: {0}")]
+    Storage(#[from] ChangeError),
+    #[error(transparent)]
+    NoRandomness(#[from] NoRandomnessError),
+    #[error("the thread for heartbeats can't be started: {0}")]
+    Thread(#[from] io::Error),
+    #[error("a task that keeps the broker in its cluster has ended")]
+    TaskEnded,
+}
