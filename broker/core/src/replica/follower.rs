@@ -86,7 +86,7 @@ impl Replica {
         }
         match *response {
             LeaderResponse::Records { ref batches, high_watermark, log_start } => {
-                append(log, batches, sent.leader_epoch)?;
+                append(log, batches, sent.leader_epoch, log_start)?;
                 follow_bounds(log, high_watermark, log_start)?;
             }
             // Where this log lacks the leader's epoch, the next fetch asks about the one before.
@@ -102,14 +102,19 @@ impl Replica {
     }
 }
 
-fn append<L: ReplicaLog>(log: &mut L, batches: &[ClosedBatch], leader_epoch: i32) -> Result<(), L::Error> {
+fn append<L: ReplicaLog>(
+    log: &mut L,
+    batches: &[ClosedBatch],
+    leader_epoch: i32,
+    leader_start: i64,
+) -> Result<(), L::Error> {
     // The leader's file may have been truncated and written again while it was sent (KAFKA-18723).
     let known = batches.iter().take_while(|batch| batch.header().partition_leader_epoch <= leader_epoch);
     let batches = &batches[..known.count()];
     let Some(first) = batches.first().map(ClosedBatch::header) else { return Ok(()) };
     let LogOffsets { start, end, .. } = log.offsets();
-    // After DeleteRecords the leader's log may start within a batch.
-    if start == end && (0..end).contains(&first.base_offset) && first.next_offset() > end {
+    // After DeleteRecords the leader's log may start within a batch. What this log has before it is deleted anyway.
+    if start.max(leader_start) >= end && (0..end).contains(&first.base_offset) && first.next_offset() > end {
         log.truncate_fully(first.base_offset)?;
     }
     log.append(batches)

@@ -53,6 +53,10 @@ impl PartitionLog {
             // What follows was flushed and stays, even if this segment turns out to be damaged.
             self.recover_one(index)?;
             self.segments[index].replace_indexes()?;
+            if self.segments.len() <= last {
+                // But a replica ends here.
+                return Ok(());
+            }
         }
         if !shutdown.is_clean || unsound.contains(&last) {
             return self.recover(from, unsound);
@@ -115,11 +119,10 @@ impl PartitionLog {
         if self.end_offset < self.recovery_point {
             self.report_missing()?;
         }
-        if self.is_replica {
-            self.end_before_first_hole()?;
-        }
         if self.epochs.is_damaged() {
             self.find_epochs()?;
+        } else if self.is_replica {
+            self.find_earlier_epochs()?;
         }
         // An epoch that begins at the end had a leader that clients know, and no records.
         self.epochs.truncate_from_end(self.end_offset.saturating_add(1));
@@ -131,9 +134,15 @@ impl PartitionLog {
 
     /// Reads the leader epochs from all batches.
     fn find_epochs(&mut self) -> Result<(), LogError> {
+        self.stored_epoch = self.read_epochs(i64::MAX)?.map(|last| last.saturating_add(UNRECORDED_EPOCHS));
+        Ok(())
+    }
+
+    /// Replaces the leader epochs by those of the batches before `to`. Returns the newest.
+    pub(super) fn read_epochs(&mut self, to: i64) -> Result<Option<i32>, LogError> {
         self.epochs.clear();
         let mut found: Vec<BatchHeader> = Vec::new();
-        self.walk(self.start_offset, i64::MAX, &mut |header, _| {
+        self.walk(self.start_offset, to, &mut |header, _| {
             let is_new =
                 found.last().is_none_or(|last| header.partition_leader_epoch > last.partition_leader_epoch);
             if is_new {
@@ -142,8 +151,6 @@ impl PartitionLog {
             Ok(())
         })?;
         found.iter().for_each(|header| note_epoch(&mut self.epochs, header));
-        self.stored_epoch =
-            found.last().map(|last| last.partition_leader_epoch.saturating_add(UNRECORDED_EPOCHS));
-        Ok(())
+        Ok(found.last().map(|last| last.partition_leader_epoch))
     }
 }

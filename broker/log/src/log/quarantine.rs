@@ -131,20 +131,6 @@ impl PartitionLog {
         self.remove_files(segment)
     }
 
-    /// Copies the batches of a segment from `from` on, before they are truncated.
-    pub(super) fn quarantine_from(&mut self, index: usize, from: i64) -> Result<(), LogError> {
-        let segment = &self.segments[index];
-        let Some(position) = segment.locate(from)?.map(|batch| batch.position) else { return Ok(()) };
-        let quarantine = self.copy_to_quarantine(index, position..segment.size(), from)?;
-        self.damages.push(Damage::Quarantined {
-            path: segment.path().to_owned(),
-            position,
-            from,
-            quarantine,
-        });
-        Ok(())
-    }
-
     /// Continues after flushed records that are lost: a new record with an old offset would be skipped by groups that
     /// committed a later one. A replica fetches them again instead.
     pub(super) fn report_missing(&mut self) -> Result<(), LogError> {
@@ -169,7 +155,12 @@ impl PartitionLog {
     }
 
     /// Copies bytes of a segment into a file next to the log, flushed.
-    fn copy_to_quarantine(&self, index: usize, bytes: Range<u64>, offset: i64) -> Result<PathBuf, LogError> {
+    pub(super) fn copy_to_quarantine(
+        &self,
+        index: usize,
+        bytes: Range<u64>,
+        offset: i64,
+    ) -> Result<PathBuf, LogError> {
         let quarantine = self.unused_name(offset)?;
         let to = self.store.open_to_write(&quarantine).at("open", &quarantine, 0)?;
         self.copy(index, bytes, to.as_ref(), (&quarantine, 0))?;
@@ -199,7 +190,7 @@ impl PartitionLog {
     }
 
     /// An earlier start reported what is missing from `offset` on. A replica may have fetched and lost it again since.
-    fn was_quarantined(&self, offset: i64) -> Result<bool, LogError> {
+    pub(super) fn was_quarantined(&self, offset: i64) -> Result<bool, LogError> {
         if self.is_replica && offset >= self.recovery_point {
             return Ok(false);
         }

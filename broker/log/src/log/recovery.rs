@@ -1,5 +1,5 @@
 //! Recovery: the segments after the recovery point are read whole (`LogLoader.recoverLog`). Where Kafka ends the log at the
-//! first damage, all whole batches after it stay.
+//! first damage, all whole batches after it stay, unless the log is a replica.
 
 use strait_wire::batch::{BatchHeader, ClosedBatch, control_record};
 
@@ -38,6 +38,11 @@ impl PartitionLog {
         let has_gaps = self.config.cleanup_policy.compact;
         let mut replayed = self.replay_segment(index, has_gaps)?;
         self.report_repaired(index, &replayed.repaired);
+        if self.is_replica
+            && let Some(loss) = self.first_loss(index, &replayed)?
+        {
+            return self.end_before_loss(index, loss).map(|()| true);
+        }
         if let Some(hole) = replayed.holes.first() {
             self.ensure_may_cut(self.segments[index].path(), hole.bytes.start)?;
             if index + 1 == self.segments.len() {
@@ -52,7 +57,7 @@ impl PartitionLog {
         self.end_segment(index, replayed.rest.as_ref())
     }
 
-    fn replay_segment(&mut self, index: usize, has_gaps: bool) -> Result<Replayed, LogError> {
+    pub(super) fn replay_segment(&mut self, index: usize, has_gaps: bool) -> Result<Replayed, LogError> {
         let base_offset = self.segments[index].base_offset();
         let mut open = self.open_transactions_at(base_offset)?;
         let next = self.segments.get(index + 1);
@@ -77,10 +82,10 @@ impl PartitionLog {
         self.segments.get(index + 1).map(Segment::base_offset)
     }
 
-    /// Removes the segments after `index`.
+    /// Removes the segments after `index`, the newest first.
     pub(super) fn end_after(&mut self, index: usize) -> Result<(), LogError> {
         let removed = self.segments.split_off(index + 1);
-        removed.iter().try_for_each(|segment| self.quarantine_segment(segment))?;
+        removed.iter().rev().try_for_each(|segment| self.quarantine_segment(segment))?;
         self.sync_names()
     }
 

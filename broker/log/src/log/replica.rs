@@ -5,7 +5,8 @@ use strait_wire::batch::ClosedBatch;
 
 use super::{AppendInfo, PartitionLog, PlacedBatch};
 use crate::damage::Damage;
-use crate::error::LogError;
+use crate::error::{At, LogError};
+use crate::segment::{Replayed, Segment};
 
 impl PartitionLog {
     /// Sets the high watermark of a replica, within the bounds of the log.
@@ -48,18 +49,67 @@ impl PartitionLog {
         if self.is_replica && is_unchecked { self.flush() } else { Ok(()) }
     }
 
-    /// Ends a recovered log before the first record that it lost. What follows is moved to quarantine files.
-    pub(super) fn end_before_first_hole(&mut self) -> Result<(), LogError> {
-        let holes = self.damages.iter().filter_map(|damage| match *damage {
-            Damage::Unreadable { from, to, .. } | Damage::Missing { from, to, .. } => {
-                (to > self.start_offset && to > from).then_some(from)
+    /// Position and offset of the first record that a recovered segment has lost. The torn end of the last write is none.
+    pub(super) fn first_loss(
+        &self,
+        index: usize,
+        replayed: &Replayed,
+    ) -> Result<Option<(u64, i64)>, LogError> {
+        if let Some(hole) = replayed.holes.first() {
+            return Ok(Some((hole.bytes.start, hole.offsets.start)));
+        }
+        let (end, damage) = (replayed.end_offset, replayed.rest.as_ref().filter(|rest| !rest.is_zeros));
+        let is_lost = match self.next_base(index) {
+            Some(next) if next <= end => false,
+            Some(_) => {
+                damage.is_some() || !(self.config.cleanup_policy.compact || self.was_quarantined(end)?)
             }
-            Damage::Repaired { .. } | Damage::Quarantined { .. } => None,
-        });
-        let Some(hole) = holes.min().filter(|hole| *hole < self.end_offset) else { return Ok(()) };
-        let index = self.segment_of(hole);
+            None => damage.is_some_and(|damage| damage.damaged_to.is_some()),
+        };
+        Ok(is_lost.then_some((self.segments[index].size(), end)))
+    }
+
+    /// Ends the log at a position of a segment. What follows goes to quarantine files, and the damage last: a start that
+    /// is interrupted finds it again.
+    pub(super) fn end_before_loss(
+        &mut self,
+        index: usize,
+        (position, from): (u64, i64),
+    ) -> Result<(), LogError> {
+        let path = self.segments[index].path().to_owned();
+        let to = self.next_base(index).unwrap_or(from);
         self.end_after(index)?;
-        self.quarantine_from(index, hole)?;
-        if hole < self.start_offset { self.truncate_fully(self.start_offset) } else { self.truncate_to(hole) }
+        let file = self.store.open_to_write(&path).at("open", &path, 0)?;
+        let length = file.length().at("look at", &path, 0)?;
+        if position < length {
+            let quarantine = self.copy_to_quarantine(index, position..length, from)?;
+            file.truncate(position).and_then(|()| file.sync()).at("truncate", &path, position)?;
+            self.damages.push(Damage::Quarantined { path, position, from, quarantine });
+        } else {
+            self.damages.push(Damage::Missing { path, position, from, to });
+        }
+        self.lower_recovery_point(from);
+        self.epochs.truncate_from_end(from);
+        self.end_offset = self.replay_segment(index, true)?.end_offset;
+        Ok(())
+    }
+
+    /// Reads the epochs of records before the first known one. They were deleted, but the new start was not yet in the
+    /// checkpoint.
+    pub(super) fn find_earlier_epochs(&mut self) -> Result<(), LogError> {
+        let Some(known_from) = self.epochs.start_offset().filter(|first| *first > self.start_offset) else {
+            return Ok(());
+        };
+        let known: Vec<_> = self.epochs.newest_first().collect();
+        self.read_epochs(known_from)?;
+        known.iter().rev().for_each(|known| self.epochs.assign(known.epoch, known.start_offset));
+        Ok(())
+    }
+
+    /// Removes all files of records and producers, the newest first, so that a crash leaves a log without a hole.
+    pub(super) fn remove_from_the_end(&mut self) -> Result<(), LogError> {
+        self.remove_snapshots(|_| true)?;
+        let files: Vec<_> = self.segments.iter().rev().flat_map(Segment::files).collect();
+        self.discard(&files)
     }
 }

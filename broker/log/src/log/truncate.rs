@@ -48,6 +48,9 @@ impl PartitionLog {
         self.recent_batches.clear();
         self.read_positions.clear();
         self.truncations += 1;
+        if self.is_replica {
+            self.remove_from_the_end()?;
+        }
         let segment = Segment::create(self.store.clone(), &self.folder, start_offset, self.now_ms)?;
         let removed = std::mem::replace(&mut self.segments, vec![segment]);
         self.note_new_names();
