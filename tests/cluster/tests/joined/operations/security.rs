@@ -1,0 +1,78 @@
+//! A cluster with mutual TLS to its controller, SASL over TLS between brokers, and ACLs. Its controller balances leaders.
+
+use anyhow::{Result, ensure};
+use strait_cluster_tests::admin;
+use strait_cluster_tests::mixed::{Layout, MixedCluster};
+use strait_cluster_tests::secured::{Files, STORE_PASSWORD};
+use strait_cluster_tests::world::World;
+use strait_wire::message::describe_client_quotas::DescribeClientQuotasRequest;
+use strait_wire::message::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
+
+use super::partitions::{self, call, eventually};
+use super::{STRAIT, rounds};
+use crate::load::numbers;
+
+const BROKER: &[&str] = &[
+    "listeners=PLAINTEXT://127.0.0.1:{port},INNER://127.0.0.1:0",
+    "inter.broker.listener.name=INNER",
+    "sasl.enabled.mechanisms=PLAIN",
+    "sasl.mechanism.inter.broker.protocol=PLAIN",
+    "listener.name.inner.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+     username=\"broker\" password=\"secret\" user_broker=\"secret\";",
+];
+
+fn start(files: &Files) -> Result<MixedCluster> {
+    let properties = format!(
+        "controller.listener.names=CONTROLLER listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INNER:SASL_SSL,CONTROLLER:SSL \
+         ssl.keystore.location={} ssl.keystore.password={STORE_PASSWORD} ssl.client.auth=required \
+         ssl.truststore.location={} ssl.truststore.password={STORE_PASSWORD} \
+         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
+         super.users=User:broker;User:CN=broker leader.imbalance.check.interval.seconds=2",
+        files.path("broker.jks"),
+        files.path("trust.jks"),
+    );
+    let properties: Vec<_> = properties.split_whitespace().collect();
+    let mut cluster =
+        MixedCluster::start(Layout { brokers: &[BROKER], properties: &properties, ..Layout::default() })?;
+    cluster.add_strait(STRAIT, &[BROKER, &["cordoned.log.dirs=*"]].concat())?;
+    Ok(cluster)
+}
+
+#[test]
+fn strait_joins_a_secured_cluster() -> Result<()> {
+    let Some(world) = (rounds() > 0).then(|| World::enter("joined")).flatten() else { return Ok(()) };
+    let cluster = start(&Files::make(world.folder())?)?;
+    let strait = cluster.broker(STRAIT);
+    admin::create(strait, "placed", 4, &[])?;
+    partitions::wait_for(strait, "a cordoned broker gets nothing", &["placed"], |one| {
+        one.replica_nodes == [1]
+    })?;
+    cluster.tools(&[
+        "kafka.admin.ConfigCommand --alter --broker 3 --add-config cordoned.log.dirs=",
+        "kafka.admin.ConfigCommand --alter --user alice --add-config producer_byte_rate=1000",
+        "kafka.admin.ConfigCommand --alter --user alice --add-config SCRAM-SHA-256=[password=secret]",
+        "AclCommand --add --deny-principal User:ANONYMOUS --operation All --topic placed",
+        "AclCommand --add --allow-principal User:ANONYMOUS --operation Describe --operation DescribeConfigs --operation Alter --cluster",
+    ])?;
+    eventually("Strait has the ACL, the quota and the user", || {
+        ensure!(partitions::metadata(strait)?.topics.is_empty());
+        ensure!(
+            call(strait, &DescribeClientQuotasRequest::default())?.entries.is_some_and(|all| all.len() == 1)
+        );
+        ensure!(call(strait, &DescribeUserScramCredentialsRequest::default())?.results.len() == 1);
+        Ok(())
+    })?;
+    // The controller sees the client's principal, not the broker's.
+    let refusal = admin::delete(strait, "placed").map_err(|error| error.to_string());
+    ensure!(refusal.as_ref().is_err_and(|error| error.contains("TopicAuthorizationFailed")), "{refusal:?}");
+    partitions::create(&cluster, "secured", 2, &[1, STRAIT])?;
+    let mut producer = numbers::start(&cluster.addresses(), "secured", 2);
+    for leader in [STRAIT, 1] {
+        partitions::prefer(&cluster, &["secured"], leader)?;
+        partitions::wait_for(strait, "the controller's timer elects", &["secured"], |one| {
+            one.leader_id == leader
+        })?;
+        producer.reach(producer.done() + 100)?;
+    }
+    producer.stop()?.check(&cluster.addresses(), "secured")
+}
