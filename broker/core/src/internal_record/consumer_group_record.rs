@@ -25,6 +25,10 @@ const CURRENT_KIND: i16 = 8;
 const REGEX_KIND: i16 = 16;
 /// All these values have one version.
 const VERSION: i16 = 0;
+/// The tagged fields of a member that is not classic, as Kafka writes them: one, with tag 0 and one byte, which says null.
+/// Without the field Kafka reads empty classic metadata.
+const NOT_CLASSIC: &[u8] = &[1, 0, 1, 0];
+const NO_TAGS: &[u8] = &[0];
 
 /// A record of a consumer group.
 #[derive(Clone, Debug, PartialEq)]
@@ -76,7 +80,29 @@ fn record<K: Message, V: Message>(
     Ok(EncodedRecord { key: encode(kind, 0, key)?, value })
 }
 
+fn replace_tags(value: &[u8], from: &[u8], to: &[u8]) -> Option<Bytes> {
+    Some([value.strip_suffix(from)?, to].concat().into())
+}
+
+fn decode_member(value: Option<&Bytes>) -> Result<Option<MemberValue>, RecordDecodeError> {
+    decode_value(value).or_else(|error| {
+        let untagged = value.and_then(|value| replace_tags(value, NOT_CLASSIC, NO_TAGS));
+        decode_value(Some(&untagged.ok_or(error)?))
+    })
+}
+
 impl ConsumerGroupRecord {
+    pub(super) fn encode_for_cluster(&self) -> Result<EncodedRecord, EncodeError> {
+        let mut record = self.encode()?;
+        if let ConsumerGroupChange::Member { value: Some(member), .. } = &self.change
+            && member.classic_member_metadata.is_none()
+        {
+            record.value =
+                record.value.map(|value| replace_tags(&value, NO_TAGS, NOT_CLASSIC).unwrap_or(value));
+        }
+        Ok(record)
+    }
+
     pub(super) fn encode(&self) -> Result<EncodedRecord, EncodeError> {
         let group_id = self.group.clone();
         match &self.change {
@@ -120,7 +146,7 @@ impl ConsumerGroupRecord {
             }
             MEMBER_KIND => {
                 let MemberKey { group_id, member_id: member } = decode_key(key)?;
-                (group_id, ConsumerGroupChange::Member { member, value: decode_value(value)? })
+                (group_id, ConsumerGroupChange::Member { member, value: decode_member(value)? })
             }
             TARGET_EPOCH_KIND => {
                 let TargetEpochKey { group_id } = decode_key(key)?;
@@ -141,5 +167,24 @@ impl ConsumerGroupRecord {
             _ => return Ok(None),
         };
         Ok(Some(Self { group, change }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// From the log of a Kafka 4.3.1 coordinator.
+    const MEMBER: &[u8] =
+        b"\0\0\0\0\x0dstrait-tests\x0b/127.0.0.1\x02\x0ahand-over\x01\0\x04\x93\xe0\0\x01\0\x01\0";
+
+    #[test]
+    fn a_member_that_is_not_classic_has_the_bytes_of_kafka() {
+        let value = decode_member(Some(&Bytes::from_static(MEMBER))).unwrap();
+        assert_eq!(value.as_ref().unwrap().classic_member_metadata, None);
+        let change = ConsumerGroupChange::Member { member: "m".to_owned(), value: value.clone() };
+        let record = ConsumerGroupRecord { group: "g".to_owned(), change };
+        assert_eq!(record.encode_for_cluster().unwrap().value.unwrap(), MEMBER);
+        assert_eq!(decode_member(record.encode().unwrap().value.as_ref()).unwrap(), value);
     }
 }

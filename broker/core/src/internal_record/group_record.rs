@@ -56,6 +56,18 @@ impl GroupRecord {
         }
     }
 
+    /// The same for a log that Kafka's coordinators load too, with a null field that they need and that earlier releases of
+    /// Strait can't read.
+    ///
+    /// # Errors
+    /// As [`Self::encode`].
+    pub fn encode_for_cluster(&self) -> Result<EncodedRecord, EncodeError> {
+        match self {
+            Self::Consumer(record) => record.encode_for_cluster(),
+            Self::Group { .. } | Self::Offset { .. } => self.encode(),
+        }
+    }
+
     /// Reads a record. `None` for kinds that are not known here: Kafka passes over them too.
     ///
     /// # Errors

@@ -18,6 +18,7 @@ use super::cluster_keys::{
 use super::definition::{TextKey, TypedKey};
 use super::listener_keys::{SASL_JAAS_CONFIG, SSL_KEYSTORE_KEY, SSL_TRUSTSTORE_CERTIFICATES};
 use super::listeners::{Protocol, endpoint, parts};
+use super::replica_keys::{RACK_AWARE_SELECTOR, REPLICA_FETCH_WAIT_MAX_MS, REPLICA_SELECTOR_CLASS};
 use super::{IdentitySource, SettingError, Settings, TrustSource, jaas};
 
 impl Settings {
@@ -42,8 +43,21 @@ impl Settings {
             }
         }
         self.check_cordoned()?;
+        self.check_replication()?;
         self.check_advertised()?;
         self.broker_client().and(self.controller_client()).map(drop)
+    }
+
+    fn check_replication(&self) -> Result<(), SettingError> {
+        if !["", RACK_AWARE_SELECTOR].contains(&self.text(REPLICA_SELECTOR_CLASS)) {
+            return Err(
+                self.refused(REPLICA_SELECTOR_CLASS, &format!("must be empty or {RACK_AWARE_SELECTOR}"))
+            );
+        }
+        if self.number(REPLICA_FETCH_WAIT_MAX_MS) >= self.number(REQUEST_TIMEOUT_MS) {
+            return Err(self.refused(REPLICA_FETCH_WAIT_MAX_MS, "must be less than request.timeout.ms"));
+        }
+        Ok(())
     }
 
     /// Other brokers give the registered addresses to clients, so each listener needs one.
@@ -207,6 +221,8 @@ mod tests {
             ("node.id=7\ninter.broker.listener.name=IN", "inter.broker.listener.name"),
             ("node.id=7\ncordoned.log.dirs=other", "cordoned.log.dirs"),
             ("node.id=7\nlisteners=PLAINTEXT://:9092", "advertised.listeners"),
+            ("node.id=7\nreplica.selector.class=Own", "replica.selector.class"),
+            ("node.id=7\nrequest.timeout.ms=500", "replica.fetch.wait.max.ms"),
             (SASL, "sasl.mechanism.inter.broker.protocol"),
             (&format!("{SASL}\nsasl.mechanism.inter.broker.protocol=PLAIN"), "sasl.jaas.config"),
         ] {

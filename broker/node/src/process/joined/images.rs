@@ -1,7 +1,7 @@
 //! Puts each new image of the cluster's metadata in force, and has the coordinators follow.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use strait_broker_core::lifecycle::Progress;
 use strait_broker_core::metadata::{ClusterImage, ImageChanges};
@@ -68,12 +68,18 @@ impl Publisher {
 
 /// Loads and unloads coordinators after each image, in a task of its own: a long log must not delay the next image.
 pub(super) async fn load_coordinators(node: Arc<Node>, mut progress: watch::Receiver<Progress>) -> Reason {
+    let mut retry_at = Instant::now();
     while progress.changed().await.is_ok() {
-        blocking(|| {
-            node.follow_coordinated_topics();
-            node.groups.shards().iter().for_each(|shard| shard.read_if_lost());
-            node.transactions.shards().iter().for_each(|shard| shard.read_if_lost());
-        });
+        blocking(|| node.follow_coordinated_topics());
+        let began = Instant::now();
+        if began >= retry_at {
+            blocking(|| {
+                node.groups.shards().iter().for_each(|shard| shard.read_if_lost());
+                node.transactions.shards().iter().for_each(|shard| shard.read_if_lost());
+            });
+            // A shard whose writes keep failing is read again for a tenth of the time at most.
+            retry_at = began + began.elapsed() * 10;
+        }
     }
     Reason::TaskEnded
 }

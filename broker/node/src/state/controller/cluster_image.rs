@@ -33,9 +33,10 @@ impl Controller {
     pub(crate) fn apply_image(&self, update: ImageUpdate<'_>) -> Result<Vec<PathBuf>, ChangeError> {
         self.apply_access(update);
         self.apply_configs(update);
-        let mut removed = Vec::new();
+        let (mut removed, mut stored) = (Vec::new(), HashSet::new());
         if update.is_first {
             self.rename_unassigned(update.image)?;
+            stored.extend(self.folder.partitions()?);
             removed = self.folder.deleted_partitions()?;
         }
         for topic in update.changes.deleted_topics.iter().filter_map(|topic| self.topics.by_id(topic.id)) {
@@ -44,7 +45,9 @@ impl Controller {
                 removed.extend(remove_replica(partition, update.replication)?);
             }
         }
-        for applied in threads::each(&update.changes.topics, |change| self.apply_topic(change, update)) {
+        for applied in
+            threads::each(&update.changes.topics, |change| self.apply_topic(change, update, &stored))
+        {
             removed.extend(applied?);
         }
         // Checkpoints of a removed replica must not count for a later one of its name.
@@ -121,6 +124,7 @@ impl Controller {
         &self,
         change: &TopicChange,
         update: ImageUpdate<'_>,
+        stored: &HashSet<(String, i32)>,
     ) -> Result<Vec<PathBuf>, ChangeError> {
         let (id, name, registered) = (change.topic.id, &change.topic.name, &change.topic.partitions);
         let before = self.topics.by_id(id);
@@ -134,16 +138,18 @@ impl Controller {
         }
         let configs = topic_configs(update.image, name);
         let topic = OpenedTopic { name, id, rules: &self.rules(&configs) };
+        // Checkpoints count only for a folder that was there at the start.
+        let is_new = |index| !stored.contains(&(name.clone(), index));
         let indexes: Vec<i32> = (0..).take(registered.len()).collect();
         let partitions = threads::each(&indexes, |&index| match known(index) {
             Some(partition) if !moved.contains(&index) => Ok(Arc::clone(partition)),
             _ if is_here(index) => {
-                self.open_replica(topic, index, !update.is_first, update.replication).map(Arc::new)
+                self.open_replica(topic, index, is_new(index), update.replication).map(Arc::new)
             }
             _ => Ok(Arc::new(Partition::elsewhere(name, index, topic.rules))),
         });
         let partitions = partitions.into_iter().collect::<Result<_, _>>()?;
-        if !update.is_first && moved.iter().any(|index| is_here(*index)) {
+        if moved.iter().any(|index| is_here(*index) && is_new(*index)) {
             self.folder.sync()?;
         }
         self.topics.put(Topic { id, name: name.clone(), partitions, configs });

@@ -172,7 +172,12 @@ impl GroupShard {
     }
 
     fn write(&self, records: &[GroupRecord], stamp: Stamp) -> Result<(), InternalWriteError> {
-        internal_log::write(&self.leadership, records.iter().map(GroupRecord::encode), stamp)
+        let encode = if self.leadership.is_replicated() {
+            GroupRecord::encode_for_cluster
+        } else {
+            GroupRecord::encode
+        };
+        internal_log::write(&self.leadership, records.iter().map(encode), stamp)
     }
 
     /// Ends a transaction that committed offsets here: the marker is written, then the offsets count.

@@ -105,16 +105,7 @@ impl Partition {
     }
 
     /// Adds a batch as one with `acks=all`, wakes waiting fetches, and flushes where that is due.
-    pub(crate) fn append_flushed(
-        &self,
-        batch: &ClosedBatch,
-        append: Append,
-        now_ms: i64,
-    ) -> Result<Appended, AppendError> {
-        self.append_in_epoch(batch, append, None, now_ms)
-    }
-
-    /// The same, but only in this leader epoch.
+    /// With an epoch, only while this broker leads in it.
     pub(crate) fn append_in_epoch(
         &self,
         batch: &ClosedBatch,

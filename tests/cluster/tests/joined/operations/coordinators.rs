@@ -1,12 +1,16 @@
 //! Groups and transactions whose coordinator changes between Strait and Kafka.
 
+use std::collections::BTreeSet;
 use std::thread;
 
 use anyhow::{Result, anyhow, ensure};
 use rdkafka::producer::{BaseRecord, Producer};
 use strait_cluster_tests::kafka::Kafka;
+use strait_cluster_tests::mixed::MixedCluster;
 use strait_cluster_tests::{admin, reader, topic};
+use strait_wire::message::delete_groups::DeleteGroupsRequest;
 use strait_wire::message::describe_transactions::DescribeTransactionsRequest;
+use strait_wire::message::list_groups::ListGroupsRequest;
 
 use super::partitions::{self, INTERNAL, call, eventually};
 use super::workload::Workload;
@@ -16,9 +20,10 @@ use crate::load::transactional_copy::{Transactional, producer};
 
 /// Each reads the other's records: no member loses its partitions, and no transaction fails.
 pub(super) fn move_under_load(run: &mut Run) -> Result<()> {
+    partitions::lead(&run.cluster, &INTERNAL, STRAIT)?;
     let mut load = Workload::start(run, "coordinators")?;
     for _ in 0..run.rounds {
-        for id in [STRAIT, 1, STRAIT, 2] {
+        for id in [1, STRAIT, 2, STRAIT] {
             for topic in INTERNAL {
                 partitions::lead(&run.cluster, &[topic], id)?;
                 load.advance()?;
@@ -28,7 +33,28 @@ pub(super) fn move_under_load(run: &mut Run) -> Result<()> {
     let outcome = load.finish(&run.cluster)?;
     ensure!(outcome.revocations.iter().all(|count| *count == 0), "members have lost their partitions");
     ensure!(outcome.transactions.failed.is_empty(), "transactions have failed");
-    Ok(())
+    delete_groups(&run.cluster)
+}
+
+/// Kafka loads the tombstones that Strait has written.
+fn delete_groups(cluster: &MixedCluster) -> Result<()> {
+    let deleted = ["coordinators-classic", "coordinators-consumer", "coordinators-copy"];
+    let request = DeleteGroupsRequest { groups_names: deleted.map(str::to_owned).into() };
+    let response = call(cluster.broker(STRAIT), &request)?;
+    ensure!(response.results.iter().all(|result| result.error_code == 0), "{response:?}");
+    let listed = |id| -> Result<BTreeSet<String>> {
+        Ok(call(cluster.broker(id), &ListGroupsRequest::default())?
+            .groups
+            .into_iter()
+            .map(|group| group.group_id)
+            .collect())
+    };
+    let left = listed(STRAIT)?;
+    partitions::lead(cluster, &INTERNAL, 1)?;
+    eventually("Kafka has the same groups", || {
+        ensure!(listed(1)? == left);
+        Ok(())
+    })
 }
 
 /// A commit is decided while its partition has no leader. The next coordinator writes the marker, and fences the producer.
