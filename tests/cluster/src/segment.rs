@@ -75,7 +75,8 @@ pub fn batches(kafka: &Kafka, topic: &str, partition: i32) -> Result<Vec<Batch>>
     Ok(batches)
 }
 
-fn segments(folder: &Path) -> Result<Vec<PathBuf>> {
+/// The files of records in the folder of a partition, in order.
+pub fn segments(folder: &Path) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(folder).with_context(|| folder.display().to_string())?;
     let mut paths: Vec<PathBuf> =
         entries.map(|entry| entry.map(|entry| entry.path())).collect::<Result<_, _>>()?;

@@ -4,3 +4,5 @@
 mod load;
 // Restarts, reassignments and coordinators that move.
 mod operations;
+// Leaders and followers.
+mod replication;
