@@ -7,6 +7,7 @@ use strait_broker_core::topic_config::{ConfigDefinition, definitions};
 use super::cluster_keys::CLUSTER_KEYS;
 use super::definition::find;
 use super::listener_keys::{LISTENER_KEYS, plain_name};
+use super::replica_keys::REPLICA_KEYS;
 use super::unused_keys::UNUSED_KEYS;
 
 /// Besides those that give topics their defaults.
@@ -101,8 +102,9 @@ pub(crate) enum Reach {
 pub(crate) fn reach(name: &str) -> Option<Reach> {
     if let Some(plain) = plain_name(name) {
         let is_fixed = find(LISTENER_KEYS, plain).is_some() && !STORES.contains(&plain);
-        let is_known =
-            [LISTENER_KEYS, CLUSTER_KEYS, UNUSED_KEYS].iter().any(|keys| find(keys, plain).is_some());
+        let is_known = [LISTENER_KEYS, CLUSTER_KEYS, REPLICA_KEYS, UNUSED_KEYS]
+            .iter()
+            .any(|keys| find(keys, plain).is_some());
         return match OF_LISTENERS.contains(&plain) {
             true => Some(Reach::Cluster),
             false => (is_known && !is_fixed).then_some(Reach::Broker),

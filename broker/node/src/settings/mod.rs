@@ -152,7 +152,9 @@ impl Settings {
     /// # Errors
     /// A value that the key does not allow.
     pub fn set(&mut self, key: &str, value: &str) -> Result<bool, SettingError> {
-        let is_used = |known: &Key| self.join.is_some() && CLUSTER_KEYS.contains(known);
+        let is_used = |known: &Key| {
+            self.join.is_some() && (CLUSTER_KEYS.contains(known) || REPLICA_KEYS.contains(known))
+        };
         let is_unused = unused_key(key).is_some_and(|known| !is_used(known));
         // What has no effect may have any value, but for what could be set while the broker runs too.
         let is_free = is_unused && (reach(key).is_none() || listener_keys::plain_name(key).is_some());
@@ -318,16 +320,13 @@ pub(crate) fn key_of_listener(name: &str) -> Option<&'static Key> {
 /// A key without effect on a single node, also after the name of a listener.
 fn unused_key(name: &str) -> Option<&'static Key> {
     let name = listener_keys::without_mechanism(listener_keys::plain_name(name).unwrap_or(name));
-    find(UNUSED_KEYS, name).or_else(|| find(CLUSTER_KEYS, name))
+    [UNUSED_KEYS, CLUSTER_KEYS, REPLICA_KEYS].into_iter().find_map(|keys| find(keys, name))
 }
 
 /// The broker's key of this name, also after the name of a mechanism.
 fn broker_key(name: &str) -> Option<&'static Key> {
     let of_mechanism = || find(LISTENER_KEYS, listener_keys::without_mechanism(name));
-    find(BROKER_KEYS, name)
-        .or_else(|| find(REPLICA_KEYS, name))
-        .or_else(of_mechanism)
-        .or_else(|| unused_key(name))
+    find(BROKER_KEYS, name).or_else(of_mechanism).or_else(|| unused_key(name))
 }
 
 /// Shows no password.
