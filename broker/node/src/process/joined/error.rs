@@ -42,6 +42,8 @@ pub(super) enum Reason {
     /// As Kafka with its only log directory, the broker stops, so that others lead.
     #[error("the data folder has failed: {0}")]
     Storage(#[from] ChangeError),
+    #[error("a log can't be written, so other brokers lead now: {0}")]
+    Write(String),
     #[error(transparent)]
     NoRandomness(#[from] NoRandomnessError),
     #[error("the thread for heartbeats can't be started: {0}")]

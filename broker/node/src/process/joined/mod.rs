@@ -97,7 +97,7 @@ impl Membership {
         let ended = tokio::select! {
             Some(ended) = self.tasks.join_next() => ended.ok(),
             Some(ended) = self.heartbeats.join_next() => ended.ok().and_then(Result::err),
-            else => None,
+            error = self.replication.write_failed() => Some(Reason::Write(error)),
         };
         ended.unwrap_or(Reason::TaskEnded).into()
     }

@@ -11,6 +11,7 @@ use strait_wire::error_code::ErrorCode;
 
 use super::flush::FlushError;
 use super::producers::{index_aborted, keep_snapshot};
+use super::replica::report_write_failure;
 use super::{Absent, LogEnd, Partition, State};
 
 /// Where a batch is.
@@ -154,7 +155,9 @@ impl State {
         let batch = marker_batch(&marker)?;
         let header = assigned_header(&batch, marker.offset, leader_epoch);
         let placed = assign_offset(&batch, marker.offset, leader_epoch);
-        let info = log.append(&[placed.head, placed.payload], &header, now_ms)?;
+        let info = log
+            .append(&[placed.head, placed.payload], &header, now_ms)
+            .inspect_err(|error| report_write_failure(self.replicated.as_deref(), error))?;
         if let Some(rolled_at) = info.rolled_at {
             keep_snapshot(log, &self.producers, rolled_at);
         }
@@ -207,7 +210,9 @@ impl State {
         });
         let slices: Vec<_> = slices.collect();
         let placed = headers.iter().zip(&slices).map(|(header, slices)| PlacedBatch { header, slices });
-        let infos = log.append_run(&placed.collect::<Vec<_>>(), now_ms)?;
+        let infos = log
+            .append_run(&placed.collect::<Vec<_>>(), now_ms)
+            .inspect_err(|error| report_write_failure(self.replicated.as_deref(), error))?;
         if let Some(rolled_at) = infos.iter().find_map(|info| info.rolled_at) {
             keep_snapshot(log, &self.producers, rolled_at);
         }

@@ -32,12 +32,11 @@ pub(crate) use append::AppendError;
 pub(crate) use flush::FlushError;
 pub(crate) use open::{Budgets, OpenError, Opening};
 pub(crate) use read::{PartitionRead, ReadError};
-pub(crate) use replica::{SharedBrokers, Throttling};
+pub(crate) use replica::{Replicated, SharedBrokers, Throttling, WriteFailure};
 pub(crate) use strait_broker_core::replica::LogEnd;
 pub(crate) use waiters::{Waiter, Waiting};
 
 use crate::state::counters::PartitionTraffic;
-use replica::Replicated;
 use waiters::Waiters;
 
 /// Which records a reader may see.

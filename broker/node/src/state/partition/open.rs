@@ -5,12 +5,11 @@ use std::sync::atomic::AtomicI32;
 use std::sync::{Arc, RwLock};
 
 use strait_broker_core::producer_state::Producers;
-use strait_broker_core::replica::Replica;
 use strait_broker_log::{Budget, DataFolder, LogError, PartitionLog, ReadBuffers, Recovered};
 use strait_wire::ids::Uuid;
 
 use super::producers::{Recovery, write_snapshot};
-use super::replica::{Replicated, SharedBrokers};
+use super::replica::Replicated;
 use super::waiters::Waiters;
 use super::{Absent, Partition, State};
 use crate::settings::TopicRules;
@@ -75,15 +74,14 @@ impl Partition {
     pub(crate) fn open_replica(
         folder: &DataFolder,
         opening: Opening<'_>,
-        replica: Replica,
-        brokers: Arc<dyn SharedBrokers>,
+        replicated: Replicated,
     ) -> Result<Self, OpenError> {
         let Opening { topic, topic_id, index, rules, now_ms, is_new, .. } = opening;
         let mut log = folder.open_replica_log((topic, index), rules.log.clone(), is_new, now_ms)?;
         let mut recovery = Recovery::new(now_ms, opening.producer_expiration_ms);
         log.replay(&mut |recovered| recovery.observe(recovered))?;
         let mut state = State::opened(folder, opening, log, recovery)?;
-        state.replicated.insert(Box::new(Replicated::new(replica, brokers))).set_rules(index, rules);
+        state.replicated.insert(Box::new(replicated)).set_rules(index, rules);
         Ok(Self::new((topic, index), topic_id, -1, state))
     }
 

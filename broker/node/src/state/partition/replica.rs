@@ -10,6 +10,7 @@ use strait_broker_core::replica::{
 };
 use strait_broker_log::LogError;
 use strait_wire::error_code::ErrorCode;
+use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use super::replica_log::LocalLog;
@@ -23,11 +24,15 @@ pub(crate) trait SharedBrokers: Brokers + std::fmt::Debug + Send + Sync {}
 
 impl<T: Brokers + std::fmt::Debug + Send + Sync> SharedBrokers for T {}
 
+/// Why a leader can't write its log, for all partitions.
+pub(crate) type WriteFailure = watch::Sender<String>;
+
 /// What a partition has in a cluster only.
 #[derive(Debug)]
-pub(super) struct Replicated {
+pub(crate) struct Replicated {
     pub(super) replica: Replica,
     brokers: Arc<dyn SharedBrokers>,
+    write_failure: WriteFailure,
     is_throttled_as_leader: bool,
     is_throttled_as_follower: bool,
 }
@@ -42,14 +47,34 @@ pub(crate) enum Throttling {
 }
 
 impl Replicated {
-    pub(super) fn new(replica: Replica, brokers: Arc<dyn SharedBrokers>) -> Self {
-        Self { replica, brokers, is_throttled_as_leader: false, is_throttled_as_follower: false }
+    pub(crate) fn new(
+        replica: Replica,
+        brokers: Arc<dyn SharedBrokers>,
+        write_failure: WriteFailure,
+    ) -> Self {
+        Self {
+            replica,
+            brokers,
+            write_failure,
+            is_throttled_as_leader: false,
+            is_throttled_as_follower: false,
+        }
     }
 
     pub(super) fn set_rules(&mut self, index: i32, rules: &TopicRules) {
         self.replica.set_min_isr(rules.min_isr);
         self.is_throttled_as_leader = rules.throttled_leaders.contains(index, self.replica.id());
         self.is_throttled_as_follower = rules.throttled_followers.contains(index, self.replica.id());
+    }
+}
+
+/// Reports a leader's failed append, where the disk is the reason and another replica could lead.
+pub(super) fn report_write_failure(replicated: Option<&Replicated>, error: &LogError) {
+    let is_disk = matches!(error, LogError::Io { .. } | LogError::DiskFull { .. } | LogError::Offline { .. });
+    if let Some(replicated) =
+        replicated.filter(|replicated| is_disk && replicated.replica.assignment().isr.len() > 1)
+    {
+        replicated.write_failure.send_replace(error.to_string());
     }
 }
 

@@ -25,7 +25,7 @@ use tokio::task::JoinSet;
 pub(crate) use cluster::{Answer, BrokerEndpoint, ClusterAccess};
 
 use crate::settings::{Settings, replica_keys};
-use crate::state::partition::{OpenError, Opening, Partition};
+use crate::state::partition::{OpenError, Opening, Partition, Replicated, WriteFailure};
 use crate::system::clock::monotonic_ms;
 use context::{Context, FetchSettings, PartitionKey, ReplicationTraffic, duration, key, lock};
 use fetcher::Fetcher;
@@ -42,6 +42,7 @@ pub(crate) struct Replication {
     proposals: Arc<Inbox>,
     /// The sum of all high watermarks when they were last looked at.
     high_watermarks: AtomicI64,
+    write_failure: WriteFailure,
     runtime: Handle,
     /// None once stopped.
     running: Mutex<Option<Running>>,
@@ -82,6 +83,7 @@ impl Replication {
                 == replica_keys::RACK_AWARE_SELECTOR,
             proposals: Arc::default(),
             high_watermarks: AtomicI64::new(0),
+            write_failure: WriteFailure::default(),
             runtime: Handle::current(),
             running: Mutex::default(),
         });
@@ -98,7 +100,8 @@ impl Replication {
     /// Opens a replica. It neither leads nor follows until it is assigned.
     pub(crate) fn open(&self, folder: &DataFolder, opening: Opening<'_>) -> Result<Partition, OpenError> {
         let replica = Replica::new(self.context.id, self.max_lag_ms, opening.rules.min_isr);
-        Partition::open_replica(folder, opening, replica, self.context.cluster.clone())
+        let replicated = Replicated::new(replica, self.context.cluster.clone(), self.write_failure.clone());
+        Partition::open_replica(folder, opening, replicated)
     }
 
     /// Has a replica lead or follow as the controller decided.
@@ -149,6 +152,13 @@ impl Replication {
     pub(crate) fn set_throttle_rates(&self, leader: Option<u64>, follower: Option<u64>) {
         self.context.traffic.sent.set_limit(leader);
         self.context.traffic.received.set_limit(follower);
+    }
+
+    /// Completes with the error when a leader's disk fails. The controller elects another one only if the broker leaves.
+    pub(crate) async fn write_failed(&self) -> String {
+        let mut failure = self.write_failure.subscribe();
+        // The sender lives as long as this does.
+        failure.wait_for(|error| !error.is_empty()).await.map(|error| error.clone()).unwrap_or_default()
     }
 
     /// Ends all tasks. Nothing is appended afterwards.

@@ -16,7 +16,7 @@ pub(super) fn logs_are_equal_after_many_leaders(cluster: &MixedCluster) -> Resul
     let brokers = [STRAIT, KAFKA, OTHER_STRAIT, OTHER_KAFKA];
     let topic =
         Topic::create(cluster, "divergence", &brokers, &["min.insync.replicas=2", "segment.ms=5000"])?;
-    let (mut random, mut replicas) = (Random::announced("divergence"), brokers);
+    let (mut random, mut replicas) = (Random::announced("joined"), brokers);
     let acknowledged = writers::during(&topic, &brokers, &[1, ALL], || {
         for _ in 0..settings::number("STRAIT_LEADER_CHANGES", 1_000) {
             replicas.swap(0, usize::try_from(random.between(1, 3))?);

@@ -1,11 +1,26 @@
-//! Partitions whose ISR is gone.
+//! Partitions whose leader or whole ISR is gone.
 
 use anyhow::{Result, ensure};
 use strait_cluster_tests::mixed::MixedCluster;
 use strait_wire::batch::{ClosedBatch, Stamp};
+use strait_wire::error_code::ErrorCode;
 
-use super::topic::{Election, Topic, batch, until};
+use super::topic::{ALL, Election, Topic, batch, until};
 use super::{KAFKA, OTHER_KAFKA, OTHER_STRAIT, STRAIT, paused};
+
+pub(super) fn a_leader_that_cannot_write_hands_over(cluster: &MixedCluster) -> Result<()> {
+    let topic = Topic::create(cluster, "disk", &[OTHER_STRAIT, KAFKA], &["segment.bytes=1048576"])?;
+    let (broker, large) = (cluster.broker(OTHER_STRAIT), batch(&"v".repeat(600_000), 1, Stamp::NONE)?);
+    topic.write(OTHER_STRAIT, &large)?;
+    // The next segment can't be created.
+    std::fs::remove_dir_all(topic.folder(OTHER_STRAIT)?)?;
+    ensure!(topic.produce(OTHER_STRAIT, ALL, &large)?.error_code == ErrorCode::KAFKA_STORAGE_ERROR.0);
+    ensure!(topic.write(KAFKA, &large)? == 1);
+    until("the broker exits", || broker.log(), |log| log.contains("a log can't be written"))?;
+    broker.restart()?;
+    ensure!(topic.equal_logs()?.len() == 2);
+    Ok(())
+}
 
 pub(super) fn only_a_replica_that_stopped_cleanly_stays_eligible(cluster: &MixedCluster) -> Result<()> {
     let topic = Topic::create(cluster, "eligible", &[STRAIT, OTHER_STRAIT], &["min.insync.replicas=2"])?;

@@ -33,7 +33,7 @@ const PROPERTIES: &[&str] = &[
 
 type Scenario = fn(&MixedCluster) -> Result<()>;
 
-const SCENARIOS: [(&str, Scenario); 9] = [
+const SCENARIOS: [(&str, Scenario); 10] = [
     ("racks", racks::consumers_read_the_replica_of_their_rack),
     ("deleted", new_replicas::replicas_begin_where_records_were_deleted),
     ("throttled", new_replicas::throttled_replicas_take_their_time),
@@ -43,6 +43,7 @@ const SCENARIOS: [(&str, Scenario); 9] = [
     ("paused", divergence::a_paused_leader_acknowledges_nothing_that_others_lack),
     ("eligible", elections::only_a_replica_that_stopped_cleanly_stays_eligible),
     ("unclean", elections::records_are_lost_only_by_an_unclean_election),
+    ("disk", elections::a_leader_that_cannot_write_hands_over),
 ];
 
 #[test]

@@ -185,10 +185,12 @@ impl<'a> Topic<'a> {
         response.responses[0].partitions.pop().context("no partition")
     }
 
+    pub(super) fn folder(&self, broker: i32) -> Result<PathBuf> {
+        Ok(self.cluster.broker(broker).folder()?.join("data").join(format!("{}-0", self.name)))
+    }
+
     pub(super) fn segments(&self, broker: i32) -> Result<Vec<PathBuf>> {
-        segment::segments(
-            &self.cluster.broker(broker).folder()?.join("data").join(format!("{}-0", self.name)),
-        )
+        segment::segments(&self.folder(broker)?)
     }
 
     /// Waits until all replicas are in sync and their segments have the same bytes. Returns the batches.
