@@ -117,6 +117,13 @@ impl Controller {
         });
     }
 
+    /// A reassignment that completes below `min.insync.replicas` leaves the replica that it removes in the ELR, also in
+    /// Kafka (line 389 of the recording). Added again it could be elected with an empty log, and as the last member it
+    /// blocks clean elections. No broker can prevent either, so the simulation does as a careful operator would.
+    pub(crate) fn is_eligible_without_replica(&self, id: i32) -> bool {
+        self.partition.elr.contains(&id) && !self.assignment().replicas.contains(&id)
+    }
+
     pub(crate) fn is_reassigning(&self) -> bool {
         !self.partition.adding.is_empty() || !self.partition.removing.is_empty()
     }

@@ -234,6 +234,10 @@ impl World {
                 "no recovery: {:?}",
                 self.controller
             );
+            let elr = &self.controller.partition.elr;
+            if !elr.is_empty() && elr.iter().all(|id| self.controller.is_eligible_without_replica(*id)) {
+                self.controller.elect(Election::Unclean);
+            }
             self.shared.is_producing = self.shared.history.acknowledged == acknowledged;
             self.tick()?;
         }
@@ -300,6 +304,7 @@ impl Event {
             Self::StaleMetadata => broker.stale_until_ms = network.within(600),
             Self::Fence => controller.fence(id),
             Self::MoveLeader | Self::Reassign if controller.is_reassigning() => {}
+            Self::Reassign if controller.is_eligible_without_replica(id) => {}
             Self::MoveLeader | Self::Reassign => {
                 let mut replicas = controller.assignment().replicas.clone();
                 replicas.rotate_left(1);

@@ -11,6 +11,7 @@ mod flush;
 mod folder;
 mod kafka;
 mod model;
+mod replica;
 mod retention;
 mod roll;
 mod run;
