@@ -213,7 +213,7 @@ mod tests {
             Ok(()) => None,
             Err(DataFolderError::Metadata { .. }) => Some("Kafka's metadata"),
             Err(DataFolderError::NoMetadata { .. }) => Some("no metadata"),
-            Err(DataFolderError::Io { source, .. }) => panic!("{source}"),
+            Err(other) => panic!("{other}"),
         }
     }
 
