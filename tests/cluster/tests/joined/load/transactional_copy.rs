@@ -2,10 +2,12 @@
 //! the offsets that the group's coordinator has, so any offset or marker that is wrong shows in the copy.
 
 use std::sync::atomic::Ordering;
+use std::sync::mpsc;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use rdkafka::consumer::{BaseConsumer, Consumer};
+use rdkafka::consumer::{BaseConsumer, Consumer, ConsumerGroupMetadata};
 use rdkafka::error::{KafkaError, KafkaResult};
 use rdkafka::producer::{BaseRecord, DefaultProducerContext, Producer, ThreadedProducer};
 use rdkafka::{Message, Offset, TopicPartitionList};
@@ -18,6 +20,7 @@ use super::{Application, PATIENCE};
 
 const TRANSACTION: Duration = Duration::from_millis(300);
 const ATTEMPT: Duration = Duration::from_secs(30);
+const STALL: Duration = Duration::from_secs(10);
 
 pub(crate) type Transactional = ThreadedProducer<DefaultProducerContext>;
 
@@ -26,6 +29,8 @@ pub(crate) type Transactional = ThreadedProducer<DefaultProducerContext>;
 pub(crate) struct Counts {
     pub(crate) committed: u64,
     pub(crate) aborted: u64,
+    /// The producer was replaced after a time-out.
+    pub(crate) stalled: u64,
     /// Errors after which the client had to abort.
     pub(crate) failed: Vec<String>,
 }
@@ -70,13 +75,20 @@ pub(crate) fn start(
         while control.runs() {
             let group = copier.consumer.group_metadata().context("a group")?;
             let commits = random.between(0, 8) > 0;
-            match copier.transaction(&group, commits) {
+            match copier.transaction(group, commits) {
                 Ok(()) if commits => {
                     counts.committed += 1;
                     control.done.store(records_before(&copier.offsets), Ordering::Relaxed);
                     continue;
                 }
                 Ok(()) => counts.aborted += 1,
+                Err(KafkaError::Canceled) => {
+                    eprintln!("{}: the producer has stalled and is replaced", copier.target);
+                    counts.stalled += 1;
+                    copier.producer = producer(&bootstrap, &copier.target)?;
+                    copier.resume()?;
+                    continue;
+                }
                 Err(error) => counts.failed.push(error.to_string()),
             }
             retry(|| copier.producer.abort_transaction(ATTEMPT)).with_context(|| format!("{counts:?}"))?;
@@ -101,11 +113,17 @@ impl Copier {
         Ok(self.consumer.assign(&self.offsets)?)
     }
 
-    fn transaction(
-        &mut self,
-        group: &rdkafka::consumer::ConsumerGroupMetadata,
-        commits: bool,
-    ) -> KafkaResult<()> {
+    /// librdkafka 2.12 waits beyond any time-out for a cached group coordinator that has left the metadata.
+    fn send_offsets(&self, group: ConsumerGroupMetadata) -> KafkaResult<()> {
+        let (producer, offsets, (outcome, sent)) =
+            (self.producer.clone(), self.offsets.clone(), mpsc::channel());
+        thread::spawn(move || {
+            drop(outcome.send(producer.send_offsets_to_transaction(&offsets, &group, ATTEMPT)))
+        });
+        sent.recv_timeout(STALL).unwrap_or(Err(KafkaError::Canceled))
+    }
+
+    fn transaction(&mut self, group: ConsumerGroupMetadata, commits: bool) -> KafkaResult<()> {
         self.producer.begin_transaction()?;
         let began = Instant::now();
         while let Some(left) = TRANSACTION.checked_sub(began.elapsed()) {
@@ -120,7 +138,7 @@ impl Copier {
                 Offset::Offset(record.offset() + 1),
             )?;
         }
-        retry(|| self.producer.send_offsets_to_transaction(&self.offsets, group, ATTEMPT))?;
+        self.send_offsets(group)?;
         self.producer.flush(PATIENCE)?;
         if commits { retry(|| self.producer.commit_transaction(ATTEMPT)) } else { Ok(()) }
     }

@@ -42,6 +42,8 @@ struct Run {
 
 type Scenario = fn(&mut Run) -> Result<()>;
 
+const SHORT: &[(&str, Scenario)] =
+    &[("answers", administration::answers_like_kafka), ("hand-over", hand_over)];
 const LONG: &[(&str, Scenario)] = &[
     ("coordinators", coordinators::move_under_load),
     ("prepared", coordinators::complete_what_another_prepared),
@@ -85,10 +87,8 @@ impl Run {
 fn strait_follows_leads_and_coordinates() -> Result<()> {
     let Some(_world) = World::enter("joined") else { return Ok(()) };
     let mut run = Run::start()?;
-    run.play("answers", administration::answers_like_kafka)?;
-    run.play("hand-over", hand_over)?;
     let chosen = std::env::var("STRAIT_JOINED_SCENARIOS").ok();
-    for (name, scenario) in LONG.iter().filter(|_| rounds() > 0) {
+    for (name, scenario) in SHORT.iter().chain(LONG.iter().filter(|_| rounds() > 0)) {
         if chosen.as_ref().is_none_or(|names| names.split(',').any(|chosen| chosen == *name)) {
             run.play(name, *scenario)?;
         }

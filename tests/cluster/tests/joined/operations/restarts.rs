@@ -18,6 +18,7 @@ pub(super) fn kills(run: &mut Run) -> Result<()> {
         for id in [STRAIT, i32::try_from(run.random.between(1, 3))?] {
             partitions::lead(&run.cluster, &load.all_topics(), id)?;
             load.advance()?;
+            eprintln!("kills: broker {id}");
             let killed = Instant::now();
             run.cluster.broker(id).kill()?;
             load.advance()?;
