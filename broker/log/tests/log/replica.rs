@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use strait_broker_log::{DataFolder, DiskStore, LogConfig, PartitionLog, PartitionOffset, names};
+use strait_broker_log::{DataFolder, DiskStore, LogConfig, PartitionLog, PartitionOffset};
 use tempfile::TempDir;
 
 use crate::support::{NOW_MS, appended, offsets};
@@ -49,8 +49,7 @@ fn a_replica_starts_with_the_stored_high_watermark_and_truncates_whole_batches()
 fn a_replica_ends_before_flushed_records_that_are_damaged() {
     for batch in 0..9 {
         let temporary = written();
-        let file =
-            |extension| names::offset_file(&temporary.path().join("orders-0"), batch / 3 * 6, extension);
+        let file = |extension| temporary.path().join(format!("orders-0/{:020}.{extension}", batch / 3 * 6));
         let mut bytes = fs::read(file("log")).expect("a segment");
         let end = bytes.len() / 3 * (batch as usize % 3 + 1);
         bytes[end - 10..end].fill(0xff);
