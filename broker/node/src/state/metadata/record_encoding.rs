@@ -1,229 +1,130 @@
-//! Records of the metadata log in Kafka's own encoding (`common/metadata/*.json`): version of the frame, API key and
-//! version as varints, then the fields in flexible form, in the order of Kafka's definitions.
+//! Records of the metadata log as Kafka's records of version 0.
 
 use bytes::Bytes;
-use strait_broker_core::acl::{AclBinding, Operation, PatternType, Permission, ResourceType};
-use strait_wire::codec::{Context, DecodeError, Decoder, EncodeError, Encoder, TagReader, Value};
+use strait_broker_core::acl::AclBinding;
+use strait_broker_core::metadata::acl_binding;
+use strait_wire::codec::{Decoder, EncodeError};
 use strait_wire::ids::Uuid;
+use strait_wire::metadata_record::{self as kafka, MetadataRecord as Kafka};
 
 use super::record::{MetadataRecord, MetadataRecordError};
-use super::scram::{ScramUser, read_credential, write_credential};
-
-const FLEXIBLE: Context = Context { version: 0, flexible: true };
-
-const FRAME_VERSION: u32 = 1;
-const TOPIC: u32 = 2;
-const PARTITION: u32 = 3;
-const CONFIG: u32 = 4;
-const REMOVE_TOPIC: u32 = 9;
-const SCRAM_USER: u32 = 11;
-const FEATURE_LEVEL: u32 = 12;
-const CLIENT_QUOTA: u32 = 14;
-const PRODUCER_IDS: u32 = 15;
-const ACCESS_CONTROL_ENTRY: u32 = 18;
-const REMOVE_ACCESS_CONTROL_ENTRY: u32 = 19;
-const REMOVE_SCRAM_USER: u32 = 22;
+use super::scram::ScramUser;
 
 impl MetadataRecord {
     /// The value of a record in the log.
     pub(crate) fn encode(&self) -> Result<Bytes, EncodeError> {
-        let mut out = Encoder::new();
-        out.unsigned_varint(FRAME_VERSION);
-        out.unsigned_varint(self.key());
-        out.unsigned_varint(0);
-        write_fields(self, &mut out)?;
-        out.unsigned_varint(0);
-        Ok(out.finish().concat().into())
-    }
-
-    fn key(&self) -> u32 {
-        match self {
-            Self::Topic { .. } => TOPIC,
-            Self::Partition { .. } => PARTITION,
-            Self::Config { .. } => CONFIG,
-            Self::RemoveTopic { .. } => REMOVE_TOPIC,
-            Self::ScramUser { .. } => SCRAM_USER,
-            Self::RemoveScramUser(_) => REMOVE_SCRAM_USER,
-            Self::ProducerIds { .. } => PRODUCER_IDS,
-            Self::FeatureLevel { .. } => FEATURE_LEVEL,
-            Self::AccessControlEntry { .. } => ACCESS_CONTROL_ENTRY,
-            Self::RemoveAccessControlEntry { .. } => REMOVE_ACCESS_CONTROL_ENTRY,
-            Self::ClientQuota { .. } => CLIENT_QUOTA,
-        }
+        self.clone().into_kafka().encode(0)
     }
 
     /// Reads the value of a record in the log.
     pub(crate) fn decode(value: Bytes) -> Result<Self, MetadataRecordError> {
-        let mut input = Decoder::new(value);
-        let frame = input.unsigned_varint()?;
-        let (key, version) = (input.unsigned_varint()?, input.unsigned_varint()?);
-        let unknown = MetadataRecordError::Unknown { key, version };
-        if frame != FRAME_VERSION || version != 0 {
-            return Err(unknown);
-        }
-        let record = read_fields(key, &mut input)?.ok_or(unknown)?;
-        let mut tags = TagReader::new(&mut input)?;
-        while tags.next_tag(&mut input)?.is_some() {}
-        Ok(record)
+        let mut frame = Decoder::new(value.clone());
+        let (_, key, version) =
+            (frame.unsigned_varint()?, frame.unsigned_varint()?, frame.unsigned_varint()?);
+        let known = match (version, Kafka::decode(value)) {
+            (0, Ok(record)) => Self::from_kafka(record)?,
+            (0, Err(kafka::MetadataRecordError::Malformed(error))) => return Err(error.into()),
+            _ => None,
+        };
+        known.ok_or(MetadataRecordError::Unknown { key, version })
     }
-}
 
-fn write_fields(record: &MetadataRecord, out: &mut Encoder) -> Result<(), EncodeError> {
-    match record {
-        MetadataRecord::Topic { name, id } => {
-            name.write(FLEXIBLE, out)?;
-            id.write(FLEXIBLE, out)?;
-        }
-        MetadataRecord::Partition { topic_id, index, replica } => {
-            out.i32(*index);
-            topic_id.write(FLEXIBLE, out)?;
-            let (replicas, none) = (vec![*replica], Vec::<i32>::new());
-            // Replicas, in-sync replicas, those being removed, those being added.
-            [&replicas, &replicas, &none, &none].iter().try_for_each(|list| list.write(FLEXIBLE, out))?;
-            out.i32(*replica);
-            // Leader epoch, partition epoch.
-            out.i32(0);
-            out.i32(0);
-        }
-        MetadataRecord::Config { resource_type, resource, name, value } => {
-            out.i8(*resource_type);
-            resource.write(FLEXIBLE, out)?;
-            name.write(FLEXIBLE, out)?;
-            value.write(FLEXIBLE, out)?;
-        }
-        MetadataRecord::RemoveTopic { id } | MetadataRecord::RemoveAccessControlEntry { id } => {
-            id.write(FLEXIBLE, out)?;
-        }
-        MetadataRecord::ProducerIds { broker_id, next_producer_id } => {
-            out.i32(*broker_id);
-            // The broker's epoch.
-            out.i64(-1);
-            out.i64(*next_producer_id);
-        }
-        MetadataRecord::ScramUser { user, credential } => {
-            user.write(FLEXIBLE, out)?;
-            write_credential(credential, FLEXIBLE, out)?;
-        }
-        MetadataRecord::RemoveScramUser(user) => user.write(FLEXIBLE, out)?,
-        MetadataRecord::FeatureLevel { name, level } => {
-            name.write(FLEXIBLE, out)?;
-            out.i16(*level);
-        }
-        MetadataRecord::AccessControlEntry { id, binding } => {
-            id.write(FLEXIBLE, out)?;
-            write_binding(binding, out)?;
-        }
-        MetadataRecord::ClientQuota { entity, key, value } => write_quota(entity, key, *value, out)?,
-    }
-    Ok(())
-}
-
-fn write_binding(binding: &AclBinding, out: &mut Encoder) -> Result<(), EncodeError> {
-    out.i8(binding.resource_type.id());
-    binding.resource_name.write(FLEXIBLE, out)?;
-    out.i8(binding.pattern_type.id());
-    binding.principal.write(FLEXIBLE, out)?;
-    binding.host.write(FLEXIBLE, out)?;
-    out.i8(binding.operation.id());
-    out.i8(binding.permission.id());
-    Ok(())
-}
-
-fn write_quota(
-    entity: &[(String, Option<String>)],
-    key: &String,
-    value: Option<f64>,
-    out: &mut Encoder,
-) -> Result<(), EncodeError> {
-    out.unsigned_varint(u32::try_from(entity.len()).unwrap_or(u32::MAX).saturating_add(1));
-    for (kind, name) in entity {
-        kind.write(FLEXIBLE, out)?;
-        name.write(FLEXIBLE, out)?;
-        out.unsigned_varint(0);
-    }
-    key.write(FLEXIBLE, out)?;
-    value.unwrap_or_default().write(FLEXIBLE, out)?;
-    value.is_none().write(FLEXIBLE, out)
-}
-
-/// None for a record that is not known.
-fn read_fields(key: u32, input: &mut Decoder) -> Result<Option<MetadataRecord>, MetadataRecordError> {
-    Ok(Some(match key {
-        TOPIC => {
-            MetadataRecord::Topic { name: String::read(FLEXIBLE, input)?, id: Uuid::read(FLEXIBLE, input)? }
-        }
-        PARTITION => {
-            let (index, topic_id) = (input.i32()?, Uuid::read(FLEXIBLE, input)?);
-            for _ in 0..4 {
-                Vec::<i32>::read(FLEXIBLE, input)?;
+    fn into_kafka(self) -> Kafka {
+        match self {
+            Self::Topic { name, id } => kafka::TopicRecord { name, topic_id: id }.into(),
+            Self::Partition { topic_id, index, replica } => partition_record(topic_id, index, replica),
+            Self::Config { resource_type, resource, name, value } => {
+                kafka::ConfigRecord { resource_type, resource_name: resource, name, value }.into()
             }
-            let replica = input.i32()?;
-            input.i32()?;
-            input.i32()?;
-            MetadataRecord::Partition { topic_id, index, replica }
+            Self::RemoveTopic { id } => kafka::RemoveTopicRecord { topic_id: id }.into(),
+            Self::ScramUser { user, credential } => credential.to_record(user.name, user.mechanism).into(),
+            Self::RemoveScramUser(ScramUser { name, mechanism }) => {
+                kafka::RemoveUserScramCredentialRecord { name, mechanism }.into()
+            }
+            Self::ProducerIds { broker_id, next_producer_id } => {
+                kafka::ProducerIdsRecord { broker_id, broker_epoch: -1, next_producer_id }.into()
+            }
+            Self::FeatureLevel { name, level } => {
+                kafka::FeatureLevelRecord { name, feature_level: level }.into()
+            }
+            Self::AccessControlEntry { id, binding } => acl_record(id, binding),
+            Self::RemoveAccessControlEntry { id } => kafka::RemoveAccessControlEntryRecord { id }.into(),
+            Self::ClientQuota { entity, key, value } => {
+                let part = |(entity_type, entity_name)| kafka::EntityData { entity_type, entity_name };
+                let (entity, remove) = (entity.into_iter().map(part).collect(), value.is_none());
+                kafka::ClientQuotaRecord { entity, key, value: value.unwrap_or_default(), remove }.into()
+            }
         }
-        CONFIG => MetadataRecord::Config {
-            resource_type: input.i8()?,
-            resource: String::read(FLEXIBLE, input)?,
-            name: String::read(FLEXIBLE, input)?,
-            value: Option::<String>::read(FLEXIBLE, input)?,
-        },
-        REMOVE_TOPIC => MetadataRecord::RemoveTopic { id: Uuid::read(FLEXIBLE, input)? },
-        PRODUCER_IDS => {
-            let broker_id = input.i32()?;
-            input.i64()?;
-            MetadataRecord::ProducerIds { broker_id, next_producer_id: input.i64()? }
-        }
-        FEATURE_LEVEL => {
-            MetadataRecord::FeatureLevel { name: String::read(FLEXIBLE, input)?, level: input.i16()? }
-        }
-        ACCESS_CONTROL_ENTRY => MetadataRecord::AccessControlEntry {
-            id: Uuid::read(FLEXIBLE, input)?,
-            binding: read_binding(input)?,
-        },
-        REMOVE_ACCESS_CONTROL_ENTRY => {
-            MetadataRecord::RemoveAccessControlEntry { id: Uuid::read(FLEXIBLE, input)? }
-        }
-        SCRAM_USER => MetadataRecord::ScramUser {
-            user: ScramUser::read(FLEXIBLE, input)?,
-            credential: read_credential(FLEXIBLE, input)?,
-        },
-        REMOVE_SCRAM_USER => MetadataRecord::RemoveScramUser(ScramUser::read(FLEXIBLE, input)?),
-        CLIENT_QUOTA => read_quota(input)?,
-        _ => return Ok(None),
-    }))
+    }
+
+    /// None for a record that a single node does not write.
+    fn from_kafka(record: Kafka) -> Result<Option<Self>, MetadataRecordError> {
+        Ok(Some(match record {
+            Kafka::Topic(topic) => Self::Topic { name: topic.name, id: topic.topic_id },
+            Kafka::Partition(kafka::PartitionRecord { topic_id, partition_id, leader, .. }) => {
+                Self::Partition { topic_id, index: partition_id, replica: leader }
+            }
+            Kafka::Config(kafka::ConfigRecord { resource_type, resource_name, name, value }) => {
+                Self::Config { resource_type, resource: resource_name, name, value }
+            }
+            Kafka::RemoveTopic(topic) => Self::RemoveTopic { id: topic.topic_id },
+            Kafka::UserScramCredential(user) => Self::ScramUser {
+                credential: (&user).into(),
+                user: ScramUser { name: user.name, mechanism: user.mechanism },
+            },
+            Kafka::RemoveUserScramCredential(user) => {
+                Self::RemoveScramUser(ScramUser { name: user.name, mechanism: user.mechanism })
+            }
+            Kafka::ProducerIds(block) => {
+                Self::ProducerIds { broker_id: block.broker_id, next_producer_id: block.next_producer_id }
+            }
+            Kafka::FeatureLevel(feature) => {
+                Self::FeatureLevel { name: feature.name, level: feature.feature_level }
+            }
+            Kafka::AccessControlEntry(acl) => Self::AccessControlEntry {
+                id: acl.id,
+                binding: acl_binding(&acl).map_err(|what| MetadataRecordError::UnknownRule { what })?,
+            },
+            Kafka::RemoveAccessControlEntry(acl) => Self::RemoveAccessControlEntry { id: acl.id },
+            Kafka::ClientQuota(quota) => Self::ClientQuota {
+                entity: quota.entity.into_iter().map(|part| (part.entity_type, part.entity_name)).collect(),
+                key: quota.key,
+                value: (!quota.remove).then_some(quota.value),
+            },
+            _ => return Ok(None),
+        }))
+    }
 }
 
-fn read_binding(input: &mut Decoder) -> Result<AclBinding, MetadataRecordError> {
-    fn known<T>(kind: Option<T>, what: &'static str) -> Result<T, MetadataRecordError> {
-        kind.ok_or(MetadataRecordError::UnknownRule { what })
-    }
-    Ok(AclBinding {
-        resource_type: known(ResourceType::of_id(input.i8()?), "resource type")?,
-        resource_name: String::read(FLEXIBLE, input)?,
-        pattern_type: known(PatternType::of_id(input.i8()?), "pattern type")?,
-        principal: String::read(FLEXIBLE, input)?,
-        host: String::read(FLEXIBLE, input)?,
-        operation: known(Operation::of_id(input.i8()?), "operation")?,
-        permission: known(Permission::of_id(input.i8()?), "permission")?,
+fn partition_record(topic_id: Uuid, partition_id: i32, leader: i32) -> Kafka {
+    Kafka::Partition(kafka::PartitionRecord {
+        partition_id,
+        topic_id,
+        replicas: vec![leader],
+        isr: vec![leader],
+        leader,
+        leader_epoch: 0,
+        partition_epoch: 0,
+        ..Default::default()
     })
 }
 
-fn read_quota(input: &mut Decoder) -> Result<MetadataRecord, DecodeError> {
-    let count = input.unsigned_varint()?.saturating_sub(1);
-    let mut entity = Vec::new();
-    for _ in 0..count {
-        entity.push((String::read(FLEXIBLE, input)?, Option::<String>::read(FLEXIBLE, input)?));
-        let mut tags = TagReader::new(input)?;
-        while tags.next_tag(input)?.is_some() {}
-    }
-    let key = String::read(FLEXIBLE, input)?;
-    let (value, is_removed) = (f64::read(FLEXIBLE, input)?, bool::read(FLEXIBLE, input)?);
-    Ok(MetadataRecord::ClientQuota { entity, key, value: (!is_removed).then_some(value) })
+fn acl_record(id: Uuid, binding: AclBinding) -> Kafka {
+    Kafka::AccessControlEntry(kafka::AccessControlEntryRecord {
+        id,
+        resource_type: binding.resource_type.id(),
+        resource_name: binding.resource_name,
+        pattern_type: binding.pattern_type.id(),
+        principal: binding.principal,
+        host: binding.host,
+        operation: binding.operation.id(),
+        permission_type: binding.permission.id(),
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use strait_broker_core::acl::{Operation, PatternType, Permission, ResourceType};
     use strait_broker_core::sasl::scram::ScramCredential;
 
     use super::*;
@@ -299,6 +200,15 @@ mod tests {
         expected.extend([9; 16]);
         expected.push(0);
         assert_eq!(record.encode().expect("encoded"), expected);
+    }
+
+    #[test]
+    fn a_partition_has_the_bytes_of_earlier_releases() {
+        let record = MetadataRecord::Partition { topic_id: Uuid([9; 16]), index: 3, replica: 7 };
+        let replicas = [2, 0, 0, 0, 7];
+        let expected =
+            [&[1, 3, 0, 0, 0, 0, 3][..], &[9; 16], &replicas, &replicas, &[1, 1, 0, 0, 0, 7], &[0; 9]];
+        assert_eq!(record.encode().expect("encoded"), expected.concat());
     }
 
     #[test]
