@@ -69,6 +69,8 @@ enum Command {
     Replicate(command::replicate::Arguments),
     /// Run a Kafka-compatible broker.
     Broker(command::broker::Arguments),
+    /// Back up, verify, show and restore the metadata of an Apache Kafka 4.x cluster.
+    Metadata(command::metadata::Arguments),
     /// Run a bootstrap address that sends clients to the active cluster.
     Bootstrap(command::bootstrap::Arguments),
     /// Show, create, change and delete the flows of a running replicator.
@@ -115,6 +117,7 @@ fn main() -> ExitCode {
         Command::Demo(arguments) => command::demo::run(&arguments),
         Command::Replicate(arguments) => command::replicate::run(&arguments),
         Command::Broker(arguments) => command::broker::run(&arguments),
+        Command::Metadata(arguments) => command::metadata::run(&arguments),
         Command::Bootstrap(arguments) => command::bootstrap::run(arguments),
         Command::Flow(arguments) => command::flow::run(&arguments),
         Command::Offsets(arguments) => command::offsets::run(&arguments),

@@ -40,6 +40,7 @@ fn every_metric_is_in_code_and_documentation_and_what_is_drawn_is_there() {
     let code = texts(&["replicator/daemon/src/metrics", "broker/node/src/process/metrics"])
         + include_str!("../replicator/daemon/src/metrics.rs")
         + include_str!("../broker/node/src/process/metrics.rs")
+        + include_str!("../broker/node/src/backup/metrics.rs")
         + include_str!("../http/src/process.rs");
     // Names that code puts together.
     let changes = ["client_quotas", "scram_users"]

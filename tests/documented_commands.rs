@@ -22,6 +22,8 @@ const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
 const ELSEWHERE: &[&str] = &[
     "strait worker drain",
     "strait demo",
+    // These need Kafka's controllers: `tests/cluster/tests/joined`.
+    "strait metadata",
     "strait context",
     "strait bootstrap",
     "strait topic alter orders --set strait.clients",

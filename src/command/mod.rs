@@ -18,6 +18,7 @@ pub(crate) mod health;
 mod kafka;
 // The table that `replicate` shows on a terminal.
 mod live;
+pub(crate) mod metadata;
 pub(crate) mod migrate;
 pub(crate) mod offsets;
 pub(crate) mod produce;

@@ -3,6 +3,8 @@
 //!
 //! Each module uses those below it only.
 
+// Backups of the metadata of an Apache Kafka cluster.
+pub mod backup;
 // Start, stop, periodic work, metrics.
 mod process;
 // Listeners, connections, authentication.

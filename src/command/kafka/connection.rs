@@ -25,10 +25,16 @@ impl ConnectionArguments {
         import::client(self.command_config.as_deref(), self.bootstrap.as_deref())
     }
 
+    pub(crate) fn is_given(&self) -> bool {
+        self.bootstrap.is_some() || self.command_config.is_some()
+    }
+
+    pub(crate) fn config(&self) -> Result<ClientConfig, Failure> {
+        time_limits(&self.client()?)
+    }
+
     pub(crate) async fn connect(&self) -> Result<Cluster, Failure> {
-        let client = self.client()?;
-        let limits = time_limits(&client)?;
-        Cluster::connect(limits).await.map_err(|error| Failure::Failed(error.into()))
+        Cluster::connect(self.config()?).await.map_err(|error| Failure::Failed(error.into()))
     }
 }
 

@@ -11,12 +11,22 @@ mod snapshot;
 mod loader;
 // The features that this broker registers with.
 mod supported_features;
+// What would keep it from joining.
+mod join_check;
+// Backups: whether an image is consistent, and what a restore makes of it.
+mod invariants;
+mod restore;
+#[cfg(test)]
+mod tests;
 
 pub use batch::{LoadError, LoadProblem, LogPosition, checked_batches, decode_batch};
 pub use image::{
     BrokerRegistration, ClusterImage, Digest, ImageChanges, NO_LEADER, PartitionRegistration, QuotaEntity,
-    ReplayError, TOPIC_RESOURCE, TopicChange, TopicImage, acl_binding, quota_entity,
+    ReplayError, TOPIC_RESOURCE, TopicChange, TopicImage, acl_binding,
 };
+pub use invariants::{Violations, check_invariants};
+pub use join_check::{Applicant, Finding, SHARED_CONFIGS};
 pub use loader::MetadataLoader;
-pub use snapshot::{SnapshotWriteError, read_snapshot, snapshot_batches, write_snapshot};
+pub use restore::{RestoreError, restored_image};
+pub use snapshot::{SnapshotWriteError, read_snapshot, snapshot_batches, snapshot_voters, write_snapshot};
 pub use supported_features::supported_features;

@@ -36,6 +36,14 @@ fn header(batches: &[ClosedBatch]) -> Result<SnapshotHeaderRecord, LoadError> {
     header.ok_or_else(|| LoadError::at(0, LoadProblem::NoHeader))
 }
 
+/// The voters in a snapshot of a dynamic quorum.
+///
+/// # Errors
+/// Their record is malformed.
+pub fn snapshot_voters(batches: &[ClosedBatch]) -> Result<Option<VotersRecord>, LoadError> {
+    batches.iter().find_map(|batch| find_control(batch, KRAFT_VOTERS).transpose()).transpose()
+}
+
 /// The image in the batches of the snapshot `id`.
 ///
 /// # Errors

@@ -53,6 +53,12 @@ impl Quorum {
         Self { brokers: Some(Arc::new(brokers)), ..self }
     }
 
+    /// With an id that is known, nobody is asked for it, and the controllers check it at each fetch.
+    pub(crate) fn with_cluster_id(self, id: Option<String>) -> Self {
+        lock(&self.known).cluster_id = id;
+        self
+    }
+
     pub(crate) async fn cluster_id(&self) -> Result<String, QuorumError> {
         if let Some(id) = self.known_cluster_id() {
             return Ok(id);

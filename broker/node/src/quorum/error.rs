@@ -70,7 +70,7 @@ pub enum ObserverError {
     Quorum(QuorumError),
     #[error("the cluster's metadata can't be loaded: {0}")]
     Load(#[from] LoadError),
-    #[error("the controller {address} belongs to another cluster than before")]
+    #[error("the controller {address} belongs to another cluster")]
     OtherCluster { address: String },
     #[error(
         "the controllers no longer have the metadata that they had committed up to offset {offset}: they were formatted anew or restored from a backup"

@@ -17,6 +17,8 @@ use super::error::QuorumError;
 pub(super) const METADATA_TOPIC: &str = "__cluster_metadata";
 const METADATA_TOPIC_ID: Uuid = Uuid(1_u128.to_be_bytes());
 const MAX_BYTES: i32 = 8 << 20;
+/// Small enough to cross a slow link within the timeout of a fetch.
+const SNAPSHOT_PART_BYTES: i32 = 1 << 20;
 /// Controllers serve no position beyond this.
 const LARGEST_SNAPSHOT: i64 = i32::MAX as i64;
 
@@ -111,7 +113,7 @@ impl Fetcher {
         FetchSnapshotRequest {
             cluster_id: self.cluster_id.clone(),
             replica_id: self.replica_id,
-            max_bytes: MAX_BYTES,
+            max_bytes: SNAPSHOT_PART_BYTES,
             topics: vec![TopicSnapshot { name: METADATA_TOPIC.to_owned(), partitions: vec![partition] }],
         }
     }

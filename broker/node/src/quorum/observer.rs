@@ -47,6 +47,7 @@ pub(crate) struct Observer {
     uncommitted: VecDeque<ClosedBatch>,
     /// No batch from this offset on is loaded.
     limit: i64,
+    has_loaded_snapshot: bool,
     images: watch::Sender<Arc<ClusterImage>>,
     /// When the log last said that the controllers can't be reached; none while they can.
     warned: Option<Instant>,
@@ -62,6 +63,7 @@ impl Observer {
             loader: MetadataLoader::default(),
             uncommitted: VecDeque::new(),
             limit: i64::MAX,
+            has_loaded_snapshot: false,
             images: watch::Sender::default(),
             warned: None,
         }
@@ -81,6 +83,10 @@ impl Observer {
 
     pub(crate) fn loader(&self) -> &MetadataLoader {
         &self.loader
+    }
+
+    pub(crate) fn has_loaded_snapshot(&self) -> bool {
+        self.has_loaded_snapshot
     }
 
     /// Whether all is loaded that was committed at the last fetch. A new cluster begins with `metadata.version`.
@@ -220,6 +226,7 @@ impl Observer {
         self.loader = MetadataLoader::new(blocking(|| read_snapshot(&batches, id))?);
         self.uncommitted.clear();
         self.fetcher.high_watermark = -1;
+        self.has_loaded_snapshot = true;
         Ok(Progress::Snapshot)
     }
 

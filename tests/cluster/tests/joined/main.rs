@@ -6,3 +6,5 @@ mod load;
 mod operations;
 // Leaders and followers.
 mod replication;
+// Backup and restore of the metadata, and the check before a join.
+mod metadata;

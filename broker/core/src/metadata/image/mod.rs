@@ -188,7 +188,12 @@ impl ClusterImage {
     }
 }
 
-pub fn quota_entity(entity: &QuotaEntity) -> Option<Entity> {
+/// Such ids stand for replicas that are unassigned or lost (`DirectoryId.reserved`).
+pub(super) fn is_reserved_directory(id: Uuid) -> bool {
+    u128::from_be_bytes(id.0) < 100
+}
+
+fn quota_entity(entity: &QuotaEntity) -> Option<Entity> {
     Entity::of_parts(entity.iter().map(|(kind, name)| (kind.as_str(), name.as_deref())))
 }
 
