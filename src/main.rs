@@ -69,6 +69,8 @@ enum Command {
     Replicate(command::replicate::Arguments),
     /// Run a Kafka-compatible broker.
     Broker(command::broker::Arguments),
+    /// Check whether a broker can join an Apache Kafka 4.x cluster.
+    Cluster(command::cluster::Arguments),
     /// Back up, verify, show and restore the metadata of an Apache Kafka 4.x cluster.
     Metadata(command::metadata::Arguments),
     /// Run a bootstrap address that sends clients to the active cluster.
@@ -117,6 +119,7 @@ fn main() -> ExitCode {
         Command::Demo(arguments) => command::demo::run(&arguments),
         Command::Replicate(arguments) => command::replicate::run(&arguments),
         Command::Broker(arguments) => command::broker::run(&arguments),
+        Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Metadata(arguments) => command::metadata::run(&arguments),
         Command::Bootstrap(arguments) => command::bootstrap::run(arguments),
         Command::Flow(arguments) => command::flow::run(&arguments),

@@ -24,6 +24,7 @@ const ELSEWHERE: &[&str] = &[
     "strait demo",
     // These need Kafka's controllers: `tests/cluster/tests/joined`.
     "strait metadata",
+    "strait cluster check",
     "strait context",
     "strait bootstrap",
     "strait topic alter orders --set strait.clients",

@@ -92,7 +92,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     outcome.map_err(|error| Failure::Failed(anyhow::Error::msg(error.to_string())))
 }
 
-fn settings(arguments: &Arguments) -> Result<Settings, Failure> {
+pub(super) fn settings(arguments: &Arguments) -> Result<Settings, Failure> {
     let listen = arguments.listen.as_deref().unwrap_or(DEFAULT_LISTEN);
     let mut settings = Settings::new(arguments.data.clone(), listen.to_owned());
     if let Some(addresses) = &arguments.join {

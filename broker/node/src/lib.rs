@@ -20,7 +20,6 @@ mod tls;
 // Kafka's keys.
 mod settings;
 // The controllers of an Apache Kafka cluster, and their metadata.
-#[allow(dead_code, unused_imports)]
 mod quorum;
 // Time, randomness, threads.
 mod system;
@@ -29,6 +28,7 @@ pub use process::broker::{BrokerError, run, run_on};
 pub use process::data_folder::DataFolderError;
 pub use process::identity::IdentityError;
 pub use process::joined::JoinError;
+pub use process::joined::check_join;
 pub use process::lock::LockError;
 pub use quorum::{ObserverError, QuorumError};
 pub use server::listener::ListenError;
@@ -38,5 +38,6 @@ pub use state::controller::{LoadError, StrayError};
 /// The former name of `RepairError`.
 pub use state::metadata::RepairError as MendError;
 pub use state::metadata::{BootstrapError, MetadataError, MetadataRecordError, RepairError};
+pub use strait_broker_core::metadata::Finding;
 pub use system::random::NoRandomnessError;
 pub use tls::TlsError;

@@ -1,12 +1,16 @@
 //! The first contact with the cluster: its controllers, its id and its metadata. Nothing in the cluster changes yet.
 
+use std::pin::Pin;
 use std::sync::Arc;
 
-use strait_broker_core::metadata::ClusterImage;
+use strait_broker_core::metadata::{ClusterImage, Finding};
+use strait_broker_log::DiskStore;
+use strait_wire::ids::Uuid;
 use strait_wire::message::api_versions::{ApiVersion, ApiVersionsRequest};
 use strait_wire::metadata_record::address;
 use tokio::time::Instant;
 
+use super::check;
 use super::error::{JoinError, Reason};
 use crate::process::data_folder;
 use crate::process::identity::{self, Identity};
@@ -32,9 +36,7 @@ pub(crate) async fn discover(settings: &Arc<Settings>) -> Result<Discovered, Joi
 async fn find(settings: &Arc<Settings>) -> Result<Discovered, Reason> {
     let (folder, node_id) = (&settings.data, settings.node_id());
     let stored = identity::read(folder, node_id)?;
-    let mut controllers = settings.controller_client()?;
-    controllers.bootstrap.extend(data_folder::stored_controllers(folder)?.unwrap_or_default());
-    let quorum = Quorum::new(controllers).with_brokers(settings.broker_client()?);
+    let quorum = quorum(settings)?;
     let versions = controller_versions(settings, &quorum).await?;
     let identity = match (stored.clone(), quorum.cluster_id().await) {
         (Some(stored), Ok(wanted)) if stored.cluster_id != wanted => {
@@ -46,6 +48,7 @@ async fn find(settings: &Arc<Settings>) -> Result<Discovered, Reason> {
     };
     let mut observer = Observer::new(&quorum, node_id, identity.directory_id);
     let image = observer.catch_up().await?;
+    refuse_obstacles(settings, stored.as_ref(), &image).await?;
     data_folder::store_controllers(folder, &controller_addresses(&image))?;
     if stored.is_none() {
         identity::write(folder, node_id, &identity)?;
@@ -55,6 +58,54 @@ async fn find(settings: &Arc<Settings>) -> Result<Discovered, Reason> {
         identity,
         observer,
     })
+}
+
+fn quorum(settings: &Settings) -> Result<Quorum, Reason> {
+    let mut controllers = settings.controller_client()?;
+    controllers.bootstrap.extend(data_folder::stored_controllers(&settings.data)?.unwrap_or_default());
+    Ok(Quorum::new(controllers).with_brokers(settings.broker_client()?))
+}
+
+/// A member that restarts does not wait for the other brokers.
+async fn refuse_obstacles(
+    settings: &Settings,
+    stored: Option<&Identity>,
+    image: &ClusterImage,
+) -> Result<(), Reason> {
+    let applicant = check::applicant(settings, stored)?;
+    let mut findings = applicant.check(image);
+    if !applicant.is_member(image) {
+        findings.extend(check::ask_brokers(settings, &applicant, image).await?);
+    }
+    findings.extract_if(.., |finding| !finding.is_blocking).for_each(|warning| tracing::warn!("{warning}"));
+    if findings.is_empty() { Ok(()) } else { Err(Reason::Obstacles(findings)) }
+}
+
+/// What would keep a broker with these settings from working in the cluster that it is to join, errors first. Neither
+/// the cluster nor the data folder is changed.
+pub fn check_join(
+    settings: &Settings,
+) -> Pin<Box<dyn Future<Output = Result<Vec<Finding>, JoinError>> + '_>> {
+    Box::pin(async { Ok(all_findings(settings).await?) })
+}
+
+async fn all_findings(settings: &Settings) -> Result<Vec<Finding>, Reason> {
+    let (folder, quorum) = (&settings.data, quorum(settings)?);
+    data_folder::check_joined(&DiskStore, folder)?;
+    let stored = identity::read(folder, settings.node_id())?;
+    let (cluster_id, applicant) = (quorum.cluster_id().await?, check::applicant(settings, stored.as_ref())?);
+    // A start waits for controllers; a check does not.
+    quorum.connection("check", settings.millis(REQUEST_TIMEOUT_MS)).open().await?;
+    let image = Observer::new(&quorum, -1, Uuid::ZERO).catch_up().await?;
+    let mut findings = applicant.check(&image);
+    if let Some(stored) = stored.filter(|stored| stored.cluster_id != cluster_id) {
+        let problem =
+            format!("{} belongs to cluster {}, not to {cluster_id}", folder.display(), stored.cluster_id);
+        findings.push(Finding::error(problem, "use an empty folder"));
+    }
+    findings.extend(check::ask_brokers(settings, &applicant, &image).await?);
+    findings.sort_by_key(|finding| !finding.is_blocking);
+    Ok(findings)
 }
 
 /// Waits for an active controller.

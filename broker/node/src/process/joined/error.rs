@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use strait_broker_core::lifecycle::LifecycleError;
+use strait_broker_core::metadata::Finding;
 
 use crate::process::data_folder::DataFolderError;
 use crate::process::identity::IdentityError;
@@ -33,6 +34,8 @@ pub(super) enum Reason {
     Identity(#[from] IdentityError),
     #[error("{} belongs to cluster {found}, but --join leads to cluster {wanted}: use an empty folder", path.display())]
     OtherCluster { path: PathBuf, found: String, wanted: String },
+    #[error("this broker can't join the cluster:{}", .0.iter().map(|finding| format!("\n  {finding}")).collect::<String>())]
+    Obstacles(Vec<Finding>),
     #[error("the cluster's controllers can't be reached: {0}")]
     Quorum(#[from] QuorumError),
     #[error("the cluster's metadata can't be read: {0}")]

@@ -2,6 +2,7 @@
 //! registration, opens its logs, and only then asks to be unfenced.
 
 // The first contact with the cluster.
+mod check;
 mod discovery;
 // The directory that the controller knows for each replica.
 mod directories;
@@ -20,6 +21,7 @@ use strait_wire::message::broker_registration::BrokerRegistrationRequest;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+pub use discovery::check_join;
 pub(crate) use discovery::{Discovered, discover};
 pub use error::JoinError;
 

@@ -1,0 +1,56 @@
+//! `strait cluster`: a broker of Strait in an Apache Kafka cluster.
+
+use serde_json::json;
+use strait_broker::Finding;
+
+use super::broker;
+use super::kafka::{Columns, Output, print, run_async};
+use crate::{Cause, Failure, output};
+
+const FINDINGS: Columns =
+    Columns { all: &["severity", "problem", "remedy", "finding"], table: &["severity", "finding"] };
+
+#[derive(clap::Args)]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand)]
+enum Command {
+    /// Say what would keep `strait broker --join` with the same options from working, and what helps. Changes nothing.
+    #[command(
+        mut_arg("join", |join| join.required(true).help("Address of a broker of the cluster; several are separated by commas")),
+        mut_arg("data", |data| data.help("The broker's data folder; it need not exist")),
+        mut_arg("stop_after", |unused| unused.hide(true))
+    )]
+    Check {
+        #[command(flatten)]
+        broker: broker::Arguments,
+        /// `wide` shows all columns, `jsonl` one JSON object per line.
+        #[arg(short, long, value_enum, default_value_t = Output::Table)]
+        output: Output,
+    },
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Command::Check { broker, output } = &arguments.command;
+    let settings = broker::settings(broker)?;
+    run_async(async {
+        let findings =
+            strait_broker::check_join(&settings).await.map_err(|error| Failure::Failed(error.into()))?;
+        if !findings.is_empty() || *output != Output::Table {
+            print(*output, &FINDINGS, findings.iter().map(row).collect())?;
+        }
+        if findings.iter().any(|finding| finding.is_blocking) {
+            return Err(Failure::known(Cause::NotReady, "the broker can't join this cluster".to_owned()));
+        }
+        output::tell("the broker can join this cluster");
+        Ok(())
+    })
+}
+
+fn row(finding: &Finding) -> Vec<serde_json::Value> {
+    let severity = if finding.is_blocking { "error" } else { "warning" };
+    vec![json!(severity), json!(finding.problem), json!(finding.remedy), json!(finding.to_string())]
+}
