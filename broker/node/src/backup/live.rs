@@ -20,7 +20,7 @@ impl LiveCluster {
     pub(super) async fn observe(&self) -> Result<(String, Observer), BackupError> {
         let quorum = Quorum::new(self.client.clone()).with_cluster_id(self.cluster_id.clone());
         let cluster_id = quorum.cluster_id().await?;
-        let mut observer = Observer::continuing(&quorum, MetadataLoader::default(), i64::MAX);
+        let mut observer = Observer::new(&quorum);
         observer.catch_up().await?;
         Ok((cluster_id, observer))
     }

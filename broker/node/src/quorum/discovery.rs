@@ -3,7 +3,6 @@
 use strait_broker_core::metadata::LogPosition;
 use strait_client::{ClientConfig, Connection};
 use strait_wire::api_key::ApiKey;
-use strait_wire::ids::Uuid;
 use strait_wire::message::describe_cluster::DescribeClusterRequest;
 use strait_wire::message::describe_quorum::{DescribeQuorumRequest, PartitionData, TopicData};
 use strait_wire::message::fetch_snapshot::FetchSnapshotRequest;
@@ -59,7 +58,7 @@ async fn ask_controller(connection: &Connection) -> Result<Answer, QuorumError> 
     if !is_controller(connection) {
         return Err(QuorumError::NoController { address: connection.address().to_owned() });
     }
-    let mut fetcher = Fetcher::new(-1, Uuid::ZERO);
+    let mut fetcher = Fetcher::new();
     let (partition, endpoints) = fetcher.fetch(connection, LogPosition::default(), 0).await?;
     let leader = partition.current_leader;
     fetcher.leader_epoch = leader.leader_epoch;

@@ -5,9 +5,7 @@ use strait_broker_core::metadata::LogPosition;
 use strait_client::Connection;
 use strait_wire::api_key::ApiKey;
 use strait_wire::ids::Uuid;
-use strait_wire::message::fetch::{
-    FetchPartition, FetchRequest, FetchTopic, NodeEndpoint, PartitionData, ReplicaState,
-};
+use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, NodeEndpoint, PartitionData};
 use strait_wire::message::fetch_snapshot::{
     FetchSnapshotRequest, PartitionSnapshot, SnapshotId, TopicSnapshot,
 };
@@ -22,20 +20,18 @@ const SNAPSHOT_PART_BYTES: i32 = 1 << 20;
 /// Controllers serve no position beyond this.
 const LARGEST_SNAPSHOT: i64 = i32::MAX as i64;
 
-/// Who fetches, and what it knows of the quorum.
+/// What a reader knows of the quorum. It sends no replica id: if a broker had a voter's id by mistake, the leader would
+/// count its fetches as that voter's acknowledgements.
 #[derive(Debug)]
 pub(super) struct Fetcher {
     pub(super) cluster_id: Option<String>,
-    /// -1 for a reader that the controllers don't list among their observers.
-    pub(super) replica_id: i32,
-    pub(super) directory_id: Uuid,
     pub(super) leader_epoch: i32,
     pub(super) high_watermark: i64,
 }
 
 impl Fetcher {
-    pub(super) fn new(replica_id: i32, directory_id: Uuid) -> Self {
-        Self { cluster_id: None, replica_id, directory_id, leader_epoch: 0, high_watermark: -1 }
+    pub(super) fn new() -> Self {
+        Self { cluster_id: None, leader_epoch: 0, high_watermark: -1 }
     }
 
     /// The partition of the response, which can have an error, and the leader's endpoint.
@@ -49,13 +45,11 @@ impl Fetcher {
             current_leader_epoch: self.leader_epoch,
             fetch_offset: from.offset,
             last_fetched_epoch: from.epoch,
-            replica_directory_id: self.directory_id,
             high_watermark: self.high_watermark,
             ..Default::default()
         };
         let request = FetchRequest {
             cluster_id: self.cluster_id.clone(),
-            replica_state: ReplicaState { replica_id: self.replica_id, replica_epoch: -1 },
             max_wait_ms,
             max_bytes: MAX_BYTES,
             topics: vec![FetchTopic {
@@ -108,11 +102,11 @@ impl Fetcher {
             current_leader_epoch: self.leader_epoch,
             snapshot_id: SnapshotId { end_offset: id.offset, epoch: id.epoch },
             position,
-            replica_directory_id: self.directory_id,
+            replica_directory_id: Uuid::ZERO,
         };
         FetchSnapshotRequest {
             cluster_id: self.cluster_id.clone(),
-            replica_id: self.replica_id,
+            replica_id: -1,
             max_bytes: SNAPSHOT_PART_BYTES,
             topics: vec![TopicSnapshot { name: METADATA_TOPIC.to_owned(), partitions: vec![partition] }],
         }

@@ -13,7 +13,6 @@ use strait_client::Connection;
 use strait_wire::api_key::ApiKey;
 use strait_wire::batch::ClosedBatch;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::PartitionData;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -54,12 +53,11 @@ pub(crate) struct Observer {
 }
 
 impl Observer {
-    /// `replica_id` is the broker's id, or -1 for a mere reader.
-    pub(crate) fn new(quorum: &Quorum, replica_id: i32, directory_id: Uuid) -> Self {
+    pub(crate) fn new(quorum: &Quorum) -> Self {
         Self {
             quorum: quorum.clone(),
             connection: quorum.connection("metadata", FETCH_TIMEOUT),
-            fetcher: Fetcher::new(replica_id, directory_id),
+            fetcher: Fetcher::new(),
             loader: MetadataLoader::default(),
             uncommitted: VecDeque::new(),
             limit: i64::MAX,
@@ -71,7 +69,7 @@ impl Observer {
 
     /// A reader that continues what `loader` has, up to the offset `limit`. A snapshot can take it beyond.
     pub(crate) fn continuing(quorum: &Quorum, loader: MetadataLoader, limit: i64) -> Self {
-        let mut observer = Self { loader, limit, ..Self::new(quorum, -1, Uuid::ZERO) };
+        let mut observer = Self { loader, limit, ..Self::new(quorum) };
         observer.fetcher.leader_epoch = observer.loader.end().epoch;
         observer
     }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use strait_broker_core::metadata::{ClusterImage, Finding};
 use strait_broker_log::DiskStore;
-use strait_wire::ids::Uuid;
 use strait_wire::message::api_versions::{ApiVersion, ApiVersionsRequest};
 use strait_wire::metadata_record::address;
 use tokio::time::Instant;
@@ -46,7 +45,7 @@ async fn find(settings: &Arc<Settings>) -> Result<Discovered, Reason> {
         (Some(stored), _) => stored,
         (None, cluster_id) => Identity { cluster_id: cluster_id?, directory_id: random::uuid()? },
     };
-    let mut observer = Observer::new(&quorum, node_id, identity.directory_id);
+    let mut observer = Observer::new(&quorum);
     let image = observer.catch_up().await?;
     refuse_obstacles(settings, stored.as_ref(), &image).await?;
     data_folder::store_controllers(folder, &controller_addresses(&image))?;
@@ -96,7 +95,7 @@ async fn all_findings(settings: &Settings) -> Result<Vec<Finding>, Reason> {
     let (cluster_id, applicant) = (quorum.cluster_id().await?, check::applicant(settings, stored.as_ref())?);
     // A start waits for controllers; a check does not.
     quorum.connection("check", settings.millis(REQUEST_TIMEOUT_MS)).open().await?;
-    let image = Observer::new(&quorum, -1, Uuid::ZERO).catch_up().await?;
+    let image = Observer::new(&quorum).catch_up().await?;
     let mut findings = applicant.check(&image);
     if let Some(stored) = stored.filter(|stored| stored.cluster_id != cluster_id) {
         let problem =
