@@ -22,6 +22,9 @@ const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
 const ELSEWHERE: &[&str] = &[
     "strait worker drain",
     "strait demo",
+    // These need Kafka's controllers: `tests/cluster/tests/joined`.
+    "strait metadata",
+    "strait cluster check",
     "strait context",
     "strait bootstrap",
     "strait topic alter orders --set strait.clients",

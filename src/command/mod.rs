@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod bench;
 pub(crate) mod bootstrap;
 pub(crate) mod broker;
+pub(crate) mod cluster;
 pub(crate) mod config;
 pub(crate) mod consume;
 pub(crate) mod context;
@@ -18,6 +19,7 @@ pub(crate) mod health;
 mod kafka;
 // The table that `replicate` shows on a terminal.
 mod live;
+pub(crate) mod metadata;
 pub(crate) mod migrate;
 pub(crate) mod offsets;
 pub(crate) mod produce;

@@ -9,6 +9,8 @@ pub mod batch_header;
 pub mod produce_validation;
 // The producers of a partition.
 pub mod producer_state;
+// Leaders and followers of a partition in a cluster.
+pub mod replica;
 // Markers as batches.
 pub mod control_batch;
 // Records of the internal topics, in Kafka's schemas.
@@ -29,6 +31,8 @@ pub mod transactions;
 pub mod topic_config;
 // Features and their levels.
 pub mod features;
+// A broker's registration with the controllers of a cluster.
+pub mod lifecycle;
 // Quotas of clients.
 pub mod quota;
 // Limits for connections.
@@ -39,3 +43,5 @@ pub mod acl;
 pub mod sasl;
 // The name in a client's certificate.
 pub mod principal;
+// The metadata of an Apache Kafka cluster.
+pub mod metadata;

@@ -3,6 +3,8 @@
 //!
 //! Each module uses those below it only.
 
+// Backups of the metadata of an Apache Kafka cluster.
+pub mod backup;
 // Start, stop, periodic work, metrics.
 mod process;
 // Listeners, connections, authentication.
@@ -17,13 +19,18 @@ mod state;
 mod tls;
 // Kafka's keys.
 mod settings;
+// The controllers of an Apache Kafka cluster, and their metadata.
+mod quorum;
 // Time, randomness, threads.
 mod system;
 
 pub use process::broker::{BrokerError, run, run_on};
 pub use process::data_folder::DataFolderError;
 pub use process::identity::IdentityError;
+pub use process::joined::JoinError;
+pub use process::joined::check_join;
 pub use process::lock::LockError;
+pub use quorum::{ObserverError, QuorumError};
 pub use server::listener::ListenError;
 pub use server::sasl::{SaslSetupError, TokenKeysError};
 pub use settings::{MetricsDetail, SettingError, Settings};
@@ -31,5 +38,6 @@ pub use state::controller::{LoadError, StrayError};
 /// The former name of `RepairError`.
 pub use state::metadata::RepairError as MendError;
 pub use state::metadata::{BootstrapError, MetadataError, MetadataRecordError, RepairError};
+pub use strait_broker_core::metadata::Finding;
 pub use system::random::NoRandomnessError;
 pub use tls::TlsError;

@@ -132,12 +132,16 @@ impl PartitionLog {
     }
 
     /// Continues after flushed records that are lost: a new record with an old offset would be skipped by groups that
-    /// committed a later one.
+    /// committed a later one. A replica fetches them again instead.
     pub(super) fn report_missing(&mut self) -> Result<(), LogError> {
         let (from, to) = (self.end_offset, self.recovery_point);
         let (path, position) = (self.active().path().to_owned(), self.active().size());
         self.ensure_may_cut(&path, position)?;
         self.damages.push(Damage::Missing { path, position, from, to });
+        if self.is_replica {
+            self.lower_recovery_point(from);
+            return Ok(());
+        }
         self.end_offset = to;
         // The next start finds the end of the log by its name.
         self.begin_segment(to, self.now_ms).map(drop)
@@ -151,7 +155,12 @@ impl PartitionLog {
     }
 
     /// Copies bytes of a segment into a file next to the log, flushed.
-    fn copy_to_quarantine(&self, index: usize, bytes: Range<u64>, offset: i64) -> Result<PathBuf, LogError> {
+    pub(super) fn copy_to_quarantine(
+        &self,
+        index: usize,
+        bytes: Range<u64>,
+        offset: i64,
+    ) -> Result<PathBuf, LogError> {
         let quarantine = self.unused_name(offset)?;
         let to = self.store.open_to_write(&quarantine).at("open", &quarantine, 0)?;
         self.copy(index, bytes, to.as_ref(), (&quarantine, 0))?;
@@ -180,8 +189,11 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// An earlier start reported what is missing from `offset` on.
-    fn was_quarantined(&self, offset: i64) -> Result<bool, LogError> {
+    /// An earlier start reported what is missing from `offset` on. A replica may have fetched and lost it again since.
+    pub(super) fn was_quarantined(&self, offset: i64) -> Result<bool, LogError> {
+        if self.is_replica && offset >= self.recovery_point {
+            return Ok(false);
+        }
         Ok(self.unused_name(offset)? != names::offset_file(&self.folder, offset, names::QUARANTINE))
     }
 

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker_core::sasl::Mechanism;
+use strait_wire::message::broker_registration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -97,6 +98,22 @@ impl Listener {
         &self.configured.name
     }
 
+    /// The listener as the controller of a cluster gets it.
+    pub(crate) fn registered(&self) -> broker_registration::Listener {
+        let Endpoint { host, port } = Endpoint::clone(&self.endpoint(self.local));
+        let (name, security_protocol) = (self.name().to_owned(), self.configured.protocol as i16);
+        broker_registration::Listener { name, host, port, security_protocol }
+    }
+
+    /// Closes each new connection, without end: clients of a broker that is starting go to another one at once.
+    pub(crate) async fn refuse(&self) {
+        loop {
+            if self.socket.accept().await.is_err() {
+                tokio::time::sleep(ACCEPT_PAUSE).await;
+            }
+        }
+    }
+
     /// Accepts connections until the broker stops, then waits for them a while.
     pub(crate) async fn serve(self, node: Arc<Node>, limiter: Arc<ConnectionLimiter>) {
         let mut connections = JoinSet::new();
@@ -148,8 +165,8 @@ impl Listener {
 
     fn accepted(&self, node: &Arc<Node>, stream: TcpStream, peer: SocketAddr) -> Option<AcceptedConnection> {
         let endpoint = self.endpoint(stream.local_addr().ok()?);
-        let (tls, sasl) = (self.tls.clone(), self.sasl.clone());
-        Some(AcceptedConnection { node: Arc::clone(node), stream, peer, endpoint, tls, sasl })
+        let (listener, tls, sasl) = (self.name().to_owned(), self.tls.clone(), self.sasl.clone());
+        Some(AcceptedConnection { node: Arc::clone(node), stream, peer, endpoint, listener, tls, sasl })
     }
 
     /// The address for a client that connected to `local`.
