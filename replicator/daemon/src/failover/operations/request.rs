@@ -120,6 +120,7 @@ impl FailoverOperations {
     /// What an operation would do.
     pub(crate) fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
         let known = self.flow(flow)?;
+        check(&asked.options)?;
         let steps = match asked.is_drill {
             true => asked.kind.drill_steps(asked.options),
             false => asked.kind.steps(asked.options),
