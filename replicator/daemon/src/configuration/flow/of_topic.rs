@@ -49,7 +49,7 @@ impl Flow {
     }
 
     /// `topic_settings` with a rate limit for one topic, in a table that names it alone; 0 removes the limit. Other tables keep
-    /// their numbers, by which the copy task accounts for their limits.
+    /// their order.
     pub(crate) fn with_topic_limit(&self, topic: &str, bytes: u64) -> Result<Vec<TopicSettings>, Problem> {
         let topics = TopicPatterns::only(topic).ok_or_else(|| problem("topic", topic, "a topic name"))?;
         let mut tables = self.topic_settings.clone();

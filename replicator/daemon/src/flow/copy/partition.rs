@@ -184,7 +184,6 @@ impl CopiedPartition {
         self.is_paused = flow.is_paused(&assignment.name.topic, assignment.name.partition);
         self.policies = flow.loss_policies(&assignment.name.topic);
         self.rate_limit = flow.rate_limit_of(&assignment.name.topic);
-        self.is_throttled &= self.rate_limit.is_some();
     }
 
     /// The target takes no transactions of ours.

@@ -11,10 +11,12 @@ impl CopyTask {
         self.rate_limit = self.context.flow.rate_limit_at(unix_ms());
         // What was saved up or owed belongs to the limit of before.
         self.allowance = 0.0;
+        self.topic_allowances = vec![0.0; self.context.flow.topic_settings.len()];
         for index in 0..self.copied.len() {
             if let Some(copied) = self.copied[index].as_mut() {
                 let assignment = copied.assignment.clone();
                 copied.follow(&assignment, &self.context.flow);
+                copied.is_throttled = false;
                 copied.request = live.requests.get(&copied.assignment.name).cloned();
                 self.touch(index);
             }
@@ -25,5 +27,8 @@ impl CopyTask {
             }
         }
         self.do_requests();
+        if !changed.is_empty() {
+            self.show_status();
+        }
     }
 }

@@ -33,7 +33,6 @@ impl CopyTask {
             .iter()
             .map(|table| table.rate_limit_bytes.unwrap_or(0))
             .collect();
-        self.topic_allowances.resize(limits.len(), 0.0);
         for (table, limit) in limits.into_iter().enumerate() {
             let limit = limit as f64 / shares;
             let allowance = &mut self.topic_allowances[table];
