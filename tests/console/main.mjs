@@ -26,6 +26,7 @@ const PAGES = {
   partitions: '/console/flows/east--west/partitions',
   groups: '/console/flows/east--west/groups',
   losses: '/console/flows/east--west/losses',
+  failover: '/console/flows/east--west/failover',
   events: '/console/flows/east--west/events',
   settings: '/console/flows/east--west/settings',
   missing: '/console/flows/other',
@@ -80,6 +81,7 @@ async function lookAtPages(browser, address, screen, colorScheme) {
   for (const [name, path] of Object.entries(PAGES)) {
     await check(`${screen.name}, ${colorScheme}: page ${name} is accessible`, async () => {
       await page.goto(path);
+      for (const report of await page.locator('#operations + details summary, #drills + details summary').all()) await report.click();
       await page.screenshot({ path: join(folder, 'screenshots', `${name}-${screen.name}-${colorScheme}.png`), fullPage: true });
       await isAccessible(page);
     });

@@ -39,7 +39,7 @@ async function action(page, name, fields) {
     preview: () => dialog.getByRole('button', { name: 'Show what it would do' }).click(),
     async confirm() {
       await dialog.getByRole('button', { name, exact: true }).click();
-      await page.getByText(/^Done: /).waitFor();
+      await page.getByText(/^(Done|Asked for): /).waitFor();
       page.off('request', keep);
       return calls.at(-1);
     },
@@ -84,6 +84,33 @@ export const TASKS = {
     assert.equal(skip.calls.at(-1).query.dry_run, 'true');
     const call = await skip.confirm();
     assert.deepEqual(call, { call: `POST ${FLOW}/topics/invoices/skip`, query: { reason: 'not needed' }, body: '{"partition": 0}' });
+  },
+
+  async 'rehearse a failover and read its report'(page) {
+    page.setDefaultTimeout(60000);
+    await openFlow(page);
+    await section(page, 'Failover');
+    await (await action(page, 'Rehearse', { Reason: 'every quarter' })).confirm();
+    const report = page.getByRole('region', { name: 'Drills' }).getByRole('group').first();
+    await report.locator('summary').click();
+    await page.getByRole('row', { name: /canary records through the flow passed/ }).waitFor();
+  },
+
+  async 'ask for a failover and abort it'(page) {
+    await openFlow(page);
+    await section(page, 'Failover');
+    const failover = await action(page, 'Fail over', { Reason: 'fire' });
+    assert.equal(failover.command, 'strait flow failover east--west --reason fire');
+    await failover.preview();
+    await failover.dialog.getByText('orders is east.orders at the target').waitFor();
+    await failover.confirm();
+    const current = page.getByRole('region', { name: 'Current operation' });
+    await current.getByText('awaiting approval').waitFor();
+    const abort = await action(page, 'Abort', {});
+    await abort.preview();
+    await abort.dialog.getByText('It would do this').waitFor();
+    await abort.confirm();
+    await current.waitFor({ state: 'detached' });
   },
 
   async 'pause a flow and resume it'(page) {

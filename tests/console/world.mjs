@@ -59,7 +59,7 @@ export async function startWorld() {
       strait(east, null, 'consume', 'orders', '--group', group, '--from', 'beginning', '--max-messages', '20');
     }
     const clusters = `[clusters.east]\nbootstrap = ["${east}"]\n[clusters.west]\nbootstrap = ["${west}"]\n`;
-    const flow = '\n[[flows]]\nsource = "east"\ntarget = "west"\nrefresh_interval_ms = 1000\n';
+    const flow = '\n[[flows]]\nsource = "east"\ntarget = "west"\nrefresh_interval_ms = 1000\noperations_need_approval = true\n';
     const daemon = async (name, http) => {
       const configuration = `instance_id = "${name}"\n[http]\nlisten = "127.0.0.1:0"\n${http}\n${clusters}${flow}`;
       writeFileSync(join(folder, `${name}.toml`), configuration);

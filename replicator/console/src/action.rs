@@ -5,6 +5,7 @@
 use maud::{Markup, html};
 
 use crate::link::encoded;
+use crate::view::{Failover, Flow};
 
 /// Something that the REST interface does.
 pub(crate) struct Action {
@@ -22,7 +23,7 @@ pub(crate) struct Action {
     pub(crate) fields: Vec<Field>,
     /// Whether the call's body, and not its parameters, asks for a dry run.
     pub(crate) has_dry_body: bool,
-    /// Records are copied twice or never: what would be done is shown first.
+    /// Records are copied twice or never, or clients move: what would be done is shown first.
     pub(crate) is_risky: bool,
 }
 
@@ -87,21 +88,75 @@ fn words(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| (*word).to_owned()).collect()
 }
 
-/// What can be done with a flow.
-pub(crate) fn of_flow(flow: &str, limit: Option<&str>) -> Vec<Action> {
-    let path = format!("/v1/flows/{}", encoded(flow));
-    let told = |verb: &'static str, title, effect| Action {
+/// A verb of a flow that takes only a reason.
+fn posted(flow: &str, verb: &'static str, title: &'static str, effect: &'static str) -> Action {
+    Action {
         id: verb,
         verb: title,
         object: flow.to_owned(),
         effect,
         method: "POST",
-        path: format!("{path}/{verb}"),
+        path: format!("/v1/flows/{}/{verb}", encoded(flow)),
         command: words(&["flow", verb, flow]),
         fields: vec![reason(false)],
         has_dry_body: false,
         is_risky: false,
+    }
+}
+
+/// The operations that are possible now.
+pub(crate) fn of_failover(flow: &Flow<'_>, failover: &Failover) -> Vec<Action> {
+    if let Some(current) = &failover.current {
+        let told = |verb, title, effect| Action {
+            path: format!("/v1/flows/{}/operation/{verb}", encoded(flow.id)),
+            ..posted(flow.id, verb, title, effect)
+        };
+        let approve = (current.state == "awaiting_approval")
+            .then(|| told("approve", "Approve", "The operation begins."));
+        let abort =
+            failover.can_abort.then(|| told("abort", "Abort", "Takes back what the operation has done."));
+        return approve.into_iter().chain(abort).collect();
+    }
+    let operation = |verb, title, effect| Action {
+        fields: vec![reason(true)],
+        is_risky: true,
+        ..posted(flow.id, verb, title, effect)
     };
+    if failover.consumers_at == flow.source {
+        return vec![
+            posted(
+                flow.id,
+                "rehearse",
+                "Rehearse",
+                "Runs checks and sends canary records. No client notices it.",
+            ),
+            operation(
+                "promote",
+                "Promote",
+                "Moves clients to the target while the source answers. Nothing is lost.",
+            ),
+            operation(
+                "failover",
+                "Fail over",
+                "Moves clients to the target at once, without what is not copied yet.",
+            ),
+        ];
+    }
+    let mut failback = operation("failback", "Fail back", "Moves clients back to the source.");
+    failback.fields.push(Field {
+        name: "unsent",
+        label: "Records that never reached the target",
+        hint: "drop, export or replay. Needed if there are any.",
+        option: "--unsent",
+        ..reason(false)
+    });
+    vec![operation("reverse", "Reverse", "Closes the source for writes, and copies back to it."), failback]
+}
+
+/// What can be done with a flow.
+pub(crate) fn of_flow(flow: &str, limit: Option<&str>) -> Vec<Action> {
+    let path = format!("/v1/flows/{}", encoded(flow));
+    let told = |verb, title, effect| posted(flow, verb, title, effect);
     let limit = Field {
         name: "rate_limit_bytes",
         label: "Bytes per second",

@@ -22,18 +22,20 @@ pub enum Section {
     Groups,
     Losses,
     Readiness,
+    Failover,
     Events,
     Settings,
 }
 
 impl Section {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Summary,
         Self::Topics,
         Self::Partitions,
         Self::Groups,
         Self::Losses,
         Self::Readiness,
+        Self::Failover,
         Self::Events,
         Self::Settings,
     ];
@@ -46,6 +48,7 @@ impl Section {
             Self::Groups => "Groups",
             Self::Losses => "Losses",
             Self::Readiness => "Readiness",
+            Self::Failover => "Failover",
             Self::Events => "Events",
             Self::Settings => "Settings",
         }

@@ -49,7 +49,7 @@ struct Known {
 fn known(state: &str) -> Known {
     let (tone, meaning, advice) = match state {
         "running" => (Tone::Good, "Copying.", ""),
-        "copied" | "synced" | "ok" | "ready" => (Tone::Good, "", ""),
+        "copied" | "synced" | "ok" | "ready" | "passed" | "done" => (Tone::Good, "", ""),
         "waiting" => (
             Tone::Busy,
             "Waits for topics, partition leaders or answers.",
@@ -105,7 +105,7 @@ fn known(state: &str) -> Known {
         "standby" => (Tone::Off, "Another instance runs the flow.", ""),
         "paused" => (Tone::Warning, "Paused by a person.", "Resume it when the reason is gone."),
         "failed" | "conflict" | "failure" | "not_ready" => (Tone::Bad, "", ""),
-        "warning" => (Tone::Warning, "", ""),
+        "warning" | "aborted" | "aborting" | "awaiting_approval" | "incomplete" => (Tone::Warning, "", ""),
         "ahead_at_target" | "no_mapping" | "no_offset" | "not_copied" => (Tone::Warning, "", ""),
         "not_yet_copied" | "active_at_target" | "other_protocol" => (Tone::Busy, "", ""),
         _ => (Tone::Off, "", ""),

@@ -1,8 +1,8 @@
 //! Whole pages: names stay text in all of them, and they stay small.
 
 use crate::view::{
-    Check, Cluster, Event, EventKind, Flow, FlowDetails, FlowError, Group, Loss, NotCopied, Overview,
-    Partition, Point, Readiness, Replay, Setting, TopicRate,
+    Check, Cluster, Event, EventKind, Failover, Flow, FlowDetails, FlowError, Group, Loss, NotCopied,
+    Overview, Partition, Point, Readiness, Replay, Report, ReportStep, Setting, TopicRate,
 };
 use crate::{Query, Section, document, flow, overview, topic};
 
@@ -48,8 +48,24 @@ fn hostile() -> FlowDetails<'static> {
     };
     let call =
         EventKind::Call { caller: text(), method: text(), path: text(), reason: Some(text()), status: 403 };
+    let report = Report {
+        id: text(),
+        kind: text(),
+        summary: vec![("Reason", text())],
+        steps: vec![ReportStep { name: text(), state: "failed", took_ms: None, found: text() }],
+        not_covered: vec![text()],
+        ..Report::default()
+    };
     FlowDetails {
         now_ms: NOW_MS,
+        failover: Failover {
+            producers_at: Some(text()),
+            consumers_at: text(),
+            current: Some(report.clone()),
+            can_abort: true,
+            operations: vec![report.clone()],
+            drills: vec![report],
+        },
         flow: hostile_flow(),
         partitions: vec![partition(HOSTILE), partition("refused")],
         not_copied: vec![NotCopied {

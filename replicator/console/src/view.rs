@@ -59,6 +59,44 @@ pub struct FlowDetails<'a> {
     pub settings: Option<Vec<Setting>>,
     /// None before the first evaluation.
     pub readiness: Option<Readiness>,
+    /// Empty on pages that do not show it.
+    pub failover: Failover,
+}
+
+/// Where clients work, and what operations and drills did.
+#[derive(Clone, Debug, Default)]
+pub struct Failover {
+    /// The cluster that takes writes; none for a moment of an operation.
+    pub producers_at: Option<String>,
+    pub consumers_at: String,
+    /// The operation that has not ended.
+    pub current: Option<Report>,
+    pub can_abort: bool,
+    /// The newest first.
+    pub operations: Vec<Report>,
+    pub drills: Vec<Report>,
+}
+
+/// An operation or a drill.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    pub id: String,
+    /// Such as `promote` or `rehearse`.
+    pub kind: String,
+    pub state: &'static str,
+    pub started_at_ms: i64,
+    /// Titles and values; those that are empty are not shown.
+    pub summary: Vec<(&'static str, String)>,
+    pub steps: Vec<ReportStep>,
+    pub not_covered: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub struct ReportStep {
+    pub name: String,
+    pub state: &'static str,
+    pub took_ms: Option<i64>,
+    pub found: String,
 }
 
 /// Whether a flow can fail over now.

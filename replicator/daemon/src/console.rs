@@ -3,6 +3,8 @@
 //! A page comes with its data, unless that needs a token: browsers send none with a page, so its script then asks for the data
 //! below `/v1/console/`.
 
+// Operations and drills as pages take them.
+mod reports;
 // The last hour.
 mod history;
 // What other routes tell.
@@ -20,6 +22,7 @@ use axum::routing::get;
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 
 use crate::clock::unix_ms;
+use crate::failover::Failover;
 use crate::status::DaemonStatus;
 use history::SharedHistory;
 
@@ -30,6 +33,7 @@ const CONTENTS: &str = "/v1/console";
 #[derive(Clone)]
 struct Console {
     status: DaemonStatus,
+    failover: Failover,
     history: SharedHistory,
     /// All other routes.
     rest: Router,
@@ -38,9 +42,9 @@ struct Console {
 
 /// Adds the console to the routes of the REST interface. With `needs_token` documents have no data, so that everybody may load
 /// them.
-pub(crate) fn beside(rest: Router, status: DaemonStatus, needs_token: bool) -> Router {
+pub(crate) fn beside(rest: Router, status: DaemonStatus, failover: Failover, needs_token: bool) -> Router {
     let history = history::start(status.clone());
-    let console = Console { status, history, rest: rest.clone(), needs_token };
+    let console = Console { status, failover, history, rest: rest.clone(), needs_token };
     let pages = Router::new()
         .route("/", get(document))
         .route("/console", get(document))
@@ -119,6 +123,9 @@ impl Console {
         let mut details = views::details(&status, history, has_groups);
         details.settings = settings;
         details.readiness = rest_values::readiness(&self.rest, flow).await.map(views::readiness);
+        if section == Section::Failover {
+            details.failover = reports::of_flow(&self.failover, &status);
+        }
         details.events.extend(calls.into_iter().filter(|call| call.flow == *flow));
         details.events.sort_by_key(|event| event.at_ms);
         match topic {

@@ -4,6 +4,8 @@
 pub mod readiness;
 // The steps of promote, failover, reverse and failback.
 pub mod operation;
+// Kinds of drills, and what they measure.
+pub mod drill;
 // Who may write where.
 pub mod permissions;
 // What an operation or a drill did, for people and programs.

@@ -1,6 +1,6 @@
 //! `strait flow promote`, `failover`, `reverse`, `failback`, and what became of them.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -12,6 +12,8 @@ use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::{Cause, Failure, output};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Between two lines about what an operation waits for: their figures change all the time.
+const WAITS_INTERVAL: Duration = Duration::from_secs(3);
 const STEP_COLUMNS: Columns = Columns {
     all: &["step", "started_at_ms", "ended_at_ms", "found", "has_changed", "is_undone"],
     table: &["step", "found"],
@@ -57,6 +59,8 @@ pub(super) enum Action {
     },
     /// Rehearse a failover, which no client notices, and show the report. Exit code 3: it failed.
     Rehearse(Told),
+    /// Run a drill and show its report. Exit code 3: it failed.
+    RunDrill(DrillArguments),
     /// Show the report of a drill.
     Drill {
         /// Flow id, such as east--west; east->west is the same.
@@ -101,6 +105,9 @@ pub(super) struct Begun {
     /// Do not deny writes by ACLs: somebody else stops the producers.
     #[arg(long)]
     no_deny_writes: bool,
+    /// When `strait broker` on the side that is left tells clients to bootstrap again. `always` is not safe for Java consumers.
+    #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
+    send_clients_away: String,
     /// A side is quiet when it took no record for so long.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
@@ -110,6 +117,22 @@ pub(super) struct Begun {
     /// Return once it has begun.
     #[arg(long)]
     no_wait: bool,
+}
+
+/// A drill that is asked for.
+#[derive(clap::Args)]
+pub(super) struct DrillArguments {
+    #[command(flatten)]
+    begun: Begun,
+    /// `rehearse` checks and sends canary records; `isolate` also pauses the flow for a while. The others really move clients.
+    #[arg(value_parser = ["rehearse", "isolate", "switchover", "failover", "failback"])]
+    mode: String,
+    /// With `isolate`: how long the flow is paused. Default: 2m.
+    #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
+    isolate_for: Option<Duration>,
+    /// With `failback`: what becomes of records that the source took before the failover and never sent.
+    #[arg(long, value_parser = ["drop", "export", "replay"])]
+    unsent: Option<String>,
 }
 
 pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> Result<(), Failure> {
@@ -126,6 +149,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
         Action::Approve(told) => told.run(daemon, output, "approve"),
         Action::Abort(told) => told.run(daemon, output, "abort"),
         Action::Rehearse(told) => told.rehearse(daemon, output),
+        Action::RunDrill(drill) => drill.run(daemon, output),
         Action::Drill { flow, id } => show_report(daemon, output, &["v1", "flows", flow, "drills", id]),
         Action::Report { flow, id } => show_report(daemon, output, &["v1", "flows", flow, "reports", id]),
         Action::Active { flow } => {
@@ -168,13 +192,7 @@ impl Told {
     fn rehearse(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
         let path = ["v1", "flows", &self.flow, "rehearse"];
         let drill = self.change.call(daemon, Request { method: "POST", ..Request::get(&path) }, false)?;
-        let id = drill["id"].as_str().unwrap_or("latest");
-        show_report(daemon, output, &["v1", "flows", &self.flow, "drills", id])?;
-        let steps = drill["steps"].as_array().cloned().unwrap_or_default();
-        match steps.iter().any(|step| step["has_passed"] == false) {
-            true => Err(Failure::known(Cause::NotReady, "the drill has failed".to_owned())),
-            false => Ok(()),
-        }
+        show_drill(daemon, output, &self.flow, &drill)
     }
 
     fn run(&self, daemon: &DaemonArguments, output: Output, verb: &str) -> Result<(), Failure> {
@@ -194,31 +212,35 @@ impl Begun {
         verb: &str,
         unsent: Option<&str>,
     ) -> Result<(), Failure> {
-        let (path, body) = (["v1", "flows", &self.flow, verb], self.options(unsent));
-        let request = || Request { method: "POST", body: Some(&body), ..Request::get(&path) };
+        let operation = self.operate(daemon, output, (verb, verb), &self.options(unsent))?;
+        operation.map_or(Ok(()), |operation| show_operation(output, &operation))
+    }
+
+    /// Asks whether to do `what`, posts to the flow's `route`, and follows the operation. A dry run shows the plan, and gives none.
+    fn operate(
+        &self,
+        daemon: &DaemonArguments,
+        output: Output,
+        (what, route): (&str, &str),
+        body: &Value,
+    ) -> Result<Option<Value>, Failure> {
+        let path = ["v1", "flows", &self.flow, route];
+        let request = || Request { method: "POST", body: Some(body), ..Request::get(&path) };
         if self.change.is_dry() {
-            return show_plan(output, &self.change.begin(daemon, request(), true)?);
+            return show_plan(output, &self.change.begin(daemon, request(), true)?).map(|()| None);
         }
         let planned = || {
             let plan = self.change.begin(daemon, request(), true)?;
             Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
         };
-        self.change.confirmed(self.yes, &format!("{verb} flow {}", self.flow), &planned)?;
-        let mut operation = self.change.begin(daemon, request(), false)?;
-        if !self.no_wait {
-            operation = follow(daemon, &self.flow, operation)?;
-        }
-        show(output, &operation, "steps", &STEP_COLUMNS)?;
-        output::tell(&summary(&operation));
-        match operation["state"].as_str() {
-            Some("aborted") => Err(Failure::known(Cause::Conflict, format!("{verb} was aborted"))),
-            _ => Ok(()),
-        }
+        self.change.confirmed(self.yes, &format!("{what} flow {}", self.flow), &planned)?;
+        let operation = self.change.begin(daemon, request(), false)?;
+        if self.no_wait { Ok(Some(operation)) } else { follow(daemon, &self.flow, operation).map(Some) }
     }
 
     fn options(&self, unsent: Option<&str>) -> Value {
-        let ms = |duration: &Duration| u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
         let mut options = json!({ "force": self.force, "deny_writes": !self.no_deny_writes });
+        options["send_clients_away"] = json!(self.send_clients_away);
         for (key, duration) in [("quiet_ms", &self.quiet), ("step_timeout_ms", &self.step_timeout)] {
             if let Some(duration) = duration {
                 options[key] = json!(ms(duration));
@@ -231,10 +253,71 @@ impl Begun {
     }
 }
 
+fn ms(duration: &Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+impl DrillArguments {
+    fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
+        let (begun, isolate_ms) = (&self.begun, self.isolate_for.as_ref().map(ms));
+        let options = begun.options(self.unsent.as_deref());
+        let body = json!({ "mode": self.mode, "isolate_ms": isolate_ms, "options": options });
+        if !["rehearse", "isolate"].contains(&self.mode.as_str()) {
+            return match begun.operate(daemon, output, ("move the clients of", "drills"), &body)? {
+                Some(operation) if operation["ended_at_ms"].is_null() => show_operation(output, &operation),
+                Some(operation) => show_drill(daemon, output, &begun.flow, &operation),
+                None => Ok(()),
+            };
+        }
+        let path = ["v1", "flows", &begun.flow, "drills"];
+        let request = Request { method: "POST", body: Some(&body), ..Request::get(&path) };
+        if begun.no_wait && !begun.change.is_dry() {
+            begun.change.begin(daemon, request, false)?;
+            output::tell(&format!(
+                "the drill has begun; `strait flow drill {}` shows its report afterwards",
+                begun.flow
+            ));
+            return Ok(());
+        }
+        show_drill(daemon, output, &begun.flow, &begun.change.call(daemon, request, false)?)
+    }
+}
+
+/// Shows the report of a drill that has ended, and fails if it did. The answer to a dry run has no id.
+fn show_drill(daemon: &DaemonArguments, output: Output, flow: &str, answer: &Value) -> Result<(), Failure> {
+    let Some(id) = answer["id"].as_str() else {
+        output::tell("the drill would begin; it moves no client");
+        return Ok(());
+    };
+    let path = ["v1", "flows", flow, "drills", id];
+    show_report(daemon, output, &path)?;
+    match daemon.read(&path)?["steps"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .any(|step| step["has_passed"] == false)
+    {
+        true => Err(Failure::known(Cause::NotReady, "the drill has failed".to_owned())),
+        false => Ok(()),
+    }
+}
+
+/// Shows its steps, and fails if it was aborted.
+fn show_operation(output: Output, operation: &Value) -> Result<(), Failure> {
+    show(output, operation, "steps", &STEP_COLUMNS)?;
+    output::tell(&summary(operation));
+    let kind = operation["kind"].as_str().unwrap_or_default();
+    match operation["state"].as_str() {
+        Some("aborted") => Err(Failure::known(Cause::Conflict, format!("{kind} was aborted"))),
+        _ => Ok(()),
+    }
+}
+
 /// Tells each step as it ends, and gives the operation once it has ended or waits for an approval.
 fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, Failure> {
     let id = begun["id"].clone();
     let (mut told, mut waits, mut operation) = (0, String::new(), begun);
+    let mut quiet_until = Instant::now();
     loop {
         let steps = operation["steps"].as_array().cloned().unwrap_or_default();
         for step in steps.iter().skip(told).take_while(|step| !step["ended_at_ms"].is_null()) {
@@ -243,10 +326,10 @@ fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, F
             told += 1;
         }
         let now = operation["waits_for"].as_str().unwrap_or_default();
-        if now != waits && !now.is_empty() {
+        if now != waits && !now.is_empty() && Instant::now() >= quiet_until {
             output::tell(&format!("waits: {now}"));
+            (waits, quiet_until) = (now.to_owned(), Instant::now() + WAITS_INTERVAL);
         }
-        now.clone_into(&mut waits);
         if !matches!(operation["state"].as_str(), Some("running" | "aborting")) {
             return Ok(operation);
         }

@@ -14,6 +14,7 @@ pub mod bridge;
 mod clock;
 pub mod kafka;
 pub mod mirror_maker;
+mod operations;
 mod own_broker;
 pub mod plan;
 pub mod proxy;

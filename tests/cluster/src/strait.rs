@@ -204,7 +204,8 @@ impl Strait {
         self.port
     }
 
-    fn log_path(&self) -> PathBuf {
+    /// The file of its log.
+    pub fn log_path(&self) -> PathBuf {
         self.folder.join("strait.log")
     }
 }

@@ -1,7 +1,11 @@
 //! Applications of users that move from one cluster to another. docs/clients.md has what this shows. `STRAIT_CLIENTS=1` tries all
-//! set-ups with all clients, which takes some minutes.
+//! set-ups with all clients, which takes some minutes; `STRAIT_DNS=1` a host name that is changed, which needs `unshare`.
 
-use std::time::Duration;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
+use std::{env, fs};
 
 use strait_client::{Acl, ClientConfig, Cluster};
 use strait_cluster_tests::access::APPLICATION;
@@ -9,7 +13,7 @@ use strait_cluster_tests::applications::{Application, Journal, Kind, Options, Ro
 use strait_cluster_tests::bootstrap::Bootstrap;
 use strait_cluster_tests::kafka::{Kafka, OURS};
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{settings, topic};
+use strait_cluster_tests::{ports, settings, topic};
 use tokio::runtime::Runtime;
 
 const LIMIT: Duration = Duration::from_secs(30);
@@ -132,8 +136,8 @@ fn applications_find_the_other_cluster() {
 }
 
 /// Tells clients that their topics moved, or that they are back.
-fn set_moved(kafka: &Kafka, are_moved: bool) {
-    let topics = TOPICS.map(str::to_owned);
+fn set_moved(kafka: &Kafka, topics: &[&str], are_moved: bool) {
+    let topics: Vec<String> = topics.iter().map(ToString::to_string).collect();
     let outcomes = Runtime::new().expect("a runtime").block_on(async {
         Cluster::connect(config(kafka)).await?.set_clients_moved(&topics, are_moved).await
     });
@@ -143,11 +147,11 @@ fn set_moved(kafka: &Kafka, are_moved: bool) {
 }
 
 /// A producer and a consumer that leave it to their client to find the other cluster.
-fn pair(kind: Kind, name: &str, address: &str) -> [Application; 2] {
+fn pair(kind: Kind, name: &str, address: &str, topics: &[&str]) -> [Application; 2] {
     let roles = [Role::Producer { rate: 100 }, Role::Consumer { group: name.to_owned() }];
     roles.map(|role| {
         let (partitions, patience) = (PARTITIONS, Duration::from_secs(600));
-        let options = Options { partitions, patience, ..Options::new(name, &[address], &TOPICS) };
+        let options = Options { partitions, patience, ..Options::new(name, &[address], topics) };
         Application::start(kind, role, options).expect("started")
     })
 }
@@ -181,11 +185,11 @@ fn clients_follow_the_active_cluster() {
         addresses.push(("list", format!("{east_address},{west_address}")));
     }
     // With a list a client may begin at either cluster, so for now only one takes it.
-    set_moved(&west, true);
+    set_moved(&west, &TOPICS, true);
     let mut applications = Vec::new();
     for (kind, client) in kinds {
         for (way, address) in &addresses {
-            let pair = pair(kind, &format!("{client}-{way}"), address);
+            let pair = pair(kind, &format!("{client}-{way}"), address, &TOPICS);
             applications.extend(pair.map(|application| (kind, address.clone(), application)));
         }
     }
@@ -196,7 +200,7 @@ fn clients_follow_the_active_cluster() {
     };
     wait_all(&applications, &at_east);
 
-    set_moved(&west, false);
+    set_moved(&west, &TOPICS, false);
     server.activate("west").expect("told");
     east.kill().expect("killed");
     renew(&mut applications);
@@ -204,7 +208,7 @@ fn clients_follow_the_active_cluster() {
 
     east.restart().expect("started again");
     server.activate("east").expect("told");
-    set_moved(&west, true);
+    set_moved(&west, &TOPICS, true);
     renew(&mut applications);
     wait_all(&applications, &at_east);
 
@@ -215,6 +219,84 @@ fn clients_follow_the_active_cluster() {
         let pauses = journal.moves.iter().map(|step| step.pause);
         println!("{} {role}: {:.1?}", journal.application, pauses.collect::<Vec<_>>());
     }
+    let outcome = compare(&journals.iter().collect::<Vec<_>>(), &[&east, &west]).expect("compared");
+    assert!(outcome.lost.is_empty(), "{outcome}");
+}
+
+const HOST: &str = "kafka.strait.test";
+/// Names the file that is `/etc/hosts` in the test's own mount namespace.
+const HOSTS_FILE: &str = "STRAIT_HOSTS_FILE";
+
+/// Overwrites the file in place: the name is never missing, so no name server is asked.
+fn point_host(hosts: &Path, address: &str) {
+    let file = fs::OpenOptions::new().write(true).open(hosts).expect("the hosts file");
+    let own = fs::read_to_string("/proc/sys/kernel/hostname").expect("this machine's name");
+    file.write_all_at(format!("{address} {HOST}\n127.0.0.1 localhost {own}").as_bytes(), 0).expect("written");
+}
+
+/// Runs a test of this program again, where only it and its children see another `/etc/hosts`.
+fn run_with_own_hosts(test: &str) {
+    let hosts = tempfile::NamedTempFile::new().expect("a file");
+    let mut command = Command::new("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#]);
+    command.arg(hosts.path()).arg(env::current_exe().expect("this program")).args([test, "--nocapture"]);
+    command.env(HOSTS_FILE, hosts.path()).env("JAVA_ARGS", "-Dsun.net.inetaddr.ttl=1");
+    assert!(command.status().expect("unshare").success());
+}
+
+/// Java's client has to arrive alone. Others that do not are told to replace their client, which is printed.
+fn follow_host(applications: &mut [(Kind, Application)], address: &str, kafka: &Kafka) {
+    let (cluster, deadline) = (kafka.cluster_id().expect("an id"), Instant::now() + LIMIT);
+    for (kind, application) in applications {
+        let patience = deadline.saturating_duration_since(Instant::now()).max(Duration::from_secs(5));
+        let is_alone = application.wait_at(&cluster, SOME, patience).is_ok();
+        if !is_alone {
+            assert_ne!(*kind, Kind::Java, "it did not follow the name");
+            application.move_to(address).expect("told");
+            application.wait_at(&cluster, SOME, LIMIT).expect("it works");
+        }
+        let (group, pause) =
+            application.look(|journal| (journal.group.clone(), journal.moves.last().map(|last| last.pause)));
+        println!("{kind:?}, group {group:?}: arrived alone: {is_alone}, pause {pause:.1?}");
+    }
+}
+
+/// One host name is the bootstrap address, and gets the address of the other cluster.
+#[test]
+fn clients_follow_a_host_name() {
+    const TEST: &str = "clients_follow_a_host_name";
+    let Some(_world) = World::enter(TEST).filter(|_| settings::number("STRAIT_DNS", 0) == 1) else { return };
+    let Some(hosts) = env::var_os(HOSTS_FILE) else { return run_with_own_hosts(TEST) };
+    let (hosts, port, addresses) = (Path::new(&hosts), ports::free(), ["127.0.0.2", "127.0.0.3"]);
+    point_host(hosts, addresses[0]);
+    // A topic for each client: producers that move keep their ids, which the other cluster may give to another producer.
+    let topics = ["java", "librdkafka", "franz-go"];
+    let [east, west] = addresses.map(|address| {
+        let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{{port}},NAMED://{address}:{port}");
+        let protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,NAMED:PLAINTEXT";
+        let kafka = Kafka::start_with(OURS, &[&listeners, protocols]).expect("a broker");
+        topics.iter().for_each(|name| topic::create(&kafka, name, PARTITIONS, &[]).expect("a topic"));
+        kafka
+    });
+    let address = format!("{HOST}:{port}");
+    let kinds = [(Kind::FranzGo, "franz-go")].into_iter().chain(KINDS);
+    let mut applications: Vec<_> =
+        kinds.flat_map(|(kind, name)| pair(kind, name, &address, &[name]).map(|one| (kind, one))).collect();
+    follow_host(&mut applications, &address, &east);
+
+    println!("the old cluster dies");
+    point_host(hosts, addresses[1]);
+    east.kill().expect("killed");
+    follow_host(&mut applications, &address, &west);
+
+    println!("clients are sent away");
+    east.restart().expect("started again");
+    point_host(hosts, addresses[0]);
+    set_moved(&west, &topics, true);
+    follow_host(&mut applications, &address, &east);
+
+    let journals: Vec<Journal> =
+        applications.into_iter().map(|(_, one)| one.stop().expect("stopped")).collect();
     let outcome = compare(&journals.iter().collect::<Vec<_>>(), &[&east, &west]).expect("compared");
     assert!(outcome.lost.is_empty(), "{outcome}");
 }

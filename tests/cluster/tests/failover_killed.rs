@@ -1,16 +1,18 @@
 //! The daemon dies within every step of every operation: the next one continues or takes back, and applications are never allowed to write on
 //! both sides. `STRAIT_KILLED_STEPS` (2; by hand 100) is how many steps of each operation it dies in.
 
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::json;
 use strait_client::{Acl, ClientConfig, Cluster};
 use strait_cluster_tests::access::APPLICATION;
 use strait_cluster_tests::kafka::{self, Kafka};
 use strait_cluster_tests::plan::Plan;
 use strait_cluster_tests::strait::Strait;
-use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{settings, topic};
 use tokio::runtime::Runtime;
@@ -24,6 +26,8 @@ const WRITE: i8 = 4;
 const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 const ORDERS: &str = "orders";
+const THERE_AND_BACK: [&str; 5] = ["promote", "failback", "failover", "reverse", "failback"];
+const ENDED: &str = "the operation has ended";
 
 fn principal() -> String {
     format!("User:{}", APPLICATION.0)
@@ -53,44 +57,61 @@ fn watch(east: &Kafka, west: &Kafka, is_over: &AtomicBool) -> usize {
             let is_both = may_write(&east).await && may_write(&west).await && may_write(&east).await;
             assert!(!is_both, "the application may write on both sides");
             looks += 1;
+            tokio::time::sleep(Duration::from_millis(2)).await;
         }
         looks
     })
 }
 
-fn latest(strait: &Strait) -> Value {
-    strait.get(&format!("/v1/flows/{FLOW}/operation")).unwrap_or_default()
+/// Operations with the steps in which the daemon has still to die.
+type Left = BTreeMap<&'static str, Vec<String>>;
+
+/// The steps of each operation, or some that are far apart.
+fn chosen_steps(strait: &Strait, most: usize) -> Left {
+    let of = |verb| {
+        let plan = strait.change("POST", &format!("/v1/flows/{FLOW}/{verb}?dry_run=true"), &json!({}));
+        let steps: Vec<String> =
+            serde_json::from_value(plan.expect("a plan")["steps"].take()).expect("steps");
+        let apart = steps.len().div_ceil(most);
+        (verb, steps.into_iter().rev().step_by(apart).collect())
+    };
+    THERE_AND_BACK.map(of).into()
 }
 
-/// Carries an operation out; the daemon dies once a step has begun. Gives false where there is no such step.
-fn operate(strait: &mut Strait, verb: &str, dies_in: usize) -> bool {
-    let path = format!("/v1/flows/{FLOW}/{verb}");
-    let begun = strait.change("POST", &path, &json!({ "unsent": "drop" })).expect("begun");
-    let deadline = Instant::now() + LIMIT;
-    let has_died = loop {
-        let operation = latest(strait);
-        let steps = operation["steps"].as_array().map_or(0, Vec::len);
-        if operation["id"] == begun["id"] && steps > dies_in {
+/// The step that was stored last as begun, by the log from a place on; none after the operation's end.
+fn current_step(log: &str) -> Option<&str> {
+    let (_, last) = log.rsplit_once("step of an operation begins").filter(|_| !log.contains(ENDED))?;
+    last.split_once("step=\"")?.1.split('"').next()
+}
+
+/// Carries an operation out, and kills the daemon in each of these steps. A step is taken from the list if the log shows afterwards that
+/// the daemon got no further: short ones may need another round.
+fn operate(strait: &mut Strait, verb: &str, left: &mut Vec<String>) {
+    let (mut file, mut log) = (File::open(strait.log_path()).expect("the log"), String::new());
+    file.seek(SeekFrom::End(0)).expect("its end");
+    let options = json!({ "unsent": "drop", "quiet_ms": 200, "force": true });
+    let id = strait.begin_operation(FLOW, verb, &options).expect("begun");
+    let mut deadline = Instant::now() + LIMIT;
+    while !left.is_empty() && !log.contains(ENDED) {
+        assert!(Instant::now() < deadline, "{verb} does not continue");
+        std::thread::sleep(Duration::from_micros(100));
+        file.read_to_string(&mut log).expect("the log");
+        if current_step(&log).is_some_and(|step| left.iter().any(|wanted| wanted == step)) {
             strait.kill().expect("killed");
+            file.read_to_string(&mut log).expect("the log");
+            println!("{verb}: killed in {:?}", current_step(&log));
+            left.retain(|step| Some(step.as_str()) != current_step(&log));
             strait.restart().expect("started again");
-            break true;
+            deadline = Instant::now() + LIMIT;
+            // An end that is stored and not logged is not logged later.
+            let stored = strait
+                .wait_answer(&format!("/v1/flows/{FLOW}/operation"), |found| found["id"] == id.as_str());
+            if stored.expect("it is known")["state"] == "done" {
+                break;
+            }
         }
-        if operation["id"] == begun["id"] && operation["state"] == "done" {
-            break false;
-        }
-        assert!(Instant::now() < deadline, "{operation:#}");
-    };
-    let look = |strait: &Strait| {
-        let operation = strait.get(&format!("/v1/flows/{FLOW}/operation"))?;
-        assert_ne!(operation["state"], "aborted", "{operation:#}");
-        Ok(if operation["state"] == "done" {
-            Attempt::Done(())
-        } else {
-            Attempt::NotYet(operation.to_string())
-        })
-    };
-    strait.wait(&format!("{verb}, killed in step {dies_in}"), LIMIT, look).expect("it ends");
-    has_died
+    }
+    strait.wait_operation(FLOW, &id).expect("it ends, and has a report");
 }
 
 #[test]
@@ -115,22 +136,25 @@ fn operations_survive_their_daemon() {
     let plan = Plan::one_flow(&east.open_address(), &west.open_address(), ORDERS);
     let mut strait = Strait::start(world.folder(), &plan.with("rename = \"identity\"")).expect("strait");
     strait.wait_state(FLOW, "running", LIMIT).expect("it copies");
-    let (most, is_over) = (settings::number("STRAIT_KILLED_STEPS", 2), AtomicBool::new(false));
+    let (most, is_over) = (settings::number("STRAIT_KILLED_STEPS", 2) as usize, AtomicBool::new(false));
     std::thread::scope(|scope| {
         let watching = scope.spawn(|| watch(&east, &west, &is_over));
-        let mut killed = 0;
-        // Steps far apart, then those between.
-        for round in 0..most {
-            let step = usize::try_from(if most < 10 { round * 4 + 2 } else { round }).expect("a step");
-            let there_and_back = ["promote", "failback", "failover", "reverse", "failback"];
-            let died = there_and_back.map(|verb| operate(&mut strait, verb, step));
-            killed += died.iter().filter(|died| **died).count();
-            if !died.contains(&true) {
-                break;
+        let operating = scope.spawn(|| {
+            let mut left = chosen_steps(&strait, most);
+            for _ in 0..most {
+                for verb in THERE_AND_BACK {
+                    operate(&mut strait, verb, left.entry(verb).or_default());
+                }
+                if left.values().all(Vec::is_empty) {
+                    break;
+                }
             }
-        }
+            left
+        });
+        let left = operating.join();
         is_over.store(true, Ordering::Relaxed);
-        let looks = watching.join().expect("never both");
-        println!("killed in {killed} steps, {looks} looks at who may write");
+        let (looks, left) = (watching.join().expect("never both"), left.expect("all operations end"));
+        println!("{looks} looks at who may write; not killed in {left:?}");
+        assert!(most < 100 || left.values().all(Vec::is_empty), "{left:?}");
     });
 }

@@ -15,7 +15,7 @@ use rdkafka::producer::BaseRecord;
 use serde_json::{Value, json};
 use strait_client::{ClientConfig, SaltedPassword, ScramHash, Secret, SecretSource};
 use strait_cluster_tests::access::Resource;
-use strait_cluster_tests::kafka::{CURRENT, Kafka, OURS};
+use strait_cluster_tests::kafka::{self, Kafka, OURS};
 use strait_cluster_tests::numbered::fill;
 use strait_cluster_tests::produce::{Load, Stream};
 use strait_cluster_tests::strait::{Flow, Plan, Strait};
@@ -47,7 +47,7 @@ impl Clusters {
         let world = World::enter(test)?;
         let all = ["allow.everyone.if.no.acl.found=true"];
         let (east, west, skewed) = thread::scope(|scope| {
-            let east = scope.spawn(|| Kafka::start_secured_with(CURRENT, &all));
+            let east = scope.spawn(|| Kafka::start_secured_with(kafka::source(), &all));
             let skewed = scope.spawn(|| Kafka::start_with_clock_ahead(60));
             let west = Kafka::start(OURS);
             (east.join().expect("no panic"), west, skewed.join().expect("no panic"))

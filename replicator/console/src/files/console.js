@@ -36,7 +36,9 @@ async function problemOf(response) {
 
 /** The result of a call, also where the server works on it for longer. */
 async function resultOf(response) {
-  const operation = response.status === 202 ? response.headers.get('Location') : null;
+  // A failover operation is followed on its page, where it can be approved and aborted.
+  const isFollowed = response.status === 202 && !(await response.clone().json()).steps;
+  const operation = isFollowed ? response.headers.get('Location') : null;
   for (let looks = 0; operation && looks < MOST_LOOKS; looks += 1) {
     await new Promise((resolve) => setTimeout(resolve, 1000));
     const looked = await ask(operation);
@@ -197,6 +199,13 @@ function linesOf(answer) {
   const lines = [];
   const number = (value) => (value === null ? 'unknown' : Number(value).toLocaleString('en'));
   if (answer.kind === 'unchanged') lines.push('Nothing changes.');
+  if (answer.refused) lines.push(`It would not begin: ${answer.refused}`);
+  if ('can_abort_before' in answer) {
+    lines.push(`Steps: ${answer.steps.join(', ').replaceAll('_', ' ')}.`);
+    if (answer.kind === 'failover') lines.push(`Records that would be lost: ${number(answer.readiness?.loss.records ?? null)}`);
+    for (const { source, target } of answer.topics) if (source !== target) lines.push(`${source} is ${target} at the target`);
+  }
+  for (const step of answer.steps ?? []) if (step.has_passed === false) lines.push(`Failed: ${step.name}: ${step.found}`);
   for (const { key, from, to } of answer.settings ?? []) {
     lines.push(`${key}: ${JSON.stringify(from)} \u2192 ${JSON.stringify(to)}`);
   }
@@ -234,12 +243,13 @@ async function submit(form, isDry) {
   report(result, 'Waiting for the answer', []);
   try {
     const headers = { 'Content-Type': 'application/json' };
-    const lines = linesOf(await resultOf(await ask(path, { method, body, headers })));
+    const answer = await resultOf(await ask(path, { method, body, headers }));
+    const lines = linesOf(answer);
     if (isDry) {
       form.dataset.previewed = form.querySelector('[data-call]').textContent;
       report(result, 'It would do this:', lines.length ? lines : ['Exactly what is described above.']);
     } else {
-      report(byId('done'), `Done: ${form.querySelector('h2').textContent}`, lines);
+      report(byId('done'), `${answer.ended_at_ms === null ? 'Asked for' : 'Done'}: ${form.querySelector('h2').textContent}`, lines);
       form.closest('dialog').close();
       await refresh();
     }

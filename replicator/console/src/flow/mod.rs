@@ -10,6 +10,8 @@ mod groups;
 mod losses;
 // Whether it can fail over, and what that would cost.
 mod readiness;
+// Operations and drills.
+mod failover;
 // Keys and where their values are from.
 mod settings;
 // The most important of each section.
@@ -39,6 +41,7 @@ pub(crate) fn content(details: &FlowDetails<'_>, section: Section, query: &Query
             Section::Groups => (groups::content(details, &path, query)),
             Section::Losses => (losses::content(details, &path, query)),
             Section::Readiness => (readiness::content(details)),
+            Section::Failover => (failover::content(details)),
             Section::Events => {
                 section aria-labelledby="events" {
                     h2 id="events" { "Events" }

@@ -3,6 +3,7 @@
 use super::{
     AclRules, AclSides, EVERY_TOPIC, LeftOut, Operation, PatternType, Permission, TopicAcl, TopicPattern,
 };
+use crate::rename::is_canary_topic;
 
 impl AclRules {
     /// The rule at the target; `None` when it is about topics that the flow does not copy.
@@ -48,10 +49,10 @@ impl AclRules {
     /// What remote names have before the names of all topics that begin with `prefix`; `None` when none is copied.
     fn before_all(&self, prefix: &str, copied: &[String]) -> Option<Result<String, LeftOut>> {
         let mut before_all: Option<String> = None;
-        // Topics of heartbeats are renamed even by Identity, and their ACLs are not copied.
+        // Topics of heartbeats and canaries are renamed even by Identity, and their ACLs are not copied.
         let policy = &self.selection.policy;
         let copied = copied.iter().filter(|topic| topic.starts_with(prefix));
-        for topic in copied.filter(|topic| !policy.is_heartbeats_topic(topic)) {
+        for topic in copied.filter(|topic| !policy.is_heartbeats_topic(topic) && !is_canary_topic(topic)) {
             let remote_topic = self.remote_topic(topic);
             let before = remote_topic.strip_suffix(topic.as_str());
             match (before, &before_all) {

@@ -15,6 +15,20 @@ pub(crate) use template::is_name_character;
 pub const DEFAULT_SEPARATOR: &str = ".";
 /// MirrorMaker 2's liveness topic.
 pub const HEARTBEATS_TOPIC: &str = "heartbeats";
+/// Begins the name of a flow's topic for canary records at its source; the target's alias follows.
+const CANARY_TO: &str = "__strait_canary.to.";
+/// The same at its target, with the source's alias. No flow copies it further.
+const CANARY_FROM: &str = "__strait_canary.from.";
+
+/// The topic of a source through which drills send canary records to a target.
+pub fn canary_topic(target_alias: &str) -> String {
+    format!("{CANARY_TO}{target_alias}")
+}
+
+/// Whether it is a source's topic for canary records.
+pub fn is_canary_topic(topic: &str) -> bool {
+    topic.starts_with(CANARY_TO)
+}
 
 /// The rule from source topic to remote topic.
 #[derive(Clone, Debug)]
@@ -49,6 +63,7 @@ impl ReplicationPolicy {
     /// The name on the target of `topic` of the cluster `source_alias`.
     pub fn remote_topic(&self, source_alias: &str, topic: &str) -> String {
         match self {
+            _ if is_canary_topic(topic) => format!("{CANARY_FROM}{source_alias}"),
             Self::Default { separator, .. } => format!("{source_alias}{separator}{topic}"),
             Self::Identity { separator, renamed, .. }
                 if is_heartbeats(topic, separator) || renamed.contains(topic) =>

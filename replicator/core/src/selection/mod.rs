@@ -6,7 +6,7 @@ mod impossible;
 
 use fancy_regex::Regex;
 
-use crate::rename::ReplicationPolicy;
+use crate::rename::{ReplicationPolicy, canary_topic, is_canary_topic};
 
 pub use impossible::impossible_part;
 
@@ -142,6 +142,9 @@ pub struct FlowSelection {
 impl FlowSelection {
     /// Whether a topic of the source takes part in the flow.
     pub fn selects(&self, topic: &str) -> Selection {
+        if is_canary_topic(topic) && topic == canary_topic(&self.target_alias) {
+            return Selection::Selected;
+        }
         let is_named = self.filter.names(topic);
         if is_reserved(topic)
             || self.policy.is_mirror_maker_topic(topic)

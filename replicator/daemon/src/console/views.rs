@@ -60,6 +60,7 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory, has_groups:
         events: std::mem::take(&mut history.events),
         settings: None,
         readiness: None,
+        failover: Default::default(),
         flow: flow(status, history),
     }
 }

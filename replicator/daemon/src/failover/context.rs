@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use serde_json::{Map, Value};
 use strait_client::{ClientError, Cluster};
 use tokio::time::timeout;
 
-use crate::control::Control;
+use crate::control::{Author, Control, ControlError, Edit, How};
 use crate::flow::FlowRegistry;
 use crate::status::DaemonStatus;
 
@@ -35,6 +36,20 @@ pub(crate) enum ConnectError {
 }
 
 impl FailoverContext {
+    /// Pauses a flow or resumes it. Where the configuration file lets it run, resuming leaves no changed setting behind.
+    pub(super) async fn set_paused(
+        &self,
+        id: &str,
+        paused: bool,
+        author: Author,
+    ) -> Result<(), ControlError> {
+        let is_paused_by_file =
+            self.control.configuration().flows.iter().any(|flow| flow.id() == id && flow.paused);
+        let value = if paused || is_paused_by_file { Value::Bool(paused) } else { Value::Null };
+        let edit = Edit::Change(Map::from_iter([("paused".to_owned(), value)]));
+        self.control.edit(id, edit, &How { author, ..How::default() }).await.map(drop)
+    }
+
     /// Connects to a cluster by its alias; whoever asks keeps the connection.
     pub(crate) async fn connect(&self, alias: &str) -> Result<Cluster, ConnectError> {
         let configuration = self.control.configuration();

@@ -1,6 +1,8 @@
 //! Failover with I/O: what the rules of `strait-failover` need to know is asked of both clusters, and what they decide is done. All of
 //! it runs on one thread beside the flows.
 
+// Records that drills write.
+mod canary;
 // What all of it has in common.
 mod context;
 // Drills.
@@ -9,6 +11,8 @@ pub(crate) mod drills;
 pub(crate) mod operations;
 // Readiness of each flow, all the time.
 pub(crate) mod readiness;
+// Single records of both sides.
+mod records;
 // Reports of operations and drills.
 mod reports;
 // Both sides compared record by record.
@@ -37,12 +41,10 @@ impl Failover {
     pub(crate) fn new(context: &FailoverContext) -> Self {
         let readiness = Evaluations::new(context.clone());
         let verifications = Verifications::new(context.clone());
-        Self {
-            operations: FailoverOperations::new(context.clone(), readiness.clone(), verifications.clone()),
-            drills: Drills::new(context.clone(), readiness.clone(), verifications.clone()),
-            readiness,
-            verifications,
-        }
+        let operations = FailoverOperations::new(context.clone(), readiness.clone(), verifications.clone());
+        let drills =
+            Drills::new(context.clone(), readiness.clone(), verifications.clone(), operations.clone());
+        Self { readiness, operations, verifications, drills }
     }
 
     /// Runs until `shutdown` says true.

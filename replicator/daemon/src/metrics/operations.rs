@@ -18,6 +18,10 @@ pub(super) fn collect(
         let labels = [id, ("kind", operation.kind.as_str()), ("state", operation.state.as_str())];
         let help = "1 for the newest operation of the flow: its kind and state.";
         families.add("strait_failover_operation", help, Kind::Gauge, &labels, 1.0);
+        let (labels, at) =
+            ([id, ("kind", operation.kind.as_str())], operation.started_at_ms as f64 / 1_000.0);
+        let help = "When the newest operation of the flow was asked for.";
+        families.add("strait_failover_operation_timestamp_seconds", help, Kind::Gauge, &labels, at);
     }
     if let Some(drill) = drill {
         let passed = f64::from(u8::from(drill.has_passed));
@@ -25,6 +29,19 @@ pub(super) fn collect(
         families.add("strait_drill_passed", help, Kind::Gauge, &[id], passed);
         let at = drill.ended_at_ms as f64 / 1_000.0;
         let help = "When the flow's last drill ended.";
-        families.add("strait_drill_timestamp_seconds", help, Kind::Gauge, &[id], at);
+        let (mode, result) =
+            (("mode", drill.mode.as_str()), if drill.has_passed { "passed" } else { "failed" });
+        families.add(
+            "strait_drill_timestamp_seconds",
+            help,
+            Kind::Gauge,
+            &[id, mode, ("result", result)],
+            at,
+        );
+        for (what, ms) in &drill.measured_ms {
+            let (help, labels) =
+                ("Times that the flow's last drill measured.", [id, mode, ("measurement", what.as_str())]);
+            families.add("strait_drill_measured_seconds", help, Kind::Gauge, &labels, *ms as f64 / 1_000.0);
+        }
     }
 }

@@ -38,8 +38,17 @@ async fn begin(
     Asked(how): Asked,
     options: Options,
 ) -> Result<Response, Problem> {
-    let asked = operations::Asked { kind, options, author: how.author };
-    if how.dry_run {
+    let asked = operations::Asked { kind, options, is_drill: false, author: how.author };
+    begin_asked(operations, flow, asked, how.dry_run).await
+}
+
+pub(super) async fn begin_asked(
+    operations: &FailoverOperations,
+    flow: &str,
+    asked: operations::Asked,
+    dry_run: bool,
+) -> Result<Response, Problem> {
+    if dry_run {
         let plan = operations.plan(flow, &asked).map_err(|error| refused(&error))?;
         return Ok(Json(plan).into_response());
     }
@@ -171,7 +180,7 @@ async fn approve(
     Path(flow): Path<String>,
     Asked(how): Asked,
 ) -> Result<Json<Operation>, Problem> {
-    operations.approve(&flow, &how.author).await.map(Json).map_err(|error| refused(&error))
+    operations.approve(&flow, &how).await.map(Json).map_err(|error| refused(&error))
 }
 
 /// Takes back what an operation has done
@@ -191,7 +200,7 @@ async fn abort(
     Path(flow): Path<String>,
     Asked(how): Asked,
 ) -> Result<(StatusCode, Json<Operation>), Problem> {
-    let aborted = operations.abort(&flow, &how.author).await;
+    let aborted = operations.abort(&flow, &how).await;
     aborted.map(|operation| (StatusCode::ACCEPTED, Json(operation))).map_err(|error| refused(&error))
 }
 
@@ -284,6 +293,7 @@ fn refused(error: &OperationError) -> Problem {
         OperationError::NotReady(_) => (StatusCode::CONFLICT, "flow-not-ready", "The flow is not ready"),
         OperationError::Already { .. }
         | OperationError::NotMoved { .. }
+        | OperationError::Isolated(_)
         | OperationError::NotAwaited
         | OperationError::OwnApproval(_)
         | OperationError::Abort(_) => {

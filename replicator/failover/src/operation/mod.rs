@@ -73,6 +73,18 @@ pub enum Unsent {
     Replay,
 }
 
+/// When `strait broker` on the side that is left tells clients to bootstrap again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SendAway {
+    Never,
+    /// Once no group has members there. A Java consumer that is sent away keeps its coordinator, and would read the other side at the
+    /// offsets of this one.
+    AfterGroups,
+    /// Also while groups have members.
+    Always,
+}
+
 /// How an operation is carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -81,6 +93,8 @@ pub struct Options {
     pub force: bool,
     /// Denies applications writes on the side that they leave. Without it, or without an authorizer there, producers have to be stopped by others.
     pub deny_writes: bool,
+    /// Only with `deny_writes`.
+    pub send_clients_away: SendAway,
     /// A side is quiet when it took no record for so long.
     pub quiet_ms: u64,
     /// A step that takes longer ends the operation, if it can still be undone.
@@ -96,6 +110,7 @@ impl Default for Options {
         Self {
             force: false,
             deny_writes: true,
+            send_clients_away: SendAway::AfterGroups,
             quiet_ms: 1_000,
             step_timeout_ms: 60_000,
             unsent: Unsent::Ask,
@@ -110,8 +125,8 @@ impl OperationKind {
         use Step::{
             AwaitGroups, AwaitGroupsBack, AwaitQuietSource, AwaitQuietTarget, CatchUpBack, Check,
             CloseSource, CloseTarget, CommitGroups, Compare, CompareBack, CountUnsent, Drain, DrainBack,
-            OpenSource, OpenTarget, PauseFlow, PauseReverse, RunFlow, RunReverse, SettleUnsent, SyncGroups,
-            SyncGroupsBack,
+            OpenSource, OpenTarget, PauseFlow, PauseReverse, RunFlow, RunReverse, SendClientsAway,
+            SettleUnsent, SyncGroups, SyncGroupsBack,
         };
         let mut steps = match self {
             Self::Promote => vec![
@@ -123,6 +138,7 @@ impl OperationKind {
                 OpenTarget,
                 SyncGroups,
                 AwaitGroups,
+                SendClientsAway,
                 Compare,
                 PauseFlow,
                 RunReverse,
@@ -143,6 +159,7 @@ impl OperationKind {
                 OpenSource,
                 SyncGroupsBack,
                 AwaitGroupsBack,
+                SendClientsAway,
                 CompareBack,
                 PauseReverse,
                 RunFlow,
@@ -152,6 +169,22 @@ impl OperationKind {
             steps.retain(|step| *step != RunReverse);
         }
         steps
+    }
+
+    /// The same as a drill: canary records come before clients are touched, and after both producers and groups may move.
+    pub fn drill_steps(self, options: Options) -> Vec<Step> {
+        let (before, moved) = match self {
+            Self::Promote => (Step::Check, Step::SyncGroups),
+            Self::Failover => (Step::Check, Step::OpenTarget),
+            Self::Failback => (Step::CatchUpBack, Step::SyncGroupsBack),
+            Self::Reverse => return self.steps(options),
+        };
+        let with_additions = |step| match step {
+            _ if step == before => vec![step, Step::CopyCanary],
+            _ if step == moved => vec![step, Step::WriteCanary, Step::AwaitClients],
+            _ => vec![step],
+        };
+        self.steps(options).into_iter().flat_map(with_additions).collect()
     }
 }
 

@@ -46,6 +46,9 @@ pub struct StepRecord {
     /// Something is to be taken back if the operation is aborted.
     pub has_changed: bool,
     pub is_undone: bool,
+    /// Its time was over, and the operation continued without it.
+    #[serde(default)]
+    pub is_incomplete: bool,
 }
 
 /// One operation of a flow.
@@ -56,6 +59,9 @@ pub struct Operation {
     pub kind: OperationKind,
     pub flow: String,
     pub options: Options,
+    /// It has the additional steps of a drill, and a drill's report.
+    #[serde(default)]
+    pub is_drill: bool,
     pub requested_by: String,
     pub reason: String,
     pub approved_by: Option<String>,
@@ -102,6 +108,7 @@ impl Operation {
             kind,
             flow: flow.to_owned(),
             options,
+            is_drill: false,
             requested_by: String::new(),
             reason: String::new(),
             approved_by: None,
@@ -123,7 +130,10 @@ impl Operation {
                 Next::Nothing
             }
             OperationState::Running => {
-                let steps = self.kind.steps(self.options);
+                let steps = match self.is_drill {
+                    true => self.kind.drill_steps(self.options),
+                    false => self.kind.steps(self.options),
+                };
                 let next = steps.into_iter().find(|step| !self.has_finished(*step));
                 next.map_or(Next::Nothing, Next::Do)
             }
@@ -168,6 +178,7 @@ impl Operation {
                 found,
                 has_changed,
                 is_undone,
+                is_incomplete: false,
             });
         }
     }
@@ -181,6 +192,14 @@ impl Operation {
         if self.next() == Next::Nothing {
             (self.state, self.ended_at_ms) = (OperationState::Done, Some(now_ms));
         }
+    }
+
+    /// The step that was begun last is given up, and the operation continues.
+    pub fn give_up(&mut self, reason: String, now_ms: i64) {
+        if let Some(last) = self.steps.last_mut() {
+            last.is_incomplete = true;
+        }
+        self.finish(reason, false, now_ms);
     }
 
     /// A step was taken back.

@@ -11,6 +11,23 @@ pub enum Side {
     Target,
 }
 
+impl Side {
+    pub fn other(self) -> Self {
+        match self {
+            Self::Source => Self::Target,
+            Self::Target => Self::Source,
+        }
+    }
+
+    /// The flow that copies from this side.
+    pub fn outgoing(self) -> Direction {
+        match self {
+            Self::Source => Direction::Forward,
+            Self::Target => Direction::Back,
+        }
+    }
+}
+
 /// Which flow a step is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Direction {
@@ -85,6 +102,14 @@ pub enum Step {
     CountUnsent,
     /// Drops, exports or replays these.
     SettleUnsent,
+    /// Brokers of Strait on the side that is left tell clients to bootstrap again.
+    SendClientsAway,
+    /// Of a drill: canary records are copied to the side that clients move to.
+    CopyCanary,
+    /// Of a drill: a canary record is written, read and committed there.
+    WriteCanary,
+    /// Of a drill: waits until groups that had members have members there.
+    AwaitClients,
 }
 
 impl Step {
@@ -123,6 +148,9 @@ impl Step {
                 | Self::AwaitGroupsBack
                 | Self::Compare
                 | Self::CompareBack
+                | Self::SendClientsAway
+                | Self::WriteCanary
+                | Self::AwaitClients
         )
     }
 

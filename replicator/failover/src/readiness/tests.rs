@@ -101,6 +101,7 @@ fn well() -> Facts {
         drill: Some(DrillResult {
             ended_at_ms: NOW_MS - DAY_MS,
             mode: "rehearse".to_owned(),
+            measured_ms: Default::default(),
             has_passed: true,
             reasons: Vec::new(),
         }),

@@ -9,20 +9,17 @@ use crate::readiness::Readiness;
 /// Groups and partitions in one table.
 const MOST_ROWS: usize = 50;
 
+/// The main facts of a report, each with its title. Those without a value are not shown.
+pub type Summary = Vec<(&'static str, String)>;
+
 impl Report {
-    /// The report as a person reads it. Writing to a text does not fail.
-    pub fn markdown(&self) -> String {
+    /// What a person reads first.
+    pub fn summary(&self) -> Summary {
         let (operation, findings) = (&self.operation, &self.findings);
-        let mut out = String::new();
-        let verdict = match self.failures().as_slice() {
-            [] => "passed".to_owned(),
-            failures => format!("failed: {}", failures.join("; ")),
-        };
-        let _ = writeln!(out, "# {} of {}\n", title(operation.kind.as_str()), cell(&operation.flow));
         let approved =
             operation.approved_by.as_deref().map_or_else(String::new, |by| format!(", approved by {by}"));
-        for (name, value) in [
-            ("Result", verdict),
+        vec![
+            ("Result", verdict(&self.failures())),
             ("Asked for by", format!("{}{approved}", operation.requested_by)),
             ("Reason", operation.reason.clone()),
             ("Begun", time(operation.started_at_ms)),
@@ -34,11 +31,15 @@ impl Report {
             ("Records that never reached the target", known(findings.unsent_records())),
             ("Records that groups read again", known(findings.replayed_records())),
             ("Strait", self.strait_version.clone()),
-        ] {
-            if !value.is_empty() {
-                let _ = writeln!(out, "- {name}: {}", cell(&value));
-            }
-        }
+        ]
+    }
+
+    /// The report as a person reads it. Writing to a text does not fail.
+    pub fn markdown(&self) -> String {
+        let (operation, findings) = (&self.operation, &self.findings);
+        let mut out = String::new();
+        let _ = writeln!(out, "# {} of {}\n", title(operation.kind.as_str()), cell(&operation.flow));
+        write_summary(&mut out, &self.summary());
         let _ = writeln!(out, "\n## Steps\n\n| begun | step | took | what was done |\n|---|---|---|---|");
         for step in &operation.steps {
             let took = step
@@ -83,6 +84,16 @@ impl Report {
     }
 }
 
+pub(super) fn verdict(failures: &[String]) -> String {
+    if failures.is_empty() { "passed".to_owned() } else { format!("failed: {}", failures.join("; ")) }
+}
+
+pub(super) fn write_summary(out: &mut String, summary: &Summary) {
+    for (name, value) in summary.iter().filter(|(_, value)| !value.is_empty()) {
+        let _ = writeln!(out, "- {name}: {}", cell(value));
+    }
+}
+
 pub(super) fn write_readiness(out: &mut String, readiness: &Readiness) {
     let _ = writeln!(out, "\n## Readiness before\n\n| check | result | found |\n|---|---|---|");
     for check in &readiness.checks {
@@ -117,7 +128,7 @@ fn known(count: Option<u64>) -> String {
 }
 
 pub(super) fn seconds(ms: i64) -> String {
-    format!("{:.1} s", ms as f64 / 1_000.0)
+    if ms < 1_000 { format!("{ms} ms") } else { format!("{:.1} s", ms as f64 / 1_000.0) }
 }
 
 /// A text that stays one cell, and text.
@@ -158,6 +169,7 @@ mod tests {
             found: "2 ACLs".to_owned(),
             has_changed: true,
             is_undone: false,
+            is_incomplete: false,
         };
         let operation = Operation {
             requested_by: "anna".to_owned(),

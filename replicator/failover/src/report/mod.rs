@@ -10,11 +10,13 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::drill::Measurements;
 use crate::operation::{Operation, OperationState};
 use crate::readiness::Readiness;
 use crate::verification::VerificationResult;
 
 pub use drill::{Drill, DrillStep};
+pub use markdown::Summary;
 
 /// Fields are only added while it stays the same.
 pub const SCHEMA_VERSION: u32 = 1;
@@ -29,6 +31,10 @@ pub struct DrillResult {
     pub has_passed: bool,
     /// Why it did not pass.
     pub reasons: Vec<String>,
+    /// Milliseconds by name: `canary`, `rpo`, `detection`, `catch_up`, `writes_open`, `first_record`, `groups_moved`.
+    #[serde(default)]
+    #[schema(value_type = std::collections::BTreeMap<String, i64>)]
+    pub measured_ms: Measurements,
 }
 
 /// Records of a partition that the source took and the target never got.
@@ -68,7 +74,15 @@ pub struct Findings {
     /// ACLs that deny writes on the side that was left, and that allow them on the other.
     pub denied_acls: usize,
     pub granted_acls: usize,
+    /// No ACL could stop producers, so all clients were sent away when the side was closed.
+    #[serde(default)]
+    pub is_closed_to_consumers: bool,
     pub groups: Vec<GroupMove>,
+    /// Of a drill: groups that had members before clients were moved.
+    #[serde(default)]
+    pub active_groups: Vec<String>,
+    /// Of a drill: the slowest canary record through the flow.
+    pub canary_ms: Option<i64>,
     /// Null while the source was not read.
     pub unsent: Option<Vec<UnsentPartition>>,
     pub verification: Option<VerificationResult>,

@@ -20,6 +20,8 @@ impl Operations {
     pub(super) async fn perform(&self, step: Step, operation: &Operation) -> Result<bool, Interrupted> {
         match step {
             Step::Check | Step::Compare | Step::CompareBack => {}
+            // The clusters stand for Apache Kafka, and no operation is a drill.
+            Step::SendClientsAway | Step::CopyCanary | Step::WriteCanary | Step::AwaitClients => {}
             Step::CloseSource => return Ok(self.set_open(Side::Source, false)),
             Step::CloseTarget => return Ok(self.set_open(Side::Target, false)),
             Step::OpenSource | Step::OpenTarget => return Ok(self.open(step, operation)),

@@ -1,29 +1,32 @@
-//! Drills: what a failover would be like, without one. No client notices them.
+//! Drills that move no client: `rehearse` and `isolate`. The others are operations with more steps.
 
 // What a rehearsal looks at.
 mod rehearsal;
-// Single records of both sides.
-mod records;
+// The flow paused for a while.
+mod isolation;
+// A step in a report.
+mod step;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
+use strait_failover::drill::{AfterIsolation, DrillMode};
 use strait_failover::report::{Drill, DrillResult};
 use tokio::sync::{mpsc, oneshot};
-use tracing::{info, warn};
+use tracing::warn;
 
 use super::FailoverContext;
+use super::operations::FailoverOperations;
 use super::readiness::Evaluations;
+use super::reports::{DRILL_REPORT, LAST_DRILL};
 use super::verification::Verifications;
 use crate::clock::unix_ms;
+use crate::configuration::Flow;
 use crate::control::{Author, ControlError};
+use crate::last_failure::LastFailure;
 
-/// The result of the last one, for readiness.
-const LAST: &str = "drill/last";
-/// Begins the names of reports; the drill's id follows.
-const REPORT: &str = "drill-report/";
 /// Until the first drill that is due: flows begin to copy before.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
 /// Between looks at what is due.
@@ -37,6 +40,7 @@ pub(crate) struct Drills {
     context: FailoverContext,
     readiness: Evaluations,
     verifications: Verifications,
+    operations: FailoverOperations,
     /// Flows that are rehearsed now.
     running: Arc<Mutex<BTreeSet<String>>>,
     requests: mpsc::Sender<Request>,
@@ -47,6 +51,7 @@ pub(crate) struct Drills {
 /// A drill that somebody waits for.
 struct Request {
     flow: String,
+    isolation: Option<Duration>,
     author: Author,
     answer: oneshot::Sender<Result<Drill, DrillError>>,
 }
@@ -58,6 +63,8 @@ pub(crate) enum DrillError {
     NoFlow(String),
     #[error("flow {0} is being rehearsed: one drill runs at a time")]
     Running(String),
+    #[error("flow {0} is paused, or an operation moves its clients: only a flow that copies can be isolated")]
+    NotCopying(String),
     #[error("the daemon is stopping")]
     Stopping,
     #[error(transparent)]
@@ -81,44 +88,73 @@ impl Drills {
         context: FailoverContext,
         readiness: Evaluations,
         verifications: Verifications,
+        operations: FailoverOperations,
     ) -> Self {
         let (requests, requested) = mpsc::channel(REQUESTS_WAITING);
         let requested = Arc::new(Mutex::new(Some(requested)));
-        Self { context, readiness, verifications, running: Arc::default(), requests, requested }
+        Self { context, readiness, verifications, operations, running: Arc::default(), requests, requested }
     }
 
     /// How the last drill of a flow ended.
     pub(crate) fn last(&self, flow: &str) -> Option<DrillResult> {
-        self.context.control.document(flow, LAST)
+        self.context.control.document(flow, LAST_DRILL)
     }
 
     /// Reports of a flow's drills, the newest first.
     pub(crate) fn reports(&self, flow: &str) -> Vec<Drill> {
-        self.context.reports(flow, REPORT)
+        self.context.reports(flow, DRILL_REPORT)
     }
 
-    /// Rehearses a failover, and gives the report.
-    pub(crate) async fn rehearse(self, flow: String, author: Author) -> Result<Drill, DrillError> {
+    /// Rehearses a failover, isolates the flow if a time is given, and gives the report.
+    pub(crate) async fn rehearse(
+        self,
+        flow: String,
+        isolation: Option<Duration>,
+        author: Author,
+    ) -> Result<Drill, DrillError> {
         let (answer, answered) = oneshot::channel();
-        self.requests.send(Request { flow, author, answer }).await.map_err(|_| DrillError::Stopping)?;
+        self.requests
+            .send(Request { flow, isolation, author, answer })
+            .await
+            .map_err(|_| DrillError::Stopping)?;
         answered.await.map_err(|_| DrillError::Stopping)?
     }
 
-    async fn carry_out(&self, flow: &str, author: Author) -> Result<Drill, DrillError> {
-        let turn = self.turn(flow)?;
-        let desired = self.context.control.flow(flow).ok_or_else(|| DrillError::NoFlow(flow.to_owned()))?;
-        let mut drill = Drill::new(flow, "rehearse", unix_ms(), env!("CARGO_PKG_VERSION"));
-        (drill.requested_by, drill.reason) = (author.name, author.reason);
-        rehearsal::run(&self.context, (&self.readiness, &self.verifications), &desired.flow, &mut drill)
-            .await;
-        drill.ended_at_ms = unix_ms();
-        let result = drill.result();
-        match result.has_passed {
-            true => info!(flow, drill = drill.id, "the drill has passed"),
-            false => warn!(flow, drill = drill.id, reasons = ?result.reasons, "the drill has failed"),
+    /// The flow, if such a drill can begin.
+    pub(crate) fn admit(&self, id: &str, isolation: Option<Duration>) -> Result<Flow, DrillError> {
+        let flow = self.context.control.flow(id).ok_or_else(|| DrillError::NoFlow(id.to_owned()))?.flow;
+        if self.context.is_isolated(id) {
+            return Err(DrillError::Running(id.to_owned()));
         }
-        self.keep(&drill, &result).await?;
-        drop(turn);
+        let is_operated = self.after_isolation(id) != AfterIsolation::Resume || self.operations.runs(&flow);
+        if isolation.is_some() && (flow.paused || is_operated) {
+            return Err(DrillError::NotCopying(id.to_owned()));
+        }
+        Ok(flow)
+    }
+
+    async fn carry_out(
+        &self,
+        id: &str,
+        isolation: Option<Duration>,
+        author: Author,
+    ) -> Result<Drill, DrillError> {
+        let _turn = self.turn(id)?;
+        let flow = self.admit(id, isolation)?;
+        let mode = if isolation.is_some() { DrillMode::Isolate } else { DrillMode::Rehearse };
+        let mut drill = Drill::new(id, mode.as_str(), unix_ms(), env!("CARGO_PKG_VERSION"));
+        (drill.requested_by, drill.reason) = (author.name, author.reason);
+        rehearsal::run(&self.context, (&self.readiness, &self.verifications), &flow, &mut drill).await;
+        match isolation {
+            // Somebody may have paused the flow meanwhile, or begun an operation.
+            Some(time) if drill.result().has_passed => {
+                self.isolate(&self.admit(id, isolation)?, time, &mut drill).await?
+            }
+            Some(_) => drill.not_covered.push("the flow was not paused, since a step failed".to_owned()),
+            None => {}
+        }
+        drill.ended_at_ms = unix_ms();
+        self.context.keep_drill(&drill).await?;
         Ok(drill)
     }
 
@@ -130,11 +166,6 @@ impl Drills {
         }
     }
 
-    async fn keep(&self, drill: &Drill, result: &DrillResult) -> Result<(), ControlError> {
-        self.context.keep_report(&drill.flow, (REPORT, &drill.id), drill).await?;
-        self.context.control.write_document(&drill.flow, LAST, result).await
-    }
-
     /// Carries out drills that are asked for, and those that are due, forever.
     pub(super) async fn run(&self) {
         let requested = self.requested.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -143,13 +174,28 @@ impl Drills {
                 let Some(mut requested) = requested else { return };
                 let answered = stream::poll_fn(move |context| requested.poll_recv(context))
                     .for_each_concurrent(None, async |request: Request| {
-                        let drill = self.carry_out(&request.flow, request.author).await;
+                        let drill = self.carry_out(&request.flow, request.isolation, request.author).await;
                         // Who asked may have stopped waiting.
                         let _ = request.answer.send(drill);
                     });
                 answered.await;
             };
-        tokio::join!(asked, self.repeat());
+        tokio::join!(asked, self.repeat(), self.watch_isolations());
+    }
+
+    /// No flow stays paused because its drill was interrupted.
+    async fn watch_isolations(&self) {
+        let mut last_failure = LastFailure::default();
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            for flow in self.context.control.applied_flows().flows.iter().map(Flow::id) {
+                if let Err(error) = self.end_abandoned(&flow).await
+                    && let Some(error) = last_failure.news(&error)
+                {
+                    warn!(flow, error, "the flow is still paused by a drill, retrying");
+                }
+            }
+        }
     }
 
     /// Rehearses flows at their intervals. Of several workers the one that runs a flow does it.
@@ -163,12 +209,17 @@ impl Drills {
                 let interval = i64::try_from(flow.rehearse_interval_ms).unwrap_or(i64::MAX);
                 let is_due = self.last(&id).is_none_or(|last| unix_ms() - last.ended_at_ms >= interval);
                 let runs_here = self.context.flows.get(&id).is_some() && !flow.paused;
-                if interval == 0 || !is_due || !runs_here {
+                if interval == 0
+                    || !is_due
+                    || !runs_here
+                    || self.operations.runs(flow)
+                    || self.turn(&id).is_err()
+                {
                     continue;
                 }
                 let author =
                     Author { name: "schedule".to_owned(), reason: "rehearse_interval_ms".to_owned() };
-                if let Err(error) = self.carry_out(&id, author).await {
+                if let Err(error) = self.carry_out(&id, None, author).await {
                     warn!(flow = id, %error, "the scheduled drill has no report");
                 }
             }

@@ -1,38 +1,31 @@
 //! What a rehearsal looks at: readiness, whether the target takes and gives records and offsets, whether groups would continue at the
 //! right records.
 
-use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::time::Duration;
 
-use litemap::LiteMap;
-use strait_client::{Cluster, CommittedOffset, NewTopic, Producer, ProducerConfig, ProducerRecord};
+use strait_client::Cluster;
+use strait_failover::drill::Measurement;
 use strait_failover::readiness::Level;
-use strait_failover::report::{Drill, DrillStep};
+use strait_failover::report::Drill;
 use tokio::time::{Instant, timeout};
 
-use super::records::{are_same, first_at};
+use super::step::{Found, add, told};
 use crate::configuration::Flow;
-use crate::create_topic::create_missing_topic;
 use crate::failover::FailoverContext;
+use crate::failover::canary::{self, CanaryError};
 use crate::failover::readiness::Evaluations;
+use crate::failover::records::{are_same, first_at};
 use crate::failover::verification::Verifications;
 use crate::flow::{FlowHandle, GroupQuestion, Groups};
 use crate::partition_reader::PartitionReader;
 use crate::status::GroupPartitionStatus;
 
-/// The topic and the group of canaries at the target. Names that begin so are not copied by default.
-const CANARY: &str = "__strait_drill";
 /// For each step.
 const LIMIT: Duration = Duration::from_secs(20);
 /// Of each partition.
 const COMPARED_RECORDS: u64 = 100;
 /// Places of groups whose records are compared.
 const MOST_PLACES: usize = 50;
-const CLOSE_WITHIN: Duration = Duration::from_secs(2);
-
-/// What a step found; an error is why it failed.
-type Found = Result<String, String>;
 
 /// Does all of it; what fails is in the drill.
 pub(super) async fn run(
@@ -55,12 +48,12 @@ pub(super) async fn run(
     };
     add(drill, "readiness", begun, found);
     drill.readiness = evaluated.ok();
-    step(drill, "produce, read and commit at the target", canary(context, flow)).await;
     step(drill, "the last records are the same on both sides", last_records(verifications, flow)).await;
     match context.flows.get(&flow.id()) {
         Some(handle) => step(drill, "groups continue at the same records", groups(&handle)).await,
         None => drill.not_covered.push("groups: the flow does not run here".to_owned()),
     }
+    canaries(context, flow, drill).await;
     drill.not_covered.push("applications themselves: whether they find the other side".to_owned());
 }
 
@@ -70,60 +63,22 @@ async fn step(drill: &mut Drill, name: &str, work: impl Future<Output = Found>) 
     add(drill, name, begun, found);
 }
 
-fn add(drill: &mut Drill, name: &str, begun: Instant, found: Found) {
-    let took_ms = i64::try_from(begun.elapsed().as_millis()).unwrap_or(i64::MAX);
-    let (has_passed, found) = match found {
-        Ok(found) => (true, found),
-        Err(found) => (false, found),
-    };
-    drill.steps.push(DrillStep { name: name.to_owned(), has_passed, took_ms, found });
+/// A canary that Strait may not write is not a failure.
+fn add_canary(drill: &mut Drill, name: &str, begun: Instant, found: Result<String, CanaryError>) {
+    match found {
+        Err(error @ CanaryError::NotAllowed { .. }) => drill.not_covered.push(error.to_string()),
+        found => add(drill, name, begun, found.map_err(told)),
+    }
 }
 
-fn told(error: impl Display) -> String {
-    error.to_string()
-}
-
-/// A record that is written to the target, read there, and committed behind.
-async fn canary(context: &FailoverContext, flow: &Flow) -> Found {
-    let target = context.connect(&flow.target).await.map_err(told)?;
-    make_topic(&target, flow).await?;
-    let configuration = context.control.configuration();
-    let cluster = configuration.clusters.get(&flow.target).ok_or("the target is not configured")?;
-    let text = format!("{} {}", flow.id(), crate::clock::unix_ms());
+async fn canaries(context: &FailoverContext, flow: &Flow, drill: &mut Drill) {
     let begun = Instant::now();
-    let producer = Producer::new(cluster.client_config(), ProducerConfig::default()).map_err(told)?;
-    let record = ProducerRecord::new(CANARY, text.clone()).with_partition(0);
-    let written = producer.send(record).await.map_err(told)?.await.map_err(told)?;
-    let offset = written.offset.ok_or("the target does not say at which offset the record is")?;
-    producer.close(CLOSE_WITHIN).await;
-    let produced = begun.elapsed();
-    let reader = PartitionReader::new(target.clone(), CANARY.to_owned(), 0).committed();
-    let read = first_at(&reader, offset).await.map_err(told)?;
-    if read.and_then(|record| record.value).as_deref() != Some(text.as_bytes()) {
-        return Err(format!("the record at offset {} of {CANARY} is not the one that was written", offset));
-    }
-    let consumed = begun.elapsed() - produced;
-    let committed = CommittedOffset { offset: offset + 1, leader_epoch: -1, metadata: String::new() };
-    let offsets = BTreeMap::from([(CANARY.to_owned(), LiteMap::from_iter([(0, committed)]))]);
-    let answers = target.group_committer().commit(&BTreeMap::from([(CANARY.to_owned(), offsets)])).await;
-    for (_, answer) in answers.map_err(told)? {
-        for (_, result) in answer.map_err(told)? {
-            result.map_err(told)?;
-        }
-    }
-    let committed = begun.elapsed() - produced - consumed;
-    Ok(format!("written in {produced:.0?}, read in {consumed:.0?}, committed in {committed:.0?}"))
-}
-
-async fn make_topic(target: &Cluster, flow: &Flow) -> Result<(), String> {
-    let topic = NewTopic {
-        name: CANARY.to_owned(),
-        partitions: 1,
-        replication_factor: flow.replication_factor,
-        configs: BTreeMap::new(),
-    };
-    let wishes = [&[("retention.ms", "3600000")][..]];
-    create_missing_topic(target, &topic, &wishes).await.map_err(told)?.map_err(told)
+    let copied = canary::through_flow(context, flow).await;
+    drill.measured_ms.extend(copied.iter().map(|(ms, _)| (Measurement::Canary, *ms)));
+    add_canary(drill, "canary records through the flow", begun, copied.map(|(_, found)| found));
+    let begun = Instant::now();
+    let written = canary::at_cluster(context, &flow.target).await;
+    add_canary(drill, "produce, read and commit at the target", begun, written);
 }
 
 async fn last_records(verifications: &Verifications, flow: &Flow) -> Found {

@@ -1,7 +1,7 @@
 //! What steps found, kept beside the operation until its report is written.
 
 use strait_failover::operation::Operation;
-use strait_failover::report::{Findings, Report};
+use strait_failover::report::{Drill, Findings, Report};
 
 use super::{FailoverContext, REPORT};
 use crate::control::ControlError;
@@ -23,14 +23,19 @@ pub(super) async fn keep(
     context.control.write_document(&operation.flow, FINDINGS, &(&operation.id, findings)).await
 }
 
-/// Writes the report of an operation that has ended, and removes what it is made of.
+/// Writes the report of an operation that has ended; a drill has its own besides.
 pub(super) async fn report(
     context: &FailoverContext,
     operation: &Operation,
     findings: Findings,
 ) -> Result<(), ControlError> {
-    let flow = &operation.flow;
     let report = Report::new(env!("CARGO_PKG_VERSION"), operation.clone(), findings);
-    context.keep_report(flow, (REPORT, &operation.id), &report).await?;
-    context.control.remove_document(flow, FINDINGS).await
+    if let Some(drill) = Drill::of_operation(&report) {
+        context.keep_drill(&drill).await?;
+    }
+    context.keep_report(&operation.flow, (REPORT, &operation.id), &report).await
+}
+
+pub(super) async fn remove(context: &FailoverContext, operation: &Operation) -> Result<(), ControlError> {
+    context.control.remove_document(&operation.flow, FINDINGS).await
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::GroupListing;
-use strait_failover::operation::Direction;
+use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_core::selection::TopicFilter;
@@ -17,7 +17,7 @@ use crate::flow::{GroupQuestion, Groups, IDLE_STATES};
 use crate::status::GroupStatus;
 
 /// For what is known of groups, where the source may be dead.
-const KNOWN_LIMIT: Duration = Duration::from_secs(1);
+const KNOWN_LIMIT: Duration = Duration::from_secs(5);
 
 impl Steps {
     /// The newest offsets that are known are committed, without the source.
@@ -42,19 +42,25 @@ impl Steps {
         }
     }
 
+    /// Groups of the flow that have members on a side.
+    pub(super) async fn groups_with_members(&self, side: Side) -> Result<Vec<String>, NotDone> {
+        let flow = self.flow_of(side.outgoing())?;
+        let listed = self.cluster(&flow.source).await?.list_groups().await;
+        let listed = listed.map_err(|error| NotDone::not_yet(format!("{}: {error}", flow.source)))?;
+        let filter = TopicFilter::new(&flow.groups, &flow.groups_exclude).map_err(NotDone::lasting)?;
+        let has_members = |group: &GroupListing| !IDLE_STATES.contains(&group.state.as_str());
+        let of_flow =
+            listed.into_iter().filter(|group| group.is_of_consumers() && filter.includes(&group.group_id));
+        Ok(of_flow.filter(has_members).map(|group| group.group_id).collect())
+    }
+
     /// Waits until nobody reads in a group on the side that is left.
-    pub(super) async fn await_groups(&self, direction: Direction) -> Tried {
-        let leg = self.leg(direction).await?;
-        let listed = leg.source.list_groups().await.map_err(|error| leg.source_failed(&error))?;
-        let filter =
-            TopicFilter::new(&leg.flow.groups, &leg.flow.groups_exclude).map_err(NotDone::lasting)?;
-        let has_members = |group: &&GroupListing| !IDLE_STATES.contains(&group.state.as_str());
-        let left = listed.iter().filter(|group| group.is_of_consumers() && filter.includes(&group.group_id));
-        let left: Vec<&str> = left.filter(has_members).map(|group| group.group_id.as_str()).collect();
+    pub(super) async fn await_groups(&self, side: Side) -> Tried {
+        let (alias, left) = (self.alias(side)?, self.groups_with_members(side).await?);
         if left.is_empty() {
-            return unchanged(format!("no group has members at {}", leg.flow.source));
+            return unchanged(format!("no group has members at {alias}"));
         }
-        let reason = format!("groups have members at {}: {}", leg.flow.source, left.join(", "));
+        let reason = format!("groups have members at {alias}: {}", left.join(", "));
         // Fewer are progress.
         Err(NotDone::not_yet(reason).at(i64::MAX - left.len() as i64))
     }
@@ -94,7 +100,7 @@ impl Steps {
                 }
             }
         }
-        if behind.is_empty() {
+        if behind.is_empty() || findings.is_closed_to_consumers {
             return changed(format!(
                 "{} groups have their last offsets at {}",
                 groups.len(),

@@ -1,6 +1,10 @@
 //! Promote, failover, reverse and failback. An operation is kept in the state topic of its flow's target, each step before it is begun and
 //! after it ended, so that any daemon can continue it.
 
+// Sending clients away from brokers of ours.
+mod clients_moved;
+// What a drill adds to an operation.
+mod drill;
 // Waiting for the copy.
 mod copying;
 // Moving consumer groups.
@@ -36,11 +40,12 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use serde::Serialize;
 use strait_failover::operation::{Operation, OperationState, Side};
 use strait_failover::report::Report;
 use tokio::sync::Notify;
-use tokio::task::JoinSet;
 use utoipa::ToSchema;
 
 use super::FailoverContext;
@@ -48,6 +53,7 @@ use super::readiness::Evaluations;
 use super::verification::Verifications;
 use crate::configuration::Flow;
 use lease::Candidates;
+pub(super) use progress::Leg;
 pub(crate) use request::{Asked, OperationError, Plan};
 use runner::Runner;
 use steps::Steps;
@@ -98,6 +104,16 @@ impl FailoverOperations {
         self.context.control.document(flow, OPERATION)
     }
 
+    /// Whether an operation of a flow or of its reverse flow has not ended.
+    pub(super) fn runs(&self, flow: &Flow) -> bool {
+        self.unfinished(flow).is_some()
+    }
+
+    fn unfinished(&self, flow: &Flow) -> Option<Operation> {
+        let ids = [flow.id(), flow.reversed().id()];
+        ids.iter().filter_map(|id| self.latest(id)).find(|latest| !latest.state.has_ended())
+    }
+
     /// The newest operation of some flow, by its id.
     pub(crate) fn find(&self, id: &str) -> Option<Operation> {
         let applied = self.context.control.applied_flows();
@@ -113,7 +129,7 @@ impl FailoverOperations {
     pub(crate) fn active(&self, flow: &str) -> Option<ActiveSide> {
         let configuration = self.context.control.configuration();
         let known = self.context.control.flow(flow)?.flow;
-        let latest = self.latest(flow).filter(|latest| latest.state != OperationState::AwaitingApproval);
+        let latest = self.latest(flow);
         let is_open = |side| match &latest {
             Some(operation) => operation.is_open(side),
             None => side == Side::Source,
@@ -143,7 +159,7 @@ impl FailoverOperations {
 
     /// Carries out operations that no other daemon does, forever.
     async fn carry_out(&self) {
-        let (mut candidates, mut tasks) = (Candidates::default(), JoinSet::new());
+        let (mut candidates, mut tasks) = (Candidates::default(), FuturesUnordered::new());
         loop {
             for flow in self.context.control.applied_flows().flows.iter().map(Flow::id) {
                 let Some(operation) = self.latest(&flow) else { continue };
@@ -154,7 +170,7 @@ impl FailoverOperations {
                         self.running.clone(),
                         Runner::new(self.context.clone(), self.steps(&operation), operation),
                     );
-                    tasks.spawn(async move {
+                    tasks.push(async move {
                         runner.run().await;
                         running.lock().unwrap_or_else(PoisonError::into_inner).remove(&flow);
                     });
@@ -163,7 +179,7 @@ impl FailoverOperations {
             tokio::select! {
                 () = self.wake.notified() => {}
                 () = tokio::time::sleep(INTERVAL) => {}
-                Some(_) = tasks.join_next() => {}
+                Some(()) = tasks.next() => {}
             }
         }
     }

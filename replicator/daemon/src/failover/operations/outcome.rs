@@ -10,9 +10,20 @@ pub(super) struct Done {
     pub(super) has_changed: bool,
 }
 
+impl Done {
+    /// Two parts of one step.
+    pub(super) fn and(self, other: Self) -> Self {
+        Self {
+            found: format!("{}; {}", self.found, other.found),
+            has_changed: self.has_changed || other.has_changed,
+        }
+    }
+}
+
 /// A step is not done yet.
-#[derive(Debug)]
-pub(super) struct NotDone {
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub(in crate::failover) struct NotDone {
     pub(super) reason: String,
     /// Grows while it gets further: then it is given more time.
     pub(super) progress: i64,

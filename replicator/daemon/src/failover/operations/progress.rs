@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::rename::ReplicationPolicy;
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
+use strait_replicator_core::rename::{ReplicationPolicy, is_canary_topic};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 
@@ -17,7 +17,7 @@ use crate::flow::selected_topics;
 pub(super) type Offsets = BTreeMap<(String, i32), i64>;
 
 /// One direction of copying, as an operation needs it.
-pub(super) struct Leg {
+pub(in crate::failover) struct Leg {
     pub(super) flow: Flow,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
@@ -27,9 +27,8 @@ pub(super) struct Leg {
 }
 
 impl Leg {
-    pub(super) fn new(flow: Flow, source: Cluster, target: Cluster) -> Result<Self, NotDone> {
-        let policy = flow.policy().map_err(|problem| NotDone::lasting(problem.allowed))?;
-        let selection = flow.selection(policy).map_err(NotDone::lasting)?;
+    pub(in crate::failover) fn new(flow: Flow, source: Cluster, target: Cluster) -> Result<Self, NotDone> {
+        let selection = selection_of(&flow)?;
         Ok(Self {
             flow,
             source,
@@ -53,11 +52,10 @@ impl Leg {
         &self.selection
     }
 
-    /// Topics of applications that the flow copies; heartbeats are ours.
+    /// Topics of applications that the flow copies.
     pub(super) async fn topics(&self) -> Result<Vec<String>, NotDone> {
         let metadata = self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
-        let topics = selected_topics(&self.selection, &metadata).map(|topic| topic.name.clone());
-        Ok(topics.filter(|topic| !self.policy().is_heartbeats_topic(topic)).collect())
+        Ok(application_topics(&self.selection, &metadata))
     }
 
     /// Where the partitions of topics end at the source.
@@ -84,7 +82,7 @@ impl Leg {
     }
 
     /// Where each partition ends as the flow reads it.
-    pub(super) async fn ends_to_copy(&self) -> Result<Offsets, NotDone> {
+    pub(in crate::failover) async fn ends_to_copy(&self) -> Result<Offsets, NotDone> {
         self.ends(&self.topics().await?, IsolationLevel::from(self.flow.isolation)).await
     }
 
@@ -122,14 +120,36 @@ impl Leg {
         Ok(of_flow.collect())
     }
 
+    /// What records of the state topic call the source: for a cluster without an id the flow has chosen a name.
+    pub(super) async fn source_id(&self) -> Result<String, NotDone> {
+        if let Some(id) = self.source.cluster_id().filter(|id| !id.is_empty()) {
+            return Ok(id);
+        }
+        let (id, state) = (self.flow.id(), self.target_state.read(&self.target, &self.flow.target).await?);
+        let chosen = state.iter().find_map(|(key, _)| match key {
+            Key::Position { flow, source_cluster_id, .. } if *flow == id => Some(source_cluster_id.clone()),
+            _ => None,
+        });
+        chosen.ok_or_else(|| NotDone::lasting(format!("{} has no cluster id", self.flow.source)))
+    }
+
     /// Partitions whose copy is behind these ends, with by how many offsets.
-    pub(super) async fn behind(&self, context: &FailoverContext, ends: &Offsets) -> Result<Offsets, NotDone> {
+    pub(in crate::failover) async fn behind(
+        &self,
+        context: &FailoverContext,
+        ends: &Offsets,
+    ) -> Result<Offsets, NotDone> {
         let positions = self.positions(context).await?;
         let behind = ends.iter().filter_map(|(place, end)| {
             let left = end - positions.get(place).copied().unwrap_or(0);
             (left > 0).then(|| (place.clone(), left))
         });
         Ok(behind.collect())
+    }
+
+    /// Offsets of all partitions that are not copied yet.
+    pub(in crate::failover) async fn backlog(&self, context: &FailoverContext) -> Result<i64, NotDone> {
+        Ok(self.behind(context, &self.ends_to_copy().await?).await?.values().sum())
     }
 
     /// Producers that flows write to the source with: what they wrote came from elsewhere.
@@ -145,6 +165,21 @@ impl Leg {
     pub(super) fn source_failed(&self, error: &strait_client::ClientError) -> NotDone {
         NotDone::not_yet(format!("{}: {error}", self.flow.source))
     }
+}
+
+pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, NotDone> {
+    let policy = flow.policy().map_err(|problem| NotDone::lasting(problem.allowed))?;
+    flow.selection(policy).map_err(NotDone::lasting)
+}
+
+/// Heartbeats and canary records are ours.
+pub(super) fn is_of_applications(selection: &FlowSelection, topic: &str) -> bool {
+    !selection.policy.is_heartbeats_topic(topic) && !is_canary_topic(topic)
+}
+
+pub(super) fn application_topics(selection: &FlowSelection, source: &Metadata) -> Vec<String> {
+    let topics = selected_topics(selection, source).map(|topic| topic.name.clone());
+    topics.filter(|topic| is_of_applications(selection, topic)).collect()
 }
 
 /// Some of the partitions, for a person.

@@ -2,13 +2,14 @@
 
 use serde::Serialize;
 use strait_failover::operation::{AbortError, Operation, OperationKind, OperationState, Options, Side, Step};
-use strait_failover::readiness::{Level, Readiness};
+use strait_failover::readiness::{Check, Level, Readiness};
+use strait_replicator_core::rename::is_canary_topic;
 use utoipa::ToSchema;
 
 use super::{FailoverOperations, OPERATION};
 use crate::clock::unix_ms;
 use crate::configuration::Flow;
-use crate::control::{Author, ControlError};
+use crate::control::{Author, ControlError, How};
 
 /// Asks that a running operation is aborted.
 pub(super) const ABORT: &str = "operation-abort";
@@ -18,6 +19,7 @@ pub(super) const ABORT: &str = "operation-abort";
 pub(crate) struct Asked {
     pub(crate) kind: OperationKind,
     pub(crate) options: Options,
+    pub(crate) is_drill: bool,
     pub(crate) author: Author,
 }
 
@@ -55,6 +57,8 @@ pub(crate) enum OperationError {
     Already { flow: String, side: &'static str },
     #[error("clients of flow {flow} work at its source: {kind} follows a promote or failover", kind = .kind.as_str())]
     NotMoved { flow: String, kind: OperationKind },
+    #[error("flow {0} is paused by a drill: resuming it ends the drill")]
+    Isolated(String),
     #[error("not ready: {0}; `force` begins all the same")]
     NotReady(String),
     #[error("{key} = {value}: allowed is {allowed}")]
@@ -88,6 +92,10 @@ impl FailoverOperations {
     pub(crate) async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
         let known = self.flow(flow)?;
         self.context.control.read_documents(flow).await?;
+        // What was found while the flow was paused may be over.
+        if let Err(OperationError::NotReady(_)) = self.refusal(&known, &asked) {
+            self.readiness.evaluate(flow).await.map_err(|_| OperationError::NoFlow(flow.to_owned()))?;
+        }
         self.refusal(&known, &asked)?;
         let now_ms = unix_ms();
         let state = match known.operations_need_approval {
@@ -99,6 +107,7 @@ impl FailoverOperations {
             requested_by: asked.author.name,
             reason: asked.author.reason,
             state,
+            is_drill: asked.is_drill,
             flow_ran: !known.paused,
             reverse_ran: reverse.is_some_and(|reverse| !reverse.flow.paused),
             ..Operation::new(flow, asked.kind, asked.options, now_ms)
@@ -111,9 +120,13 @@ impl FailoverOperations {
     /// What an operation would do.
     pub(crate) fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
         let known = self.flow(flow)?;
-        let steps = asked.kind.steps(asked.options);
+        let steps = match asked.is_drill {
+            true => asked.kind.drill_steps(asked.options),
+            false => asked.kind.steps(asked.options),
+        };
         let status = self.context.status.flow(flow);
-        let names = status.iter().flat_map(|status| status.topics());
+        let names =
+            status.iter().flat_map(|status| status.topics()).filter(|topic| !is_canary_topic(&topic.topic));
         Ok(Plan {
             kind: asked.kind,
             can_abort_before: steps.iter().copied().find(|step| step.is_final()),
@@ -127,7 +140,8 @@ impl FailoverOperations {
     }
 
     /// Lets an operation begin that somebody else asked for.
-    pub(crate) async fn approve(&self, flow: &str, author: &Author) -> Result<Operation, OperationError> {
+    pub(crate) async fn approve(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
+        let author = &how.author;
         self.flow(flow)?;
         self.context.control.read_documents(flow).await?;
         let mut operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
@@ -137,6 +151,9 @@ impl FailoverOperations {
         if operation.requested_by == author.name {
             return Err(OperationError::OwnApproval(author.name.clone()));
         }
+        if how.dry_run {
+            return Ok(operation);
+        }
         (operation.state, operation.approved_by) = (OperationState::Running, Some(author.name.clone()));
         self.context.control.write_document(flow, OPERATION, &operation).await?;
         self.wake.notify_one();
@@ -144,11 +161,15 @@ impl FailoverOperations {
     }
 
     /// Asks whoever carries an operation out to take back what was done.
-    pub(crate) async fn abort(&self, flow: &str, author: &Author) -> Result<Operation, OperationError> {
+    pub(crate) async fn abort(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
+        let author = &how.author;
         self.flow(flow)?;
         self.context.control.read_documents(flow).await?;
         let mut operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
         operation.can_abort()?;
+        if how.dry_run {
+            return Ok(operation);
+        }
         let because = match author.reason.as_str() {
             "" => format!("by {}", author.name),
             reason => format!("by {}: {reason}", author.name),
@@ -172,14 +193,13 @@ impl FailoverOperations {
     fn refusal(&self, flow: &Flow, asked: &Asked) -> Result<(), OperationError> {
         check(&asked.options)?;
         let id = flow.id();
-        for other in [id.clone(), flow.reversed().id()] {
-            if let Some(running) = self.latest(&other).filter(|latest| !latest.state.has_ended()) {
-                return Err(OperationError::Running {
-                    flow: other,
-                    kind: running.kind,
-                    since_ms: running.started_at_ms,
-                });
-            }
+        if let Some(Operation { flow, kind, started_at_ms, .. }) = self.unfinished(flow) {
+            return Err(OperationError::Running { flow, kind, since_ms: started_at_ms });
+        }
+        let is_emergency = asked.kind == OperationKind::Failover && !asked.is_drill;
+        let isolated = [id.clone(), flow.reversed().id()].into_iter().find(|id| self.context.is_isolated(id));
+        if let Some(isolated) = isolated.filter(|_| !is_emergency) {
+            return Err(OperationError::Isolated(isolated));
         }
         let is_at_target = self.latest(&id).is_some_and(|latest| latest.is_open(Side::Target));
         match (asked.kind.leaves(), is_at_target) {
@@ -188,14 +208,15 @@ impl FailoverOperations {
             _ => {}
         }
         // What failed already does not keep anybody from a failover.
-        let must_be_ready = asked.kind == OperationKind::Promote && !asked.options.force;
-        let readiness = self.readiness.latest(&id).filter(|found| must_be_ready && !found.is_ready);
-        if let Some(readiness) = readiness {
-            let failed = readiness.checks.iter().filter(|check| check.level == Level::Failure);
-            let failed: Vec<String> =
-                failed.map(|check| format!("{}: {}", check.check.as_str(), check.found)).collect();
-            return Err(OperationError::NotReady(failed.join("; ")));
-        }
-        Ok(())
+        let must_be_ready = asked.kind.leaves() == Side::Source && !is_emergency && !asked.options.force;
+        let checks =
+            self.readiness.latest(&id).filter(|_| must_be_ready).into_iter().flat_map(|found| found.checks);
+        // A drill that failed can be repeated.
+        let failed = checks.filter(|found| {
+            found.level == Level::Failure && !(asked.is_drill && found.check == Check::Drill)
+        });
+        let failed: Vec<String> =
+            failed.map(|check| format!("{}: {}", check.check.as_str(), check.found)).collect();
+        if failed.is_empty() { Ok(()) } else { Err(OperationError::NotReady(failed.join("; "))) }
     }
 }

@@ -79,14 +79,20 @@ impl Runner {
                 Next::Nothing => break,
             }
         }
-        Ok(findings::report(&self.context, &self.operation, std::mem::take(&mut self.findings)).await?)
+        Ok(findings::remove(&self.context, &self.operation).await?)
     }
 
     /// Tries a step until it is done, its time is over, or somebody aborts the operation.
     async fn perform(&mut self, steps: &Steps, lease: &Lease, step: Step) -> Result<(), Stopped> {
         let flow = self.operation.flow.clone();
+        if let Some(because) = self.abort_asked()
+            && self.operation.abort(because, unix_ms()).is_ok()
+        {
+            return self.keep(lease).await;
+        }
         self.operation.begin(step, unix_ms());
         self.keep(lease).await?;
+        info!(flow, step = step.as_str(), "step of an operation begins");
         let limit = Duration::from_millis(self.operation.options.step_timeout_ms);
         let (mut progressed_at, mut reached, mut pause) = (Instant::now(), 0, RETRY_INTERVAL);
         loop {
@@ -110,7 +116,7 @@ impl Runner {
             if is_over && step.ends_late() {
                 self.findings.not_covered.push(format!("{}: {reason}", step.as_str()));
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
-                self.operation.finish(reason, false, unix_ms());
+                self.operation.give_up(reason, unix_ms());
                 return self.keep(lease).await;
             }
             let asked = self.abort_asked();
@@ -162,6 +168,10 @@ impl Runner {
     async fn keep(&self, lease: &Lease) -> Result<(), Stopped> {
         if !lease.is_held() {
             return Err(Stopped::TakenOver);
+        }
+        // Before the end is stored: nobody continues an operation that has ended.
+        if self.operation.state.has_ended() {
+            findings::report(&self.context, &self.operation, self.findings.clone()).await?;
         }
         self.context.control.write_document(&self.operation.flow, OPERATION, &self.operation).await?;
         Ok(())

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use strait_client::{Cluster, IsolationLevel};
 use strait_failover::operation::{Direction, Operation, OperationKind};
 use strait_replicator_core::lane::StateName;
@@ -44,7 +44,7 @@ impl Steps {
     pub(super) async fn pause(&self, direction: Direction, ran: bool) -> Tried {
         let flow = self.flow_of(direction)?;
         if !flow.paused {
-            self.set_paused(&flow.id(), json!(true)).await?;
+            self.set_paused(&flow.id(), true).await?;
         }
         let target = self.cluster(&flow.target).await?;
         self.fence(&flow, target).await?;
@@ -118,9 +118,7 @@ impl Steps {
             settings.insert("target".to_owned(), json!(flow.target));
             self.edit(&id, Edit::Create(settings)).await?;
         } else if flow.paused {
-            let configured = self.context.control.configuration().flows;
-            let is_paused_by_file = configured.iter().any(|other| other.id() == id && other.paused);
-            self.set_paused(&id, if is_paused_by_file { json!(false) } else { Value::Null }).await?;
+            self.set_paused(&id, false).await?;
         }
         let state = self.context.status.flow(&id).map(|status| status.state);
         let runs = [StateName::Running, StateName::Throttled, StateName::Standby];

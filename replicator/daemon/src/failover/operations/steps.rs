@@ -1,16 +1,16 @@
 //! What the steps of an operation work with.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::PoisonError;
 
-use serde_json::{Map, Value};
 use strait_client::Cluster;
-use strait_failover::operation::{Direction, Operation};
+use strait_failover::operation::{Direction, Operation, Side};
+use strait_replicator_core::state_record::Key;
 use tokio::sync::Mutex;
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
-use super::progress::Leg;
+use super::progress::{Leg, application_topics, is_of_applications, selection_of};
 use super::reverse_flow::reverse_settings;
 use crate::configuration::Flow;
 use crate::control::{Author, Edit, How};
@@ -107,8 +107,36 @@ impl Steps {
         states.entry(alias.to_owned()).or_default().clone()
     }
 
-    pub(super) async fn set_paused(&self, id: &str, paused: Value) -> Result<(), NotDone> {
-        self.edit(id, Edit::Change(Map::from_iter([("paused".to_owned(), paused)]))).await
+    pub(super) async fn set_paused(&self, id: &str, paused: bool) -> Result<(), NotDone> {
+        self.context.set_paused(id, paused, self.author.clone()).await.map_err(NotDone::not_yet)
+    }
+
+    /// The alias of a side's cluster.
+    pub(super) fn alias(&self, side: Side) -> Result<String, NotDone> {
+        self.flow().map(|flow| if side == Side::Source { flow.source } else { flow.target })
+    }
+
+    /// Topics that applications write to on a side. The other side is not asked.
+    pub(super) async fn topics_at(&self, side: Side) -> Result<Vec<String>, NotDone> {
+        let alias = self.alias(side)?;
+        let cluster = self.cluster(&alias).await?;
+        let metadata =
+            cluster.refresh(None).await.map_err(|error| NotDone::not_yet(format!("{alias}: {error}")))?;
+        let outgoing = selection_of(&self.flow_of(side.outgoing())?)?;
+        let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
+        if side == Side::Target {
+            let (flow, known) = (self.flow()?, self.state(&alias));
+            let (selection, state) = (selection_of(&flow)?, known.read(&cluster, &alias).await?);
+            let copied = state.iter().filter_map(|(key, _)| match key {
+                Key::Position { flow, topic, partition: 0, .. } if *flow == self.id => Some(topic),
+                _ => None,
+            });
+            let copied = copied.filter(|topic| {
+                selection.selects(topic).is_selected() && is_of_applications(&selection, topic)
+            });
+            topics.extend(copied.map(|topic| selection.policy.remote_topic(flow.name_of_source(), topic)));
+        }
+        Ok(topics.into_iter().filter(|topic| metadata.topics.contains_key(topic)).collect())
     }
 
     pub(super) async fn edit(&self, id: &str, edit: Edit) -> Result<(), NotDone> {

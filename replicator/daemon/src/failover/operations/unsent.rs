@@ -1,23 +1,26 @@
 //! What the source took and the target never got: found once the source is back, and dropped, exported or replayed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use serde_json::json;
-use strait_client::{IsolationLevel, Producer, ProducerConfig, ProducerRecord};
-use strait_failover::operation::{Direction, Operation, OperationKind, Unsent};
+use strait_client::{IsolationLevel, ListOffsetsAt, Producer, ProducerConfig, ProducerRecord};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Unsent};
 use strait_failover::report::{Findings, GroupMove, Report, UnsentPartition};
+use strait_replicator_core::lane::StateName;
+use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::batch::Record;
 
 use super::REPORT;
 use super::outcome::{NotDone, Tried, changed, unchanged};
 use super::progress::{Leg, Offsets};
 use super::steps::Steps;
-use crate::control::PartitionEdit;
+use crate::clock::unix_ms;
 use crate::create_topic::create_missing_topic;
 use crate::partition_reader::PartitionReader;
+use crate::state_topic::StateTopic;
 
 /// Partitions that are read at the same time.
 const READ_AT_ONCE: usize = 8;
@@ -44,10 +47,8 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     findings.unsent = Some(unsent);
-    if findings.groups.is_empty() {
-        findings.groups = moved_groups(steps);
-    }
-    count_replayed(&leg, &positions, producers, findings).await?;
+    findings.groups = moved_groups(steps);
+    count_replayed(&leg, &positions, &mut findings.groups).await?;
     let (records, replayed) = (findings.unsent_records().unwrap_or(0), findings.replayed_records());
     let replayed =
         replayed.map_or_else(String::new, |records| format!("; groups read {records} records again"));
@@ -61,6 +62,8 @@ fn reader(leg: &Leg, (topic, partition): (String, i32), producers: Arc<BTreeSet<
 async fn read(reader: &PartitionReader, from: i64, take: impl FnMut(Record) -> bool) -> Result<(), NotDone> {
     let leader = reader.leader().await.map_err(NotDone::not_yet)?;
     let Some(leader) = leader else { return Ok(()) };
+    // Retention may have taken the first of them while the source was away.
+    let from = from.max(reader.offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?);
     reader.read(&leader, from, take).await.map_err(NotDone::not_yet)
 }
 
@@ -98,46 +101,75 @@ fn size_of(record: &Record) -> u64 {
     (headers.sum::<usize>() + parts.sum::<usize>()) as u64
 }
 
-/// Groups as the last failover left them.
+/// Groups as a failover left them, if clients moved by one. What was counted of them since stays: the reverse flow changes their offsets
+/// at the source.
 fn moved_groups(steps: &Steps) -> Vec<GroupMove> {
     let mut reports = steps.context.reports::<Report>(&steps.id, REPORT).into_iter();
-    let last = reports.find(|report| report.operation.kind == OperationKind::Failover);
+    let last = reports.find(|report| report.operation.state == OperationState::Done);
+    let last = last
+        .filter(|report| matches!(report.operation.kind, OperationKind::Failover | OperationKind::Reverse));
     last.map(|report| report.findings.groups).unwrap_or_default()
 }
 
-/// What groups had read at the source beyond the offsets that they began with at the target.
-async fn count_replayed(
-    leg: &Leg,
-    positions: &Offsets,
-    producers: Arc<BTreeSet<i64>>,
-    findings: &mut Findings,
-) -> Result<(), NotDone> {
-    let ids: Vec<String> = findings.groups.iter().map(|group| group.group.clone()).collect();
+/// Offsets of a partition that groups read again, each with the group's index.
+type Replays = Vec<(usize, Range<i64>)>;
+
+/// What groups had read at the source beyond the offsets that they began with at the target. Each partition is read once for all of them.
+async fn count_replayed(leg: &Leg, positions: &Offsets, groups: &mut [GroupMove]) -> Result<(), NotDone> {
+    let uncounted = groups.iter().filter(|group| group.replayed.is_none());
+    let ids: Vec<String> = uncounted.map(|group| group.group.clone()).collect();
     let committed = leg.source.committed_offsets(&ids).await.map_err(|error| leg.source_failed(&error))?;
     let committed: BTreeMap<String, _> = committed.into_iter().collect();
-    for group in &mut findings.groups {
+    let mut replays: BTreeMap<(String, i32), Replays> = BTreeMap::new();
+    for (index, group) in groups.iter_mut().enumerate() {
         let Some(Ok(committed)) = committed.get(&group.group) else { continue };
-        let mut replayed = 0;
+        group.replayed = Some(0);
         for (topic, partitions) in &group.offsets {
             for (partition, known) in partitions {
-                let last = committed
-                    .get(topic)
-                    .and_then(|topic| topic.get(partition))
-                    .map_or(*known, |at| at.offset);
+                let Some(last) = committed.get(topic).and_then(|topic| topic.get(partition)) else {
+                    continue;
+                };
                 let place = (topic.clone(), *partition);
-                let copied = positions.get(&place).copied().unwrap_or(0);
-                let until = last.min(copied);
-                if until > *known {
-                    read(&reader(leg, place, producers.clone()), *known, |record| {
-                        let is_read = record.offset < until;
-                        replayed += u64::from(is_read);
-                        is_read
-                    })
-                    .await?;
+                let until = last.offset.min(positions.get(&place).copied().unwrap_or(0));
+                if (0..until).contains(known) {
+                    replays.entry(place).or_default().push((index, *known..until));
                 }
             }
         }
-        group.replayed = Some(replayed);
+    }
+    for (place, replays) in replays {
+        count_ranges(&reader(leg, place, Arc::default()), replays, groups).await?;
+    }
+    Ok(())
+}
+
+/// Ranges that overlap are read together, and nothing between them is.
+async fn count_ranges(
+    reader: &PartitionReader,
+    mut replays: Replays,
+    groups: &mut [GroupMove],
+) -> Result<(), NotDone> {
+    replays.sort_by_key(|(_, range)| range.start);
+    let mut counted_until = 0;
+    for (_, range) in &replays {
+        if range.end <= counted_until {
+            continue;
+        }
+        let from = range.start.max(counted_until);
+        // It stays so where the partition is read to its end.
+        counted_until = i64::MAX;
+        read(reader, from, |record| {
+            let mut is_replayed = false;
+            for (index, _) in replays.iter().filter(|(_, range)| range.contains(&record.offset)) {
+                *groups[*index].replayed.get_or_insert(0) += 1;
+                is_replayed = true;
+            }
+            if !is_replayed {
+                counted_until = record.offset;
+            }
+            is_replayed
+        })
+        .await?;
     }
     Ok(())
 }
@@ -167,17 +199,26 @@ pub(super) async fn settle(steps: &Steps, operation: &Operation, findings: &Find
     }
 }
 
-/// The flow leaves them out when it copies again.
+/// Puts them into the ledger, as `strait flow topic skip` does: the flow is paused, and reads there what it has to leave out.
 async fn skip(steps: &Steps, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
-    let (id, how) = (steps.flow()?.id(), steps.how());
-    for one in unsent {
-        let (place, range) =
-            ((one.topic.as_str(), Some(&[one.partition][..])), (one.first_offset, one.last_offset));
-        let edited =
-            steps.context.control.edit_partitions(&id, place, PartitionEdit::Skip(Some(range)), &how);
-        edited.await.map_err(NotDone::not_yet)?;
-    }
-    Ok(())
+    let leg = steps.leg(Direction::Forward).await?;
+    let source_cluster_id = leg.source_id().await?;
+    let Leg { flow, target, .. } = leg;
+    let losses = unsent.iter().cloned().map(
+        |UnsentPartition { topic, partition, first_offset, last_offset, .. }| {
+            let key = Key::Loss {
+                flow: flow.id(),
+                source_cluster_id: source_cluster_id.clone(),
+                topic,
+                partition,
+                first_offset,
+            };
+            (key, Value::Loss { reason: StateName::Refused.to_string(), last_offset, at_ms: unix_ms() })
+        },
+    );
+    let failed = |error| NotDone::not_yet(format!("{}: {error}", flow.target));
+    let state = StateTopic::open(target, flow.replication_factor, None).await.map_err(failed)?;
+    state.write(losses.collect()).await.map_err(failed)
 }
 
 /// Copies them to topics of their own. Once more after a crash, which their headers tell.
@@ -266,7 +307,7 @@ async fn replay(steps: &Steps, records: u64) -> Tried {
     let behind = leg.behind(&steps.context, &ends).await?;
     if !behind.is_empty() {
         if leg.flow.paused {
-            steps.set_paused(&leg.flow.id(), json!(false)).await?;
+            steps.set_paused(&leg.flow.id(), false).await?;
         }
         let left: i64 = behind.values().sum();
         let total: i64 = ends.values().sum();

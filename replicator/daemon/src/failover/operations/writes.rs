@@ -14,7 +14,7 @@ use strait_replicator_core::acl_plan::{
 };
 use strait_replicator_core::state_record::{Key, Value};
 
-use super::outcome::{NotDone, Tried, changed, unchanged};
+use super::outcome::{Done, NotDone, Tried, changed};
 use super::progress::Leg;
 use super::steps::Steps;
 use crate::configuration::{Configuration, Flow};
@@ -161,33 +161,34 @@ async fn acls(cluster: &Cluster, alias: &str) -> Result<Option<BTreeSet<TopicAcl
     }
 }
 
+/// What ACLs could do on a side.
+pub(super) struct Denied {
+    pub(super) done: Done,
+    /// Why some producers can still write.
+    pub(super) still_open: Option<String>,
+}
+
 /// Denies writes to those who have the permission on a side.
-pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) -> Tried {
-    let flow = steps.flow()?;
-    let alias = if side == Side::Source { &flow.source } else { &flow.target };
+pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) -> Result<Denied, NotDone> {
+    let alias = &steps.alias(side)?;
     let Some(known) = acls(&steps.cluster(alias).await?, alias).await? else {
-        let found = format!("{alias} has no authorizer: others stop the producers");
-        findings.not_covered.push(found.clone());
-        return unchanged(found);
+        let done = Done { found: "no ACL denies writes".to_owned(), has_changed: false };
+        return Ok(Denied { done, still_open: Some(format!("{alias} has no authorizer")) });
     };
     let mut guarded = Guarded::open(steps, side).await?;
     guarded.delete(Permission::Allow).await?;
-    let topics = topics_at(steps, side).await?;
+    let topics = steps.topics_at(side).await?;
     let own = own_principals(&steps.context.control.configuration(), alias);
     let closing = permissions::close(&known, &topics, &own);
     let missing = closing.deny.difference(&known).cloned().collect();
     guarded.create(&missing).await?;
     findings.denied_acls = guarded.made.len();
-    let mut found = format!("{} ACLs deny writes to {} topics at {alias}", guarded.made.len(), topics.len());
-    if let Some(topic) = closing.open_to_everybody.first() {
-        let note = format!(
-            "everybody may write to {} topics at {alias}, such as {topic}: others stop the producers",
-            closing.open_to_everybody.len()
-        );
-        findings.not_covered.push(note.clone());
-        found = format!("{found}; {note}");
-    }
-    if guarded.made.is_empty() { unchanged(found) } else { changed(found) }
+    let found = format!("{} ACLs deny writes to {} topics at {alias}", guarded.made.len(), topics.len());
+    let open = &closing.open_to_everybody;
+    let still_open = open
+        .first()
+        .map(|topic| format!("everybody may write to {} topics at {alias}, such as {topic}", open.len()));
+    Ok(Denied { done: Done { found, has_changed: !guarded.made.is_empty() }, still_open })
 }
 
 /// Takes back what denies writes on a side; at the target it gives the permissions that ACL sync withheld.
@@ -223,19 +224,6 @@ async fn newest_withheld(steps: &Steps, flow: &Flow) -> Vec<WritePermission> {
         return newest;
     }
     steps.context.control.document(&flow.id(), WITHHELD).unwrap_or_default()
-}
-
-/// Topics that applications write to on a side.
-async fn topics_at(steps: &Steps, side: Side) -> Result<Vec<String>, NotDone> {
-    use strait_failover::operation::Direction::{Back, Forward};
-    let forward = steps.leg(Forward).await?;
-    let mut topics: BTreeSet<String> = forward.topics().await?.into_iter().collect();
-    if side == Side::Target {
-        let alias = forward.flow.name_of_source();
-        topics = topics.iter().map(|topic| forward.policy().remote_topic(alias, topic)).collect();
-        topics.extend(steps.leg(Back).await?.topics().await?);
-    }
-    Ok(topics.into_iter().collect())
 }
 
 /// The principal that Strait has at a cluster, where its configuration says so.

@@ -63,7 +63,9 @@ pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHist
         kept.samples.restore(hour);
     }
     kept.before = before.last();
-    context.status.update(id, |flow| flow.proven_at_ms = before.proven_at_ms());
+    // Of a flow that was paused here this process knows more than it wrote down.
+    let proven_at_ms = before.proven_at_ms().max(kept.samples.proven_at_ms());
+    context.status.update(id, |flow| flow.proven_at_ms = proven_at_ms);
 }
 
 /// Writes it down, forever. Others do where the flow does not run here.

@@ -10,6 +10,7 @@ use super::history::KeptHistory;
 use super::writers::Writers;
 use super::{Evaluations, brokers, history, reverse, topics};
 use crate::clock::unix_ms;
+use crate::failover::reports::LAST_DRILL;
 
 /// What is kept from one look to the next.
 #[derive(Default)]
@@ -81,7 +82,7 @@ impl Looker {
             groups: groups_facts(&status, flow, &mut self.rates),
             synced: synced_facts(&status),
             verification: context.control.document(id, "verification/last"),
-            drill: context.control.document(id, "drill/last"),
+            drill: context.control.document(id, LAST_DRILL),
             disks,
             other_writers,
             reverse,

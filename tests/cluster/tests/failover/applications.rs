@@ -104,7 +104,9 @@ impl Shop {
 
     /// Consumers follow to a side's cluster once their offsets are there.
     fn move_consumers(&mut self, side: &str) {
-        self.wait_groups_side(side);
+        self.strait
+            .wait_answer(&format!("/v1/flows/{FLOW}/active"), |active| active["groups_side"] == side)
+            .expect("they can follow");
         let kafka = if side == "source" { &self.east } else { &self.west };
         let address = kafka.application_address().expect("it has names");
         for consumer in &mut self.consumers {
@@ -114,42 +116,15 @@ impl Shop {
 
     /// Begins an operation, moves the consumers when it is time, and gives its report once it is done.
     fn operate(&mut self, verb: &str, options: &Value) -> Value {
-        let path = format!("/v1/flows/{FLOW}/{verb}?reason=test");
-        let begun = self.strait.change("POST", &path, options).expect("begun");
-        let id = begun["id"].clone();
+        let id = self.strait.begin_operation(FLOW, verb, options).expect("begun");
         match verb {
             "promote" => self.move_consumers("target"),
             "failback" => self.move_consumers("source"),
             _ => {}
         }
-        let report = format!("/v1/flows/{FLOW}/reports/{}", id.as_str().expect("an id"));
-        let look = move |strait: &Strait| {
-            let operation = strait.get(&format!("/v1/flows/{FLOW}/operation"))?;
-            let is_done = operation["id"] == id && operation["state"] == "done";
-            assert_ne!(operation["state"], "aborted", "{operation:#}");
-            Ok(if is_done { Attempt::Done(()) } else { Attempt::NotYet(operation.to_string()) })
-        };
-        self.strait.wait(verb, LIMIT, look).expect("it ends");
-        let look = |strait: &Strait| {
-            let report = strait.get(&report);
-            Ok(report.map_or_else(|error| Attempt::NotYet(error.to_string()), Attempt::Done))
-        };
-        let report: Value = self.strait.wait("the report", LIMIT, look).expect("a report");
+        let report = self.strait.wait_operation(FLOW, &id).expect("it ends");
         println!("{verb}: {}", steps(&report));
         report
-    }
-
-    /// Waits until the group offsets are at a side: only then consumers can follow.
-    fn wait_groups_side(&mut self, side: &str) {
-        let look = |strait: &Strait| {
-            let active = strait.get(&format!("/v1/flows/{FLOW}/active"))?;
-            Ok(if active["groups_side"] == side {
-                Attempt::Done(())
-            } else {
-                Attempt::NotYet(active.to_string())
-            })
-        };
-        self.strait.wait("groups", LIMIT, look).expect("they can follow");
     }
 
     /// What is in both clusters, compared with what applications did so far.

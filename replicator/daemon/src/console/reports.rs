@@ -1,0 +1,71 @@
+//! Operations and drills as pages take them.
+
+use strait_console::view::{self, ReportStep};
+use strait_failover::operation::{Operation, StepRecord};
+use strait_failover::report::{Drill, DrillStep, Report};
+
+use crate::failover::Failover;
+use crate::status::FlowStatus;
+
+pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
+    let Some(active) = failover.operations.active(&flow.id) else { return view::Failover::default() };
+    let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
+    view::Failover {
+        producers_at: active.cluster,
+        consumers_at: if active.groups_side == "source" { &flow.source } else { &flow.target }.clone(),
+        can_abort: current.as_ref().is_some_and(|current| current.can_abort().is_ok()),
+        current: current.as_ref().map(operation),
+        operations: failover.operations.reports(&flow.id).into_iter().map(report).collect(),
+        drills: failover.drills.reports(&flow.id).into_iter().map(drill).collect(),
+    }
+}
+
+fn operation(operation: &Operation) -> view::Report {
+    let step = |begun: &StepRecord| ReportStep {
+        name: begun.step.as_str().to_owned(),
+        state: match begun.ended_at_ms {
+            _ if begun.is_undone => "taken_back",
+            _ if begun.is_incomplete => "incomplete",
+            Some(_) => "done",
+            None => operation.state.as_str(),
+        },
+        took_ms: begun.ended_at_ms.map(|end| end - begun.started_at_ms),
+        found: if begun.ended_at_ms.is_some() { &begun.found } else { &operation.waits_for }.clone(),
+    };
+    view::Report {
+        id: operation.id.clone(),
+        kind: operation.kind.as_str().to_owned(),
+        state: operation.state.as_str(),
+        started_at_ms: operation.started_at_ms,
+        summary: vec![("Asked for by", operation.requested_by.clone()), ("Reason", operation.reason.clone())],
+        steps: operation.steps.iter().map(step).collect(),
+        not_covered: Vec::new(),
+    }
+}
+
+fn report(report: Report) -> view::Report {
+    view::Report {
+        summary: report.summary(),
+        not_covered: report.findings.not_covered,
+        ..operation(&report.operation)
+    }
+}
+
+fn drill(drill: Drill) -> view::Report {
+    let state = |has_passed| if has_passed { "passed" } else { "failed" };
+    let step = |DrillStep { name, has_passed, took_ms, found }| ReportStep {
+        name,
+        state: state(has_passed),
+        took_ms: Some(took_ms),
+        found,
+    };
+    view::Report {
+        state: state(drill.result().has_passed),
+        summary: drill.summary(),
+        id: drill.id,
+        kind: drill.mode,
+        started_at_ms: drill.started_at_ms,
+        steps: drill.steps.into_iter().map(step).collect(),
+        not_covered: drill.not_covered,
+    }
+}

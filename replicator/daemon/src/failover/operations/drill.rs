@@ -1,0 +1,54 @@
+//! The steps that a drill adds to an operation.
+
+use strait_failover::operation::Side;
+use strait_failover::report::Findings;
+use strait_replicator_core::group::GroupState;
+
+use super::outcome::{NotDone, Tried, unchanged};
+use super::steps::Steps;
+use crate::failover::canary::{self, CanaryError};
+
+impl Steps {
+    /// Before clients leave a side: notes which groups work there, and sends canary records to the other one.
+    pub(super) async fn copy_canary(&self, from: Side, findings: &mut Findings) -> Tried {
+        findings.active_groups = self.groups_with_members(from).await?;
+        let copied = canary::through_flow(&self.context, &self.flow_of(from.outgoing())?).await;
+        findings.canary_ms = copied.as_ref().ok().map(|(ms, _)| *ms);
+        judged(copied.map(|(_, found)| found), findings)
+    }
+
+    pub(super) async fn write_canary(&self, side: Side, findings: &mut Findings) -> Tried {
+        judged(canary::at_cluster(&self.context, &self.alias(side)?).await, findings)
+    }
+
+    /// Waits until the groups of copied topics that had members have members on a side.
+    pub(super) async fn await_clients(&self, side: Side, findings: &mut Findings) -> Tried {
+        let Findings { active_groups, groups, not_covered, .. } = findings;
+        let not_copied = GroupState::NotCopied.as_str();
+        active_groups
+            .retain(|id| !groups.iter().any(|moved| moved.group == *id && moved.state == not_copied));
+        if active_groups.is_empty() {
+            not_covered.push("applications themselves: no group had members".to_owned());
+            return unchanged("no group had members");
+        }
+        let (alias, arrived) = (self.alias(side)?, self.groups_with_members(side).await?);
+        let missing: Vec<&str> =
+            active_groups.iter().filter(|id| !arrived.contains(id)).map(String::as_str).collect();
+        if missing.is_empty() {
+            return unchanged(format!("{} groups have members at {alias}", active_groups.len()));
+        }
+        let reason = format!("groups have no members at {alias}: {}", missing.join(", "));
+        Err(NotDone::not_yet(reason).at((active_groups.len() - missing.len()) as i64))
+    }
+}
+
+fn judged(found: Result<String, CanaryError>, findings: &mut Findings) -> Tried {
+    match found {
+        Ok(found) => unchanged(found),
+        Err(error @ CanaryError::NotAllowed { .. }) => {
+            findings.not_covered.push(error.to_string());
+            unchanged(error)
+        }
+        Err(error) => Err(NotDone::lasting(error)),
+    }
+}
