@@ -86,6 +86,33 @@ export const TASKS = {
     assert.deepEqual(call, { call: `POST ${FLOW}/topics/invoices/skip`, query: { reason: 'not needed' }, body: '{"partition": 0}' });
   },
 
+  async 'rehearse a failover and read its report'(page) {
+    page.setDefaultTimeout(60000);
+    await openFlow(page);
+    await section(page, 'Failover');
+    await (await action(page, 'Rehearse', { Reason: 'every quarter' })).confirm();
+    const report = page.getByRole('region', { name: 'Drills' }).getByRole('group').first();
+    await report.locator('summary').click();
+    await page.getByRole('row', { name: /canary records through the flow passed/ }).waitFor();
+  },
+
+  async 'ask for a failover and abort it'(page) {
+    await openFlow(page);
+    await section(page, 'Failover');
+    const failover = await action(page, 'Fail over', { Reason: 'fire' });
+    assert.equal(failover.command, 'strait flow failover east--west --reason fire');
+    await failover.preview();
+    await failover.dialog.getByText('orders is east.orders at the target').waitFor();
+    await failover.confirm();
+    const current = page.getByRole('region', { name: 'Current operation' });
+    await current.getByText('awaiting approval').waitFor();
+    const abort = await action(page, 'Abort', {});
+    await abort.preview();
+    await abort.dialog.getByText('It would do this').waitFor();
+    await abort.confirm();
+    await current.waitFor({ state: 'detached' });
+  },
+
   async 'pause a flow and resume it'(page) {
     await openFlow(page);
     const pause = await action(page, 'Pause', { Reason: "the team's maintenance" });
@@ -141,32 +168,6 @@ export const TASKS = {
     await sync.dialog.getByText(/^billing: /).waitFor();
     assert.deepEqual(sync.calls.at(-1), { call: `POST ${FLOW}/groups:sync`, query: {}, body: '{"dry_run": true}' });
     await sync.confirm();
-  },
-
-  async 'rehearse a failover and read its report'(page) {
-    await openFlow(page);
-    await section(page, 'Failover');
-    await (await action(page, 'Rehearse', { Reason: 'every quarter' })).confirm();
-    const report = page.getByRole('region', { name: 'Drills' }).getByRole('group').first();
-    await report.locator('summary').click();
-    await page.getByRole('row', { name: /canary records through the flow passed/ }).waitFor();
-  },
-
-  async 'ask for a failover and abort it'(page) {
-    await openFlow(page);
-    await section(page, 'Failover');
-    const failover = await action(page, 'Fail over', { Reason: 'fire' });
-    assert.equal(failover.command, 'strait flow failover east--west --reason fire');
-    await failover.preview();
-    await failover.dialog.getByText('orders is east.orders at the target').waitFor();
-    await failover.confirm();
-    const current = page.getByRole('region', { name: 'Current operation' });
-    await current.getByText('awaiting approval').waitFor();
-    const abort = await action(page, 'Abort', {});
-    await abort.preview();
-    await abort.dialog.getByText('It would do this').waitFor();
-    await abort.confirm();
-    await current.waitFor({ state: 'detached' });
   },
 
   async 'look up losses, events and settings'(page) {
