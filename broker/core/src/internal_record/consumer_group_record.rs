@@ -92,8 +92,18 @@ fn decode_member(value: Option<&Bytes>) -> Result<Option<MemberValue>, RecordDec
 }
 
 impl ConsumerGroupRecord {
+    /// Kafka counts the states of members from 0; a single node has always stored them from 1. 127 is unknown to both.
+    pub(super) fn with_state_shifted(mut self, by: i8) -> Self {
+        if let ConsumerGroupChange::Current { value: Some(current), .. } = &mut self.change
+            && current.state != i8::MAX
+        {
+            current.state = current.state.saturating_add(by);
+        }
+        self
+    }
+
     pub(super) fn encode_for_cluster(&self) -> Result<EncodedRecord, EncodeError> {
-        let mut record = self.encode()?;
+        let mut record = self.clone().with_state_shifted(-1).encode()?;
         if let ConsumerGroupChange::Member { value: Some(member), .. } = &self.change
             && member.classic_member_metadata.is_none()
         {
@@ -173,10 +183,23 @@ impl ConsumerGroupRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::internal_record::GroupRecord;
 
     /// From the log of a Kafka 4.3.1 coordinator.
     const MEMBER: &[u8] =
         b"\0\0\0\0\x0dstrait-tests\x0b/127.0.0.1\x02\x0ahand-over\x01\0\x04\x93\xe0\0\x01\0\x01\0";
+
+    #[test]
+    fn member_states_have_the_numbers_of_kafka_in_a_cluster() {
+        for (state, in_kafka) in [(1, 0), (2, 1), (3, 2), (127, 127)] {
+            let value = Some(CurrentValue { state, ..Default::default() });
+            let change = ConsumerGroupChange::Current { member: "m".to_owned(), value };
+            let record = GroupRecord::Consumer(ConsumerGroupRecord { group: "g".to_owned(), change });
+            let EncodedRecord { key, value } = record.encode_for_cluster().unwrap();
+            assert_eq!(decode_value::<CurrentValue>(value.as_ref()).unwrap().unwrap().state, in_kafka);
+            assert_eq!(GroupRecord::decode_for_cluster(&key, value.as_ref()), Ok(Some(record)));
+        }
+    }
 
     #[test]
     fn a_member_that_is_not_classic_has_the_bytes_of_kafka() {

@@ -56,8 +56,8 @@ impl GroupRecord {
         }
     }
 
-    /// The same for a log that Kafka's coordinators load too, with a null field that they need and that earlier releases of
-    /// Strait can't read.
+    /// The same for a log that Kafka's coordinators load too, where members of consumer groups differ from what a single
+    /// node stores.
     ///
     /// # Errors
     /// As [`Self::encode`].
@@ -66,6 +66,17 @@ impl GroupRecord {
             Self::Consumer(record) => record.encode_for_cluster(),
             Self::Group { .. } | Self::Offset { .. } => self.encode(),
         }
+    }
+
+    /// Reads a record of such a log.
+    ///
+    /// # Errors
+    /// As [`Self::decode`].
+    pub fn decode_for_cluster(key: &Bytes, value: Option<&Bytes>) -> Result<Option<Self>, RecordDecodeError> {
+        Ok(Self::decode(key, value)?.map(|record| match record {
+            Self::Consumer(record) => Self::Consumer(record.with_state_shifted(1)),
+            other => other,
+        }))
     }
 
     /// Reads a record. `None` for kinds that are not known here: Kafka passes over them too.

@@ -9,11 +9,15 @@ use crate::state::leadership::Leadership;
 
 pub(super) fn groups(leadership: &Leadership, settings: GroupSettings) -> Result<Groups, InternalReadError> {
     let mut groups = Groups::new(settings);
-    internal_log::each_batch(leadership, |batch| replay(batch, &mut groups))?;
+    internal_log::each_batch(leadership, |batch| replay(batch, leadership, &mut groups))?;
     Ok(groups)
 }
 
-fn replay(batch: &ClosedBatch, groups: &mut Groups) -> Result<(), InternalReadError> {
+fn replay(
+    batch: &ClosedBatch,
+    leadership: &Leadership,
+    groups: &mut Groups,
+) -> Result<(), InternalReadError> {
     let header = batch.header();
     if header.attributes.is_control() {
         // Compaction may have emptied it.
@@ -27,9 +31,11 @@ fn replay(batch: &ClosedBatch, groups: &mut Groups) -> Result<(), InternalReadEr
         return Ok(());
     }
     let producer_id = header.attributes.is_transactional().then_some(header.producer_id);
+    let decode =
+        if leadership.is_replicated() { GroupRecord::decode_for_cluster } else { GroupRecord::decode };
     for record in internal_log::open(batch)? {
         let Some(key) = &record.key else { continue };
-        let decoded = GroupRecord::decode(key, record.value.as_ref());
+        let decoded = decode(key, record.value.as_ref());
         let decoded =
             decoded.map_err(|source| InternalReadError::Record { offset: record.offset, source })?;
         // Records of kinds that are not known here stay in the log untouched.
