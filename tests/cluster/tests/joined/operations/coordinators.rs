@@ -57,19 +57,19 @@ fn delete_groups(cluster: &MixedCluster) -> Result<()> {
     })
 }
 
-/// A commit is decided while its partition has no leader. The next coordinator writes the marker, and fences the producer.
+/// A commit is decided while its partition has too few replicas. The next coordinator writes the marker, and fences the producer.
 pub(super) fn complete_what_another_prepared(run: &mut Run) -> Result<()> {
     const NAME: &str = "prepared";
     let cluster = &run.cluster;
-    partitions::create(cluster, NAME, 1, &[2])?;
+    partitions::create(cluster, NAME, 1, &[2, 1])?;
     for (first, next) in [(STRAIT, 1), (1, STRAIT)] {
         partitions::prefer(cluster, &INTERNAL, next)?;
         partitions::lead(cluster, &INTERNAL, first)?;
         let late = producer(&cluster.addresses(), NAME)?;
         write(&late, NAME)?;
         cluster.broker(2).signal("STOP")?;
-        partitions::wait_for(cluster.broker(first), "the leader is fenced", &[NAME], |one| {
-            one.leader_id < 0
+        partitions::wait_for(cluster.broker(first), "the ISR has shrunk", &[NAME], |one| {
+            one.isr_nodes == [1]
         })?;
         late.commit_transaction(PATIENCE)?;
         wait_for_state(cluster.broker(first), NAME, "PrepareCommit")?;
