@@ -61,8 +61,8 @@ impl Drop for KilledOnDrop {
     }
 }
 
-/// Gives what Kafka describes at the end. The backup ends by SIGKILL, and misses a last change of leaders.
-pub(super) fn follow_changes(cluster: &MixedCluster, commands: &Commands) -> Result<BTreeSet<String>> {
+/// The backup ends by SIGKILL.
+pub(super) fn follow_changes(cluster: &MixedCluster, commands: &Commands) -> Result<()> {
     let line = "metadata backup --to saved --command-config admin --follow --interval 100ms --snapshot-interval 5s --keep 999";
     let running = KilledOnDrop(commands.command(line).spawn()?);
     wait_until_current(commands)?;
@@ -94,7 +94,7 @@ pub(super) fn follow_changes(cluster: &MixedCluster, commands: &Commands) -> Res
     )?;
     commands.expect("metadata show --command-config backup --cluster-id other", 1, "another cluster")?;
     assert!(!commands.expect("metadata show configs --from saved", 0, "plugin.token")?.contains("canary"));
-    describe(cluster, &["LeaderElectionCommand --election-type preferred --all-topic-partitions"])
+    Ok(())
 }
 
 fn wait_until_current(commands: &Commands) -> Result<()> {

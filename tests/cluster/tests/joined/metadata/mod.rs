@@ -1,5 +1,6 @@
 //! `strait metadata` and `strait cluster check` beside two brokers of Kafka, whose controllers ask for SASL. With
-//! `STRAIT_BACKUP_CONTROLLERS=3` each controller is killed once during the backup.
+//! `STRAIT_BACKUP_CONTROLLERS=3` each controller is killed once during the backup, and then all lose their disks. Without
+//! it the only restore is that of `strait metadata verify`.
 
 mod backup;
 mod command;
@@ -47,11 +48,13 @@ fn metadata_is_backed_up_verified_restored_and_checked_for_a_join() -> Result<()
         is_joinable: false,
     })?;
     let commands = Commands::new(world.folder(), &cluster)?;
-    let described = backup::follow_changes(&cluster, &commands)?;
+    backup::follow_changes(&cluster, &commands)?;
     backup::compare_with_snapshots_of_kafka(&cluster, &commands)?;
     backup::passes_all_levels(&commands)?;
     backup::is_encrypted_and_pruned(&commands)?;
     damage::is_named(&commands)?;
-    restore::after_loss_of_all_controllers(&cluster, &commands, &described)?;
+    if cluster.controllers.len() > 1 {
+        restore::after_loss_of_all_controllers(&cluster, &commands)?;
+    }
     join_check::names_each_obstacle(&cluster, &commands)
 }

@@ -1,6 +1,5 @@
 //! All controllers lose their disks, when the cluster is ahead of the backup by a leader epoch, records and a topic.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::time::Instant;
 
@@ -11,11 +10,9 @@ use strait_cluster_tests::{admin, numbered};
 use super::backup::{describe, wait_until_in_sync};
 use super::command::Commands;
 
-pub(super) fn after_loss_of_all_controllers(
-    cluster: &MixedCluster,
-    commands: &Commands,
-    described: &BTreeSet<String>,
-) -> Result<()> {
+pub(super) fn after_loss_of_all_controllers(cluster: &MixedCluster, commands: &Commands) -> Result<()> {
+    let described =
+        describe(cluster, &["LeaderElectionCommand --election-type preferred --all-topic-partitions"])?;
     let (broker, data) = (cluster.broker(1), cluster.broker(1).folder()?.join("data"));
     admin::create_at(broker, "later", 1)?;
     numbered::fill(broker, "later", "late", 0..10);
@@ -43,7 +40,7 @@ pub(super) fn after_loss_of_all_controllers(
     wait_until_in_sync(commands)?;
     println!("restored after {written:?}, all replicas in sync after {:?}", began.elapsed());
 
-    assert_eq!(&describe(cluster, &[])?, described);
+    assert_eq!(describe(cluster, &[])?, described);
     numbered::fill(broker, "orders", "order", 2_000..3_000);
     assert_eq!(numbered::values(broker, "orders")?, numbered::expected("order", 0..3_000));
     let names: Vec<_> =
