@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use rdkafka::ClientContext;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance};
+use rdkafka::error::RDKafkaErrorCode;
 use strait_cluster_tests::topic;
 
 use super::Application;
@@ -53,7 +54,11 @@ pub(crate) fn start(
         while control.runs() {
             let began = Instant::now();
             while let Some(left) = INTERVAL.checked_sub(began.elapsed()) {
-                consumer.poll(left);
+                if let Some(Err(error)) = consumer.poll(left)
+                    && error.rdkafka_error_code() != Some(RDKafkaErrorCode::BrokerTransportFailure)
+                {
+                    eprintln!("a member that reads {name}: {error}");
+                }
             }
             let acknowledged = control.done.load(Ordering::Relaxed);
             let Ok(stored) = consumer.committed(Duration::from_secs(10)) else { continue };

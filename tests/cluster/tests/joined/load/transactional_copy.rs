@@ -85,7 +85,7 @@ pub(crate) fn start(
                 Err(KafkaError::Canceled) => {
                     eprintln!("{}: the producer has stalled and is replaced", copier.target);
                     counts.stalled += 1;
-                    copier.producer = producer(&bootstrap, &copier.target)?;
+                    copier.producer = producer(&copier.brokers()?, &copier.target)?;
                     copier.resume()?;
                     continue;
                 }
@@ -99,6 +99,16 @@ pub(crate) fn start(
 }
 
 impl Copier {
+    /// Their addresses now: those of the start may all have been replaced.
+    fn brokers(&self) -> Result<String> {
+        let metadata = wait::until("metadata", PATIENCE, || {
+            Ok(Attempt::Done(self.consumer.fetch_metadata(None, STALL)?))
+        })?;
+        let addresses =
+            metadata.brokers().iter().map(|broker| format!("{}:{}", broker.host(), broker.port()));
+        Ok(addresses.collect::<Vec<_>>().join(","))
+    }
+
     fn resume(&mut self) -> Result<()> {
         self.offsets = wait::until("committed offsets", PATIENCE, || {
             let offsets = self.consumer.committed_offsets(self.offsets.clone(), ATTEMPT)?;
