@@ -81,7 +81,7 @@ impl Replica {
         brokers: &dyn Brokers,
         now_ms: i64,
     ) -> Result<(), ErrorCode> {
-        let FetchPosition { leader_epoch, offset, last_epoch, .. } = fetch.position;
+        let FetchPosition { leader_epoch, offset, last_epoch, log_start } = fetch.position;
         check_leader_epoch(leader_epoch, self.assignment.leader_epoch)?;
         let leadership = self.leadership.as_mut().ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let follower = match leadership.followers.iter_mut().find(|follower| follower.id == fetch.replica) {
@@ -94,7 +94,10 @@ impl Replica {
         let diverging = diverging_epoch(last_epoch, offset, log.epoch_end(last_epoch));
         if diverging == Ok(None) && (offsets.start..=offsets.end).contains(&offset) {
             follower.fetched(fetch, offsets.end, now_ms);
-            self.expand_isr(fetch.replica, offsets.high_watermark, brokers);
+            // Records that all lie before this log's start can't be compared: the follower has to delete them first.
+            if offset > offsets.start || !(0..offset).contains(&log_start) {
+                self.expand_isr(fetch.replica, offsets.high_watermark, brokers);
+            }
             self.advance_high_watermark(log, brokers, now_ms);
         }
         Ok(())

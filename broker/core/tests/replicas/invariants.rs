@@ -52,7 +52,7 @@ impl History {
             let before = committed.range(..header.next_offset()).next_back().map(|(_, before)| before);
             let is_same =
                 before.is_none_or(|before| before == header || before.next_offset() <= header.base_offset);
-            ensure!(is_same, "consumers read different records at offset {}", header.base_offset);
+            ensure!(is_same, "consumers read different records: {before:?} and {header:?}");
             committed.insert(header.base_offset, *header);
         }
         Ok(())
@@ -93,8 +93,8 @@ pub(crate) fn check_log(log: &Log) -> Checked {
     let mut next = offsets.start;
     for header in &log.headers {
         ensure!(header.base_offset <= next, "a hole at offset {next}");
-        let is_known = log.files.epoch_at(next) == Some(header.partition_leader_epoch);
-        ensure!(is_known, "the leader epoch of offset {next} is wrong");
+        let (known, own) = (log.files.epoch_at(next), header.partition_leader_epoch);
+        ensure!(known == Some(own), "offset {next} has leader epoch {own}, the log says {known:?}");
         next = header.next_offset();
     }
     ensure!(next == offsets.end, "the log claims to end at {}, its records end at {next}", offsets.end);

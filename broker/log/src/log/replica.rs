@@ -55,7 +55,9 @@ impl PartitionLog {
         index: usize,
         replayed: &Replayed,
     ) -> Result<Option<(u64, i64)>, LogError> {
-        if let Some(hole) = replayed.holes.first() {
+        // A repair takes a leader epoch from the checkpoint, which may be older than records that were not flushed.
+        let guessed = replayed.repaired.iter().filter(|batch| batch.offsets.start >= self.recovery_point);
+        if let Some(hole) = replayed.holes.iter().chain(guessed).min_by_key(|range| range.bytes.start) {
             return Ok(Some((hole.bytes.start, hole.offsets.start)));
         }
         let (end, damage) = (replayed.end_offset, replayed.rest.as_ref().filter(|rest| !rest.is_zeros));
