@@ -1,9 +1,6 @@
 //! Replication by seed: three to five brokers with the real `Replica` over the real log on a faulty disk, a model of Kafka's
 //! controller, and a network that loses, repeats, delays and reorders. `STRAIT_SEEDS=10000` runs more seeds, `STRAIT_SEED=n`
 //! one, with its events.
-//!
-//! Seed 9643 fails: a power loss zeroes only the leader epoch of a log's first batch. No checksum covers that field, so the
-//! replica keeps the right records with epoch 0.
 
 // The run, its faults, and what must hold.
 mod bug;
