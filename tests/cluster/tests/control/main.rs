@@ -100,8 +100,12 @@ fn partitions(bridge: &Bridge) {
     bridge.assert_copied(&mut strait, "reset");
     let (source, before) =
         (topic::ends(&bridge.east, "reset").expect("ends"), topic::span(&bridge.west, "east.reset"));
+    // A request waits for a flow that is paused; `tasks` has one to a flow that runs.
+    change(&strait, "/pause", &json!({}));
+    strait.wait_state(FLOW, "paused", SOON).expect("paused");
     let answer = change(&strait, "/topics/reset/reset", &json!({ "to": "earliest", "partitions": [1] }));
     assert_eq!(answer["partitions"][0]["copied_again"], source[&1], "{answer}");
+    change(&strait, "/resume", &json!({}));
     let look = |_: &Strait| {
         let copied = topic::span(&bridge.west, "east.reset") - before;
         Ok(if copied == source[&1] {

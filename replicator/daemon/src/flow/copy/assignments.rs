@@ -128,6 +128,8 @@ impl CopyTask {
         if let Some(state) = copied.assignment.held.clone() {
             copied.replicator.hold(state);
         }
+        // It may have been asked for while the flow was paused.
+        copied.request = self.context.live.borrow().requests.get(&copied.assignment.name).cloned();
         self.copied.push(Some(copied));
         self.touch(index);
         index
