@@ -12,9 +12,13 @@ mod support {
 
 const STRAIT: &str = env!("CARGO_BIN_EXE_strait");
 
-/// Addresses and folders of a user's machine, and what a test has in their place.
-const PLACES: &[(&str, &str)] =
-    &[("/var/lib/strait-broker", "data"), ("/tmp/east", "data"), ("127.0.0.1:9092", "127.0.0.1:0")];
+/// Addresses, folders and times of a user, and what a test has in their place.
+const PLACES: &[(&str, &str)] = &[
+    ("/var/lib/strait-broker", "data"),
+    ("/tmp/east", "data"),
+    ("127.0.0.1:9092", "127.0.0.1:0"),
+    ("--for 5m", "--for 1s"),
+];
 /// These run until they are stopped.
 const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
 /// The demo has no workers, and is itself tested by `tests/demo.rs`; contexts by `tests/control_commands.rs`, clients that are
@@ -23,6 +27,7 @@ const ELSEWHERE: &[&str] = &[
     "strait worker drain",
     "strait demo",
     // These need Kafka's controllers: `tests/cluster/tests/joined`.
+    "strait broker --join",
     "strait metadata",
     "strait cluster check",
     "strait context",
