@@ -100,11 +100,17 @@ fn partitions(bridge: &Bridge) {
     bridge.assert_copied(&mut strait, "reset");
     let (source, before) =
         (topic::ends(&bridge.east, "reset").expect("ends"), topic::span(&bridge.west, "east.reset"));
+    let reset = json!({ "to": "earliest", "partitions": [1] });
+    let is_planned = |strait: &Strait| {
+        let answer = change(strait, "/topics/reset/reset?dry_run=true", &reset);
+        let is_all = answer["partitions"][0]["copied_again"] == source[&1];
+        Ok(if is_all { Attempt::Done(()) } else { Attempt::NotYet(answer.to_string()) })
+    };
+    strait.wait("all of partition 1 would be copied again", SOON, is_planned).expect("planned");
     // A request waits for a flow that is paused; `tasks` has one to a flow that runs.
     change(&strait, "/pause", &json!({}));
     strait.wait_state(FLOW, "paused", SOON).expect("paused");
-    let answer = change(&strait, "/topics/reset/reset", &json!({ "to": "earliest", "partitions": [1] }));
-    assert_eq!(answer["partitions"][0]["copied_again"], source[&1], "{answer}");
+    change(&strait, "/topics/reset/reset", &reset);
     change(&strait, "/resume", &json!({}));
     let look = |_: &Strait| {
         let copied = topic::span(&bridge.west, "east.reset") - before;
