@@ -11,6 +11,8 @@ pub struct Usage {
     pub cpu_seconds: f64,
     /// Peak resident set, in MiB.
     pub peak_mib: f64,
+    /// Resident pages of files, such as the program itself, in MiB.
+    pub files_mib: f64,
 }
 
 impl Usage {
@@ -22,8 +24,10 @@ impl Usage {
         let ticks: f64 = fields.get(11).context("utime")?.parse::<f64>()?
             + fields.get(12).context("stime")?.parse::<f64>()?;
         let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).context("VmHWM")?;
-        let kib: f64 = peak.trim().trim_end_matches(" kB").trim().parse()?;
-        Ok(Self { cpu_seconds: ticks / 100.0, peak_mib: kib / 1024.0 })
+        let mib = |name: &'static str| -> Result<f64> {
+            let value = status.lines().find_map(|line| line.strip_prefix(name)).context(name)?;
+            Ok(value.trim().trim_end_matches(" kB").trim().parse::<f64>()? / 1024.0)
+        };
+        Ok(Self { cpu_seconds: ticks / 100.0, peak_mib: mib("VmHWM:")?, files_mib: mib("RssFile:")? })
     }
 }

@@ -49,8 +49,7 @@ fn partitions_with_records(bridge: &Bridge) {
     let mut strait = bridge.start(NAME, &plan(bridge, NAME));
     let pair = Pair { source: (&bridge.east, NAME), target: (&bridge.west, "east.many"), flow: FLOW };
     pair.wait(&mut strait, LIMIT).expect("copied");
-    // About 40 MiB of it are pages of the program itself, which tests do not optimize.
-    assert_peak(&strait, &format!("{partitions} partitions with {records} records"), 112.0);
+    assert_peak(&strait, &format!("{partitions} partitions with {records} records"), 88.0);
     pair.assert_same(records).expect("both sides can be read");
 }
 
@@ -70,7 +69,7 @@ fn empty_partitions(bridge: &Bridge) {
         })
     };
     strait.wait(&format!("{partitions} partitions run"), LIMIT, look).expect("running");
-    assert_peak(&strait, &format!("{partitions} empty partitions"), 256.0);
+    assert_peak(&strait, &format!("{partitions} empty partitions"), 216.0);
 }
 
 fn large_record(bridge: &Bridge) {
@@ -90,18 +89,19 @@ fn large_record(bridge: &Bridge) {
     let mut strait = bridge.start(NAME, &plan);
     bridge.assert_copied(&mut strait, NAME);
     // The budget, the answer that is being read, and the process itself.
-    // Of an optimized program it is 130 MiB.
-    assert_peak(&strait, "a record of 20 MiB in a budget of 64 MiB", 176.0);
+    assert_peak(&strait, "a record of 20 MiB in a budget of 64 MiB", 140.0);
 }
 
 fn plan(bridge: &Bridge, topics: &str) -> Plan {
     Plan { has_no_folder: true, ..bridge.plan(topics) }
 }
 
+/// Without the pages of the program, which tests do not optimize.
 fn assert_peak(strait: &Strait, what: &str, most_mib: f64) {
     let usage = strait.usage().expect("usage");
-    println!("{what}: peak {:.1} MiB of {most_mib} MiB, {:.1} s of CPU", usage.peak_mib, usage.cpu_seconds);
-    assert!(usage.peak_mib <= most_mib, "{what}: {usage:?}");
+    let peak_mib = usage.peak_mib - usage.files_mib;
+    println!("{what}: peak {peak_mib:.1} MiB of {most_mib} MiB, {:.1} s of CPU", usage.cpu_seconds);
+    assert!(peak_mib <= most_mib, "{what}: {usage:?}");
 }
 
 fn number(name: &str, default: u64) -> i32 {
