@@ -64,9 +64,10 @@ fn many_partitions_cost_little() {
         first_record(&address)
     });
     let usage = Usage::of(broker.process_id().expect("it runs")).expect("the process");
-    let budget_mib = 40.0 + 0.026 * f64::from(partitions);
-    println!("{partitions} partitions: at most {:.0} MiB resident", usage.peak_mib);
-    assert!(usage.peak_mib < budget_mib, "{} MiB of {budget_mib} MiB", usage.peak_mib);
+    // Without the pages of the program, which tests do not optimize.
+    let (peak_mib, budget_mib) = (usage.peak_mib - usage.files_mib, 22.0 + 0.026 * f64::from(partitions));
+    println!("{partitions} partitions: at most {peak_mib:.0} MiB resident");
+    assert!(peak_mib < budget_mib, "{peak_mib} MiB of {budget_mib} MiB");
     write_each(&address, partitions).expect("written");
     timed("stopped", || broker.stop());
     timed("first record after a good end", || {
