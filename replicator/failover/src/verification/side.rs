@@ -14,6 +14,8 @@ const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(256 << 20);
 /// Bytes of batches that are kept after they were compared, to find what was doubled.
 const RECENT_BYTES: usize = 512 << 10;
 const MOST_RECENT: usize = 64;
+/// The same for records that were read ahead.
+const MOST_RECENT_RECORDS: usize = 4_096;
 
 /// A record that was looked at: equal ones have equal numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +48,8 @@ pub(super) struct Side {
     keeps_recent: bool,
     recent: VecDeque<ClosedBatch>,
     recent_bytes: usize,
+    /// Those of `ahead`, and some before them. Their batches are not in `recent`, where they would displace what was compared last.
+    recent_records: VecDeque<Seen>,
     decompressor: Decompressor,
     /// Behind the last record that was read.
     next: i64,
@@ -103,6 +107,7 @@ impl Side {
             keeps_recent: false,
             recent: VecDeque::new(),
             recent_bytes: 0,
+            recent_records: VecDeque::new(),
             decompressor: Decompressor::default(),
             batch_time: 0,
             batch_checksum: 0,
@@ -217,6 +222,7 @@ impl Side {
             }
             let seen = self.see()?;
             self.ahead.push_back(seen);
+            self.keep_record(seen);
             self.take_record();
         }
         Ok(true)
@@ -237,7 +243,7 @@ impl Side {
 
     /// Records that were compared a short while ago, and those that are looked at now, with their offsets.
     pub(super) fn nearby(&mut self, times: Times) -> HashMap<u64, i64> {
-        let ahead = self.ahead.iter().map(|seen| (seen.mark(times), seen.offset));
+        let ahead = self.recent_records.iter().map(|seen| (seen.mark(times), seen.offset));
         let mut found: HashMap<u64, i64> = ahead.collect();
         let opened = self.opened.as_ref().map(|opened| opened.batch.clone());
         for batch in self.recent.iter().cloned().chain(opened) {
@@ -270,8 +276,17 @@ impl Side {
         }
     }
 
+    fn keep_record(&mut self, seen: Seen) {
+        if self.keeps_recent {
+            self.recent_records.push_back(seen);
+            let surplus = self.recent_records.len().saturating_sub(self.ahead.len() + MOST_RECENT_RECORDS);
+            self.recent_records.drain(..surplus);
+        }
+    }
+
     fn keep(&mut self, batch: ClosedBatch) {
-        if !self.keeps_recent {
+        let is_ahead = self.ahead.front().is_some_and(|seen| seen.offset <= batch.header().base_offset);
+        if !self.keeps_recent || is_ahead {
             return;
         }
         self.recent_bytes += batch.size();

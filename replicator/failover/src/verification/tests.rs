@@ -211,6 +211,19 @@ fn known_losses_are_no_differences() {
     assert_eq!((named(&tally), tally.known_losses), (vec![(Lost, 50, 47, 1)], 3));
 }
 
+#[test]
+fn a_doubled_record_is_recognized_in_batches_of_one() {
+    let source = numbers(900);
+    // The second original is among the records that were read ahead for the first.
+    let mut target = source.clone();
+    target.insert(130, 130);
+    target.insert(100, 100);
+    let sides =
+        (batches(&source, 0, &[1], Compression::None), batches(&target, TARGET, &[1], Compression::None));
+    let tally = compare_with(Rules::default(), sides, (900, TARGET + 902), |_| None).tally;
+    assert_eq!(named(&tally), [(Doubled, 100, 101, 1), (Doubled, 130, 132, 1)]);
+}
+
 /// Changes at the target, far enough from each other, with what is to be found of each.
 fn changed(source: &[u32], changes: &[(u8, u16)]) -> (Records, Vec<DifferenceKind>) {
     let (mut target, mut kinds, mut next) = (source.to_vec(), Vec::new(), source.len());
