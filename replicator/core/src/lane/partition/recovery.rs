@@ -36,13 +36,17 @@ impl PartitionReplicator {
             self.repeated += (tail.log_end - self.position.target_offset).max(0).unsigned_abs();
         }
         if self.adopt_sequences {
+            // Records of ours may be there whose source offsets nobody knows.
+            let has_unmapped = self.writes_again()
+                && tail.log_end > self.position.target_offset
+                && !tail.sequences.is_empty();
             for (origin, sequence) in tail.sequences.iter() {
                 self.position.sequences.set(origin, sequence);
             }
             self.position.target_offset = tail.log_end;
             self.position_changed = true;
             self.adopt_sequences = false;
-            if self.position.map.is_empty() {
+            if self.position.map.is_empty() || has_unmapped {
                 self.restart_map();
             }
         }
@@ -180,6 +184,8 @@ impl PartitionReplicator {
             track.next_sequence = track.next_sequence.advance(written);
             if written > 0 {
                 self.position.sequences.set(*origin, track.next_sequence);
+                self.position.target_offset += written;
+                self.map_is_broken = true;
             }
         }
     }

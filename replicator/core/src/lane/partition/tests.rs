@@ -74,6 +74,20 @@ fn nothing_is_fetched_before_the_tail_is_read() {
 }
 
 #[test]
+fn a_reset_maps_its_offset_behind_what_was_copied_beyond_the_position() {
+    for is_end_read in [false, true] {
+        let mut lane = PartitionReplicator::new(SETTINGS, running(0).position_to_store().0, false);
+        if is_end_read {
+            lane.on_target_end(&ours(25), 0);
+        }
+        lane.move_to(50);
+        lane.resume(0);
+        lane.on_target_end(&ours(25), 0);
+        assert_eq!((lane.map().end().source, lane.map().end().target), (50, 25), "{is_end_read}");
+    }
+}
+
+#[test]
 fn one_batch_is_in_flight_until_the_first_acknowledgement() {
     let mut lane = running(0);
     lane.on_fetched((0..8).map(|index| batch(index * 10, 10)).collect(), 80);
