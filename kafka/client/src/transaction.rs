@@ -202,6 +202,15 @@ impl TransactionCoordinator {
         identity: ProducerIdentity,
         transaction_result: TransactionResult,
     ) -> Result<(), ClientError> {
+        retry(self.coordinator.timeout(), || self.end_once(identity, transaction_result)).await
+    }
+
+    /// The same without retries.
+    pub async fn end_once(
+        &self,
+        identity: ProducerIdentity,
+        transaction_result: TransactionResult,
+    ) -> Result<(), ClientError> {
         let request = EndTxnRequest {
             transactional_id: self.transactional_id.clone(),
             producer_id: identity.producer_id,
@@ -209,7 +218,7 @@ impl TransactionCoordinator {
             committed: transaction_result == TransactionResult::Commit,
         };
         let code = |response: &EndTxnResponse| check_code(response.error_code, None);
-        self.coordinator.call(&request, END_VERSION, code).await.map(drop)
+        self.coordinator.call_once(&request, END_VERSION, &code).await.map(drop)
     }
 
     /// The state of the transaction.

@@ -23,6 +23,8 @@ pub(crate) struct Weather {
 #[derive(Clone, Default)]
 pub(crate) struct Network {
     weather: Rc<Cell<Weather>>,
+    /// When all requests that were sent until now have arrived.
+    pub(crate) last_arrival: Rc<Cell<u64>>,
 }
 
 impl Network {
@@ -118,32 +120,14 @@ impl Link {
         &self,
         act: impl FnOnce(&mut Cluster, Reply<T>) + 'static,
     ) -> Slot<Result<T, Lost>> {
-        self.submit_with(self.fate(), act)
-    }
-
-    /// The same for a request that does not arrive after one that repeats it.
-    pub(crate) fn submit_in_time<T: 'static>(
-        &self,
-        act: impl FnOnce(&mut Cluster, Reply<T>) + 'static,
-    ) -> Slot<Result<T, Lost>> {
-        let fate = match self.fate() {
-            Fate::Late(_) => Fate::RequestLost,
-            fate => fate,
-        };
-        self.submit_with(fate, act)
-    }
-
-    fn submit_with<T: 'static>(
-        &self,
-        fate: Fate,
-        act: impl FnOnce(&mut Cluster, Reply<T>) + 'static,
-    ) -> Slot<Result<T, Lost>> {
+        let fate = self.fate();
         let (executor, slot) = (self.executor.clone(), self.executor.slot());
         let connection = self.connection();
         let number = connection.sent.replace(connection.sent.get() + 1);
         let late_ms = if let Fate::Late(ms) = fate { ms } else { 0 };
         let arrival = connection.last_arrival.get().max(executor.now() + executor.between(0, 4) + late_ms);
         connection.last_arrival.set(arrival);
+        self.network.last_arrival.update(|last| last.max(arrival));
         let first = |from: &Cell<Option<u64>>| from.set(from.get().or(Some(number)));
         match fate {
             Fate::RequestLost => first(&connection.lost_from),

@@ -1,6 +1,7 @@
 //! The state topic of a cluster, read and written as the daemon does (`state_topic/read.rs`, `state_topic/write.rs`). What its
 //! records mean is decided by `State` of the core.
 
+use std::cell::Cell;
 use std::rc::Rc;
 
 use bytes::Bytes;
@@ -46,12 +47,19 @@ pub(crate) struct StateTopic {
     link: Rc<Link>,
     /// Positions arrive once more, after others.
     repeats: bool,
+    /// A position was sent without a response.
+    pub(crate) has_unanswered_position: Rc<Cell<bool>>,
 }
 
 impl StateTopic {
     pub(crate) fn new(executor: &Executor, link: Link, bug: Option<Bug>) -> Self {
         let repeats = bug == Some(Bug::PositionsArriveAgain);
-        Self { executor: executor.clone(), link: Rc::new(link), repeats }
+        Self {
+            executor: executor.clone(),
+            link: Rc::new(link),
+            repeats,
+            has_unanswered_position: Rc::default(),
+        }
     }
 
     /// Reads up to what is the end at the call.
@@ -117,17 +125,17 @@ impl StateTopic {
         }
         let batch = builder.finish(Stamp::NONE, 0).expect("some records").restamp(stamp);
         let transactional_id = transactional_id.map(str::to_owned);
-        // A position that arrives again may hide a newer one that a transaction has committed (README.md).
-        let is_in_time = records.iter().any(|(key, _)| matches!(key, Key::Position { .. }));
-        let repeats = self.repeats && is_in_time && transactional_id.is_none();
+        let has_position = records.iter().any(|(key, _)| matches!(key, Key::Position { .. }));
+        let repeats = self.repeats && has_position && transactional_id.is_none();
         let act = move |cluster: &mut Cluster, reply| {
             if repeats {
                 cluster.write_again(batch.clone());
             }
             cluster.produce(state_partition(), &batch, transactional_id.as_deref(), reply);
         };
-        let produced = if is_in_time { self.link.submit_in_time(act) } else { self.link.submit(act) };
-        produced.await
+        let produced = self.link.submit(act).await;
+        self.has_unanswered_position.update(|before| before || has_position && produced.is_err());
+        produced
     }
 }
 

@@ -137,7 +137,12 @@ impl Coordinator {
         check: impl Fn(&R::Response) -> Result<(), BrokerError>,
     ) -> Result<R::Response, ClientError> {
         let check = &check;
-        retry(self.cluster.config().operation_timeout, move || self.call_once(request, highest, check)).await
+        retry(self.timeout(), move || self.call_once(request, highest, check)).await
+    }
+
+    /// Of a call with all its retries.
+    pub(crate) fn timeout(&self) -> std::time::Duration {
+        self.cluster.config().operation_timeout
     }
 
     /// The same without retries.

@@ -10,6 +10,8 @@ mod recovery;
 // Writing records, outside of transactions and in them.
 mod write;
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use strait_client::{
@@ -101,6 +103,7 @@ pub(crate) struct StateTopic {
     /// Has a copy of the topic.
     store: Option<Store>,
     batch_limit: BatchLimit,
+    has_unanswered_position: Arc<AtomicBool>,
 }
 
 struct Leader {
@@ -126,7 +129,7 @@ impl StateTopic {
                 CURRENT
             }
         };
-        let topic = Self { cluster, topics, replication_factor, store, batch_limit: BatchLimit::default() };
+        let topic = Self { topics, replication_factor, store, ..Self::of(cluster) };
         topic.adopt_copy().await?;
         Ok(topic)
     }
@@ -134,7 +137,14 @@ impl StateTopic {
     /// The topic of a cluster that is only read, where it may be absent.
     pub(crate) fn of(cluster: Cluster) -> Self {
         let batch_limit = BatchLimit::default();
-        Self { cluster, topics: CURRENT, replication_factor: -1, store: None, batch_limit }
+        Self {
+            cluster,
+            topics: CURRENT,
+            replication_factor: -1,
+            store: None,
+            batch_limit,
+            has_unanswered_position: Arc::default(),
+        }
     }
 
     /// Asks the cluster whether the topic is there.

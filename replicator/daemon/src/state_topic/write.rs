@@ -1,5 +1,6 @@
 //! Writing records. Outside of transactions a write is repeated until it is done: the same record twice does no harm.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use strait_client::{ProduceOutcome, ProducerIdentity, TRANSACTIONAL_PRODUCE_VERSION};
@@ -122,7 +123,7 @@ impl StateTopic {
         let (mut rest, mut started) = (records, Instant::now());
         let (mut not_written, mut not_found) = (LastFailure::default(), LastFailure::default());
         while let Some((records, behind)) = self.batch_limit.next(rest) {
-            let reason = match self.attempt(&self.batch(records)?).await? {
+            let reason = match self.attempt(records).await? {
                 Written::Done => {
                     (rest, started) = (behind, Instant::now());
                     continue;
@@ -163,8 +164,19 @@ impl StateTopic {
         }
     }
 
-    async fn attempt(&self, batch: &ClosedBatch) -> Result<Written, StateError> {
-        Ok(match self.try_write(RecordData::single(batch.bytes().clone())).await {
+    /// Whether a position was sent without a response. It may still be appended, and would then hide newer ones of its generation.
+    pub(crate) fn has_unanswered_position(&self) -> bool {
+        self.has_unanswered_position.load(Ordering::Relaxed)
+    }
+
+    async fn attempt(&self, records: &[KeyedRecord]) -> Result<Written, StateError> {
+        let outcome = self.try_write(RecordData::single(self.batch(records)?.bytes().clone())).await;
+        if matches!(outcome, Ok(ProduceOutcome::Ambiguous { .. }))
+            && records.iter().any(|(key, _)| matches!(Key::decode(key), Ok(Key::Position { .. })))
+        {
+            self.has_unanswered_position.store(true, Ordering::Relaxed);
+        }
+        Ok(match outcome {
             Ok(ProduceOutcome::Acked { .. }) => Written::Done,
             Ok(ProduceOutcome::Refused { code, .. }) if code.is_authorization() => {
                 return Err(StateError::Refused { code });

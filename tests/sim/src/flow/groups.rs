@@ -70,8 +70,10 @@ impl Copy {
             .commits()
             .map(|(topic, index, offset)| (TopicPartition::new(topic, index), offset))
             .collect();
+        let is_copied =
+            each(&wanted).all(|(.., translated)| !matches!(translated, Translated::NotYetCopied(_)));
         if offsets.is_empty() || !self.owns_flow() {
-            return Ok(offsets.is_empty() && matches!(target, TargetGroup::Idle { .. }));
+            return Ok(is_copied && offsets.is_empty() && matches!(target, TargetGroup::Idle { .. }));
         }
         let (asked, commits) = (group.to_owned(), offsets.clone());
         let done =
@@ -98,7 +100,7 @@ impl Copy {
                 }
             }
         }
-        Ok(is_done)
+        Ok(is_done && is_copied)
     }
 
     /// The offset at the target; what is in a stored chunk is looked up there.

@@ -102,19 +102,24 @@ impl FlowContext {
         Ok(identity)
     }
 
-    /// Ends the transaction. Its end must not arrive again: with one epoch for all it would be taken for that of the next.
-    async fn commit_transaction(&self, id: String, identity: ProducerIdentity) -> Result<(), Lost> {
+    /// Ends the transaction. After a retry the next needs a new epoch, since the first request could still arrive and end it.
+    async fn commit_transaction(
+        &self,
+        id: String,
+        identity: ProducerIdentity,
+    ) -> Result<Option<ProducerIdentity>, Lost> {
+        let mut next = Some(identity);
         loop {
             let (id, repeats) = (id.clone(), self.flow.has(Bug::EndsArriveAgain));
-            let ended = self.coordinator.submit_in_time(move |cluster, reply| {
+            let ended = self.coordinator.submit(move |cluster, reply| {
                 reply.send(cluster.end_transaction(&id, identity, true));
                 if repeats {
                     cluster.end_again(id, identity);
                 }
             });
             match ended.await {
-                Ok(Err(ErrorCode::CONCURRENT_TRANSACTIONS)) | Err(Lost) => {}
-                Ok(answer) => return answer.map_err(|_| Lost),
+                Ok(Err(ErrorCode::CONCURRENT_TRANSACTIONS)) | Err(Lost) => next = None,
+                Ok(answer) => return answer.map(|()| next).map_err(|_| Lost),
             }
             self.executor.sleep(CALL_BACKOFF_MS).await;
         }
@@ -261,6 +266,9 @@ impl Copy {
         if self.is_writing_positions.get() {
             return;
         }
+        if self.context.state.has_unanswered_position.get() {
+            return self.end.set(Some(CopyEnd::MustReload));
+        }
         let Some(identity) = transaction.identity else { return };
         let (mut records, mut chunks) = (Vec::new(), Vec::new());
         for index in transaction.members.keys() {
@@ -287,6 +295,7 @@ impl Copy {
             }
             let ended = context.commit_transaction(id, identity).await;
             copy.on_committed(ended.is_ok());
+            copy.transaction.borrow_mut().identity = ended.ok().flatten();
             copy.on_chunks_stored(stored);
         });
     }

@@ -156,6 +156,9 @@ impl Operations {
 
     /// Source records that the target never got.
     async fn count_unsent(&self, operation: &Operation) -> Result<(), Interrupted> {
+        // Assumed, not ensured by the product: no batch from before the failover is still in the network (README.md).
+        let arrived_at = self.world.network.last_arrival.get();
+        self.until(operation, || self.world.executor.now() > arrived_at).await?;
         // What is in an open transaction is counted when that has ended; the flow may have left one at the target.
         self.until(operation, || {
             let is_away = self.cluster(Side::Source).borrow().is_down;

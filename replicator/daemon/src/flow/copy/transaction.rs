@@ -129,6 +129,12 @@ impl CopyTask {
         if self.is_writing_positions() {
             return;
         }
+        if self.context.state.has_unanswered_position() {
+            // No sequence shows what a transaction has copied, so its position must stay the last. A new generation sees to that.
+            info!(flow = %self.context.flow.id(), "an older position may still reach the state topic, state is loaded again");
+            self.end = Some(CopyTaskEnd::MustReload);
+            return;
+        }
         for index in self.transaction.members.keys().copied().collect::<Vec<_>>() {
             let Some(copied) = self.copied[index].as_mut() else { continue };
             if let Some((position, chunks)) = copied.replicator.uncommitted_position() {
@@ -182,7 +188,8 @@ impl CopyTask {
                 self.transaction.has_failed = true;
                 self.report(format!("target: {error}"));
             }
-            TransactionEvent::Committed(stored, Ok(())) => {
+            TransactionEvent::Committed(stored, Ok(identity)) => {
+                self.transaction.identity = identity;
                 self.on_committed();
                 self.on_chunks_stored(stored);
             }

@@ -57,7 +57,7 @@ pub(in crate::flow) struct Transaction {
 pub(in crate::flow) enum TransactionEvent {
     Initialized(Result<ProducerIdentity, TransactionError>),
     Joined(Result<(), ClientError>),
-    Committed(Stored, Result<(), TransactionError>),
+    Committed(Stored, Result<Option<ProducerIdentity>, TransactionError>),
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -152,16 +152,20 @@ pub(in crate::flow) async fn initialize(
 }
 
 /// Writes positions into the transaction and commits it.
+/// Gives the identity for the next transaction; none after a retry, since the first request could still arrive and end that one.
 pub(in crate::flow) async fn commit(
     coordinator: &TransactionCoordinator,
     state: &StateTopic,
     identity: ProducerIdentity,
     sequence: Sequence,
     records: Vec<(Key, Value)>,
-) -> Result<(), TransactionError> {
-    if records.is_empty() {
-        return Ok(coordinator.end(identity, TransactionResult::Commit).await?);
+) -> Result<Option<ProducerIdentity>, TransactionError> {
+    if !records.is_empty() {
+        state.write_in_transaction(coordinator.transactional_id(), identity, sequence, &records).await?;
     }
-    state.write_in_transaction(coordinator.transactional_id(), identity, sequence, &records).await?;
-    Ok(coordinator.end(identity, TransactionResult::Commit).await?)
+    if coordinator.end_once(identity, TransactionResult::Commit).await.is_ok() {
+        return Ok(Some(identity));
+    }
+    coordinator.end(identity, TransactionResult::Commit).await?;
+    Ok(None)
 }
