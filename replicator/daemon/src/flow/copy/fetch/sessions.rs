@@ -1,14 +1,14 @@
 //! Fetch sessions: one request for all partitions of a leader, which it holds until there are new records.
 //!
 //! A record that is appended just after a response waits a whole round trip for the next request. So a far leader
-//! with little traffic gets a second session for the same partitions, half a round trip behind the first. Records
-//! that both bring are dropped by their offsets.
+//! with little traffic gets several sessions for the same partitions, spread evenly over a round trip. Records
+//! that come again are dropped by their offsets.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError};
-use strait_replicator_core::distance::FetchKind;
+use strait_replicator_core::distance::{FetchKind, MOST_SESSIONS, session_count};
 use strait_replicator_core::lane::{FetchPosition, FetchSession, PartitionState};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{EpochEndOffset as DivergingEpoch, FetchResponse, PartitionData};
@@ -25,8 +25,6 @@ const MAX_WAIT_MS: (i32, i32) = (100, 20);
 /// The same when the broker had nothing new for a while: Kafka's default (`fetch.max.wait.ms`).
 const QUIET_WAIT_MS: i32 = 500;
 const QUIET_AFTER_MS: u64 = 5_000;
-/// The second session is used from this round trip on, and up to so many bytes a millisecond.
-const SECOND_SESSION: (u64, u64) = (20, 256);
 
 /// The partitions of one answer that have an error code, by code.
 type Refusals = BTreeMap<i16, Vec<usize>>;
@@ -35,7 +33,7 @@ type Refusals = BTreeMap<i16, Vec<usize>>;
 #[derive(Default)]
 pub(in crate::flow::copy) struct SourceSide {
     first: Session,
-    second: Option<Session>,
+    others: Vec<Session>,
     /// Partitions that may have a range to fetch, in turn.
     pub(in crate::flow::copy) behind: VecDeque<usize>,
     /// When a fetch was answered last.
@@ -58,7 +56,9 @@ struct Session {
 /// A session's request in flight.
 pub(in crate::flow::copy) struct SessionFetch {
     broker: i32,
-    /// The second session takes a connection of the pool.
+    /// The first session has 0.
+    number: usize,
+    /// The others take a connection of the pool.
     extra: Option<Connection>,
     max_bytes: usize,
     sent_at_ms: u64,
@@ -78,24 +78,31 @@ impl SourceSide {
     }
 
     pub(in crate::flow::copy) fn is_fetching(&self) -> bool {
-        self.first.is_fetching || self.is_second_fetching()
+        self.fetching().any(|is_fetching| is_fetching)
     }
 
-    fn is_second_fetching(&self) -> bool {
-        self.second.as_ref().is_some_and(|second| second.is_fetching)
+    fn fetching(&self) -> impl Iterator<Item = bool> {
+        std::iter::once(&self.first).chain(&self.others).map(|session| session.is_fetching)
     }
 
     fn sessions(&mut self) -> impl Iterator<Item = &mut Session> {
-        std::iter::once(&mut self.first).chain(&mut self.second)
+        std::iter::once(&mut self.first).chain(&mut self.others)
     }
 
-    fn session(&mut self, is_second: bool) -> &mut Session {
-        match is_second {
-            true => self
-                .second
-                .get_or_insert_with(|| Session { state: self.first.state.another(), is_fetching: false }),
-            false => &mut self.first,
+    /// The number of the first session without a request in flight, which may be a new one.
+    fn next_free(&self) -> usize {
+        self.fetching().take_while(|is_fetching| *is_fetching).count()
+    }
+
+    fn session(&mut self, number: usize) -> &mut Session {
+        while self.others.len() < number {
+            self.others.push(Session { state: self.first.state.another(), is_fetching: false });
         }
+        number.checked_sub(1).map_or(&mut self.first, |other| &mut self.others[other])
+    }
+
+    fn session_count(&self, round_trip_ms: u64, now_ms: u64) -> usize {
+        if self.is_quiet(now_ms) { 1 } else { session_count(round_trip_ms, self.record_bytes) }
     }
 
     fn is_quiet(&self, now_ms: u64) -> bool {
@@ -103,11 +110,7 @@ impl SourceSide {
     }
 
     fn wants_fetch(&self, round_trip_ms: u64, now_ms: u64) -> bool {
-        let wants_second = round_trip_ms >= SECOND_SESSION.0
-            && self.record_bytes as u64 <= round_trip_ms * SECOND_SESSION.1
-            && !self.is_quiet(now_ms)
-            && !self.is_second_fetching();
-        self.first.state.wanted_count() > 0 && (!self.first.is_fetching || wants_second)
+        self.first.state.wanted_count() > 0 && self.next_free() < self.session_count(round_trip_ms, now_ms)
     }
 }
 
@@ -121,7 +124,7 @@ impl CopyTask {
         brokers.sort_unstable();
         for (_, id) in brokers {
             let max_bytes = match self.uses_ranges(id) {
-                true => self.budget.far_session_bytes(2 * self.sources.len()),
+                true => self.budget.far_session_bytes(MOST_SESSIONS * self.sources.len()),
                 false => self.budget.bounds.fetch_bytes.value,
             };
             let is_allowed = self.rate_limit == 0 || self.allowance >= 0.0;
@@ -130,16 +133,17 @@ impl CopyTask {
                 && self.is_turn(id, now_ms)
             {
                 self.fetch_session(id, max_bytes, now_ms);
-                // For the timer of the other session.
+                // For the timer of the next session.
                 self.is_turn(id, now_ms);
             }
         }
     }
 
-    /// Whether the other session's request is half a round trip ahead; if not, the task is woken then.
+    /// Whether the last request is its part of a round trip ahead; if not, the task is woken then.
     fn is_turn(&mut self, id: i32, now_ms: u64) -> bool {
         let (broker, side) = self.sources.get(id);
-        let due_ms = side.sent_at_ms + broker.round_trip_ms / 2;
+        let due_ms = side.sent_at_ms
+            + broker.round_trip_ms / side.session_count(broker.round_trip_ms, now_ms).max(2) as u64;
         if !side.is_fetching() || now_ms >= due_ms {
             return true;
         }
@@ -157,8 +161,8 @@ impl CopyTask {
 
     fn fetch_session(&mut self, id: i32, max_bytes: usize, now_ms: u64) {
         let (broker, side) = self.sources.get(id);
-        let is_second = side.first.is_fetching;
-        let connection = if is_second { broker.pool.take() } else { broker.connection.clone() };
+        let number = side.next_free();
+        let connection = if number > 0 { broker.pool.take() } else { broker.connection.clone() };
         let Some(connection) = connection else { return broker.pool.want(1) };
         let led = self.copied.iter().flatten().filter(|copied| {
             copied.assignment.source.leader == id && !copied.replicator.state().is_stopped()
@@ -169,7 +173,7 @@ impl CopyTask {
             false => MAX_WAIT_MS.1,
         };
         side.sent_at_ms = now_ms;
-        let session = side.session(is_second);
+        let session = side.session(number);
         session.is_fetching = true;
         let partition_bytes = self.budget.bounds.partition_fetch_bytes.value;
         let request = Fetch::of_session(session.state.build(), max_wait_ms, max_bytes, partition_bytes);
@@ -177,7 +181,8 @@ impl CopyTask {
         let response = self.send_fetch(&connection, &request);
         let fetch = SessionFetch {
             broker: id,
-            extra: is_second.then_some(connection),
+            number,
+            extra: (number > 0).then_some(connection),
             max_bytes,
             sent_at_ms: now_ms,
         };
@@ -189,7 +194,7 @@ impl CopyTask {
         fetch: SessionFetch,
         result: Result<FetchResponse, ConnectionError>,
     ) {
-        let (id, is_second, now_ms) = (fetch.broker, fetch.extra.is_some(), self.now_ms());
+        let (id, number, now_ms) = (fetch.broker, fetch.number, self.now_ms());
         self.usage.session_fetches -= fetch.max_bytes;
         let (broker, side) = self.sources.get(id);
         match (fetch.extra, &result) {
@@ -198,12 +203,12 @@ impl CopyTask {
             (None, Ok(_)) => broker.on_response(now_ms - fetch.sent_at_ms),
             (None, Err(_)) => broker.on_failed(now_ms),
         }
-        let session = side.session(is_second);
+        let session = side.session(number);
         session.is_fetching = false;
         match result {
             Ok(response) if ErrorCode(response.error_code).is_ok() => {
                 session.state.on_response(response.session_id);
-                self.on_session_response(id, is_second, response, now_ms);
+                self.on_session_response(id, number, response, now_ms);
             }
             Ok(response) => {
                 session.state.reset();
@@ -217,7 +222,7 @@ impl CopyTask {
         }
     }
 
-    fn on_session_response(&mut self, id: i32, is_second: bool, response: FetchResponse, now_ms: u64) {
+    fn on_session_response(&mut self, id: i32, number: usize, response: FetchResponse, now_ms: u64) {
         let parts = self.partitions_of(response);
         let (_, side) = self.sources.get(id);
         let answered_before_ms = std::mem::replace(&mut side.answered_at_ms, now_ms);
@@ -230,7 +235,7 @@ impl CopyTask {
             if let Some(copied) = self.copied[index].as_mut() {
                 copied.on_answered(answered_before_ms);
             }
-            if let Some(asked) = self.sources.get(id).1.session(is_second).state.sent(index)
+            if let Some(asked) = self.sources.get(id).1.session(number).state.sent(index)
                 && let Err(code) = self.on_partition(index, asked, &data, now_ms)
             {
                 refusals.entry(code.0).or_default().push(index);
