@@ -20,6 +20,6 @@ pub use identity::{Identities, Identity, Origin};
 pub use partition::{
     BatchOutcome, Delivery, Outgoing, PartitionReplicator, Progress, RefusedRecord, Settings, Wants,
 };
-pub use position::{Position, Sequence, Sequences, TargetEnd, WrittenBatch};
+pub use position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;

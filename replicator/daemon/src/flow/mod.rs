@@ -44,13 +44,14 @@ mod sync_error;
 mod task;
 
 pub(crate) use acls::{acl_as_request, topic_acls};
+pub(crate) use copy::records_beyond;
 pub(crate) use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side};
 pub(crate) use monitor::{MonitorContext, Monitored, monitor};
 pub(crate) use offsets::peers::CopiedPartition;
 pub(crate) use offsets::question::Direction;
 pub(crate) use ownership::Renewals;
 pub(crate) use ownership::liveness::OwnerLiveness;
-pub(crate) use planner::Listings;
+pub(crate) use planner::{Listings, position_of};
 pub(crate) use registry::{AskError, FlowHandle, FlowRegistry};
 pub(crate) use selected_topics::selected_topics;
 pub(crate) use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};

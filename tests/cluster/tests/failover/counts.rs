@@ -18,7 +18,7 @@ use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
-use strait_cluster_tests::{reader, settings, topic};
+use strait_cluster_tests::{numbered, reader, settings, topic};
 use tokio::runtime::Runtime;
 
 const ORDERS: &str = "orders";
@@ -255,4 +255,49 @@ fn reports_equal_an_independent_count() {
         );
         dropped.extend(lost);
     }
+}
+
+/// Neither what a killed daemon copied after its last stored position, nor what it committed with a position, counts as lost.
+#[test]
+fn what_a_killed_daemon_copied_is_not_unsent() -> anyhow::Result<()> {
+    let Some(world) = World::enter("what_a_killed_daemon_copied_is_not_unsent") else { return Ok(()) };
+    let (east, west, topics) = (Kafka::start(OURS)?, Kafka::start(OURS)?, [ORDERS, "compacted"]);
+    topic::create(&east, topics[0], 1, &[])?;
+    topic::create(&east, topics[1], 1, &["cleanup.policy=compact"])?;
+    let fill = |numbers: std::ops::Range<u32>| {
+        let mut writer = Writer::open(&east.address(), &[])?;
+        for value in numbers.map(|number| number.to_string()) {
+            topics
+                .iter()
+                .try_for_each(|topic| writer.send(BaseRecord::to(topic).key(&value).payload(&value)))?;
+        }
+        writer.flush()
+    };
+    let wait_for = |numbers: Vec<u32>| {
+        let expected: Vec<_> = numbers.iter().map(u32::to_string).collect();
+        wait::until("the target has the records", LIMIT, || {
+            for topic in topics {
+                let found = numbered::values(&west, topic)?;
+                anyhow::ensure!(found == expected, "{topic}: {found:?}");
+            }
+            Ok(Attempt::Done(()))
+        })
+    };
+    let plan = Plan::one_flow(&east.address(), &west.address(), &topics.join("|"));
+    let mut strait =
+        Strait::start(world.folder(), &plan.with("rename = \"identity\"\nposition_interval_ms = 60000"))?;
+    fill(0..10)?;
+    wait_for((0..10).collect())?;
+    strait.kill()?;
+    fill(10..13)?;
+    east.kill()?;
+    strait.restart().and_then(|()| strait.wait_up())?;
+    strait.operate(FLOW, "failover", &json!({ "force": true }))?;
+    east.restart()?;
+    let report = strait.operate(FLOW, "failback", &json!({ "unsent": "drop", "quiet_ms": 200 }))?;
+    let unsent = report["findings"]["unsent"].as_array().expect("counted");
+    let ranges: Vec<_> = unsent.iter().map(|one| json!([one["first_offset"], one["records"]])).collect();
+    assert_eq!(ranges, [json!([10, 3]), json!([10, 3])]);
+    fill(13..30)?;
+    wait_for((0..10).chain(13..30).collect())
 }

@@ -10,7 +10,10 @@ use super::outcome::NotDone;
 use crate::state_topic::{Isolation, StateTopic, StateView};
 
 #[derive(Clone, Default)]
-pub(super) struct KnownState(Arc<Mutex<StateView>>);
+pub(super) struct KnownState {
+    outside_transactions: Arc<Mutex<StateView>>,
+    committed: Arc<Mutex<StateView>>,
+}
 
 impl KnownState {
     /// Nothing where the cluster has no state topic.
@@ -18,11 +21,14 @@ impl KnownState {
         &self,
         cluster: &Cluster,
         alias: &str,
+        isolation: Isolation,
     ) -> Result<MappedMutexGuard<'_, State>, NotDone> {
         let failed = |error| NotDone::not_yet(format!("{alias}: {error}"));
-        let (mut topic, mut view) = (StateTopic::of(cluster.clone()), self.0.lock().await);
+        let view =
+            if isolation == Isolation::Committed { &self.committed } else { &self.outside_transactions };
+        let (mut topic, mut view) = (StateTopic::of(cluster.clone()), view.lock().await);
         if topic.exists().await.map_err(failed)? {
-            topic.catch_up(&mut view, Isolation::OutsideTransactions).await.map_err(failed)?;
+            topic.catch_up(&mut view, isolation).await.map_err(failed)?;
         }
         Ok(MutexGuard::map(view, |view| &mut view.state))
     }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
+use strait_replicator_core::lane::Identity;
 use strait_replicator_core::rename::{ReplicationPolicy, is_canary_topic};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
@@ -11,7 +12,8 @@ use super::known_state::KnownState;
 use super::outcome::NotDone;
 use crate::configuration::Flow;
 use crate::failover::FailoverContext;
-use crate::flow::selected_topics;
+use crate::flow::{position_of, records_beyond, selected_topics};
+use crate::state_topic::Isolation::{Committed, OutsideTransactions};
 
 /// Offsets by topic and partition of the source.
 pub(super) type Offsets = BTreeMap<(String, i32), i64>;
@@ -88,7 +90,9 @@ impl Leg {
 
     /// What is copied of each partition: what this daemon copies as it knows it, all else as it is stored.
     pub(super) async fn positions(&self, context: &FailoverContext) -> Result<Offsets, NotDone> {
-        let mut positions = self.stored_positions().await?;
+        let stored = self.stored().await?.into_iter();
+        let mut positions: Offsets =
+            stored.map(|(place, position)| (place, position.source_offset)).collect();
         let status = context.status.flow(&self.flow.id());
         for partition in status.into_iter().flat_map(|status| status.partitions) {
             if let Some(position) = partition.position {
@@ -99,15 +103,9 @@ impl Leg {
         Ok(positions)
     }
 
-    /// Positions as the state topic has them.
-    pub(super) async fn stored_positions(&self) -> Result<Offsets, NotDone> {
-        let stored = self.stored().await?.into_iter();
-        Ok(stored.map(|(place, position)| (place, position.source_offset)).collect())
-    }
-
-    /// The same with all that is stored of them.
+    /// Positions as the state topic has them, also those that were committed with their records.
     pub(super) async fn stored(&self) -> Result<BTreeMap<(String, i32), StoredPosition>, NotDone> {
-        let state = self.target_state.read(&self.target, &self.flow.target).await?;
+        let state = self.target_state.read(&self.target, &self.flow.target, Committed).await?;
         let (id, source_id) = (self.flow.id(), self.source.cluster_id());
         let of_flow = state.iter().filter_map(|(key, value)| match (key, value) {
             (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
@@ -120,12 +118,40 @@ impl Leg {
         Ok(of_flow.collect())
     }
 
+    /// Records of the source's applications that are at the target although a stored position is before them, as after a kill.
+    pub(super) async fn copied_beyond(
+        &self,
+        (topic, partition): &(String, i32),
+        stored: &StoredPosition,
+    ) -> Result<i64, NotDone> {
+        let origin_cluster_id = self.source_id().await?;
+        let position = position_of(stored, std::slice::from_ref(&origin_cluster_id));
+        let key = Key::Producer { flow: self.flow.id(), origin_cluster_id, transactional: false };
+        let producer = match self
+            .target_state
+            .read(&self.target, &self.flow.target, OutsideTransactions)
+            .await?
+            .get(&key)
+        {
+            Some(&Value::Producer { producer_id, producer_epoch, .. }) if !position.sequences.is_empty() => {
+                Identity { producer_id, producer_epoch }
+            }
+            _ => return Ok(0),
+        };
+        let remote = self.policy().remote_topic(self.flow.name_of_source(), topic);
+        let counted = records_beyond(&self.target, (remote, *partition), producer, &position).await;
+        counted.map_err(|error| NotDone::not_yet(format!("{}: {error}", self.flow.target)))
+    }
+
     /// What records of the state topic call the source: for a cluster without an id the flow has chosen a name.
     pub(super) async fn source_id(&self) -> Result<String, NotDone> {
         if let Some(id) = self.source.cluster_id().filter(|id| !id.is_empty()) {
             return Ok(id);
         }
-        let (id, state) = (self.flow.id(), self.target_state.read(&self.target, &self.flow.target).await?);
+        let (id, state) = (
+            self.flow.id(),
+            self.target_state.read(&self.target, &self.flow.target, OutsideTransactions).await?,
+        );
         let chosen = state.iter().find_map(|(key, _)| match key {
             Key::Position { flow, source_cluster_id, .. } if *flow == id => Some(source_cluster_id.clone()),
             _ => None,
@@ -154,7 +180,7 @@ impl Leg {
 
     /// Producers that flows write to the source with: what they wrote came from elsewhere.
     pub(super) async fn producers_at_source(&self) -> Result<BTreeSet<i64>, NotDone> {
-        let state = self.source_state.read(&self.source, &self.flow.source).await?;
+        let state = self.source_state.read(&self.source, &self.flow.source, OutsideTransactions).await?;
         let producers = state.iter().filter_map(|(_, value)| match value {
             Value::Producer { producer_id, .. } => Some(*producer_id),
             _ => None,

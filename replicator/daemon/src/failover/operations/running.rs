@@ -15,7 +15,7 @@ use super::reverse_flow::reverse_settings;
 use super::steps::Steps;
 use crate::configuration::{Flow, Rename};
 use crate::control::Edit;
-use crate::state_topic::StateTopic;
+use crate::state_topic::{Isolation, StateTopic};
 
 /// An instance that did not renew its lease for so long does not write.
 const SILENT_AFTER: Duration = Duration::from_secs(9);
@@ -56,7 +56,7 @@ impl Steps {
     async fn fence(&self, flow: &Flow, target: Cluster) -> Result<(), NotDone> {
         let failed = |error| NotDone::not_yet(format!("{}: {error}", flow.target));
         let (known, looked_at) = (self.state(&flow.target), Instant::now());
-        let state = known.read(&target, &flow.target).await?;
+        let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
         self.liveness.look(&state, looked_at);
         for (shard, _) in state.all_lease_renewals() {
             let is_of_flow = shard.parse::<Shard>().is_ok_and(|shard| shard.flow == flow.id());

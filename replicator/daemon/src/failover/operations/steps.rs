@@ -18,6 +18,7 @@ use crate::failover::FailoverContext;
 use crate::failover::readiness::Evaluations;
 use crate::failover::verification::Verifications;
 use crate::flow::OwnerLiveness;
+use crate::state_topic::Isolation;
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {
@@ -126,7 +127,8 @@ impl Steps {
         let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
         if side == Side::Target {
             let (flow, known) = (self.flow()?, self.state(&alias));
-            let (selection, state) = (selection_of(&flow)?, known.read(&cluster, &alias).await?);
+            let (selection, state) =
+                (selection_of(&flow)?, known.read(&cluster, &alias, Isolation::OutsideTransactions).await?);
             let copied = state.iter().filter_map(|(key, _)| match key {
                 Key::Position { flow, topic, partition: 0, .. } if *flow == self.id => Some(topic),
                 _ => None,

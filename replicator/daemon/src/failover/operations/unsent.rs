@@ -32,8 +32,8 @@ const CLOSE_WITHIN: Duration = Duration::from_secs(10);
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let leg = steps.leg(Direction::Forward).await?;
     let ends = leg.ends(&leg.topics().await?, IsolationLevel::ReadCommitted).await?;
-    let positions = leg.stored_positions().await?;
     let producers = Arc::new(leg.producers_at_source().await?);
+    let positions = copied_until(&leg, &ends, &producers).await?;
     let begun = ends.iter().filter_map(|(place, end)| {
         let from = positions.get(place).copied().unwrap_or(0);
         (from < *end).then(|| (place.clone(), from))
@@ -53,6 +53,24 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let replayed =
         replayed.map_or_else(String::new, |records| format!("; groups read {records} records again"));
     unchanged(format!("{records} records of {} never reached {}{replayed}", leg.flow.source, leg.flow.target))
+}
+
+/// The source offset after the last record of each partition that the target has.
+async fn copied_until(leg: &Leg, ends: &Offsets, producers: &Arc<BTreeSet<i64>>) -> Result<Offsets, NotDone> {
+    let positions = stream::iter(leg.stored().await?).map(|(place, stored)| async move {
+        let mut offset = stored.source_offset;
+        let is_behind = ends.get(&place).is_some_and(|end| offset < *end);
+        let mut left = if is_behind { leg.copied_beyond(&place, &stored).await? } else { 0 };
+        if left > 0 {
+            read(&reader(leg, place.clone(), producers.clone()), offset, |record| {
+                (offset, left) = (record.offset + 1, left - 1);
+                left > 0
+            })
+            .await?;
+        }
+        Ok((place, offset))
+    });
+    positions.buffered(READ_AT_ONCE).try_collect().await
 }
 
 fn reader(leg: &Leg, (topic, partition): (String, i32), producers: Arc<BTreeSet<i64>>) -> PartitionReader {

@@ -2,6 +2,8 @@
 
 // Reads the ends of many partitions.
 mod reader;
+// The same for an operation, while the flow is paused.
+mod beyond_position;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,6 +14,7 @@ use tracing::{debug, error, warn};
 
 use super::{CopyTask, Event};
 use crate::status::Subject;
+pub(crate) use beyond_position::records_beyond;
 use reader::{EndError, EndReader, EndRequest};
 
 /// Partitions in one look.
