@@ -1,7 +1,10 @@
 //! `strait cluster`: a broker of Strait in an Apache Kafka cluster.
 
+use std::path::{Path, PathBuf};
+
 use serde_json::json;
 use strait_broker::Finding;
+use strait_broker::backup::{self, Backup};
 
 use super::broker;
 use super::kafka::{Columns, Output, print, run_async};
@@ -31,16 +34,43 @@ enum Command {
         #[arg(short, long, value_enum, default_value_t = Output::Table)]
         output: Output,
     },
+    /// Write the metadata of a stopped single node as a backup for `strait metadata restore`. Afterwards it starts only with --join.
+    #[command(
+        mut_arg("data", |data| data.help("The node's data folder")),
+        mut_arg("join", |unused| unused.hide(true)),
+        mut_arg("stop_after", |unused| unused.hide(true))
+    )]
+    Export {
+        #[command(flatten)]
+        broker: broker::Arguments,
+        /// The backup folder; created if it is missing.
+        #[arg(long, value_name = "FOLDER")]
+        to: PathBuf,
+    },
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Command::Check { broker, output } = &arguments.command;
+    match &arguments.command {
+        Command::Check { broker, output } => check(broker, *output),
+        Command::Export { broker, to } => export(broker, to),
+    }
+}
+
+fn export(broker: &broker::Arguments, to: &Path) -> Result<(), Failure> {
+    let cluster_id =
+        backup::export(broker::settings(broker)?, &Backup { path: to.to_owned(), passphrase: None })?;
+    output::print_line(&format!("exported cluster {cluster_id} to {}", to.display()))?;
+    output::tell("next: `strait metadata restore` for each controller, then `strait broker --join`");
+    Ok(())
+}
+
+fn check(broker: &broker::Arguments, output: Output) -> Result<(), Failure> {
     let settings = broker::settings(broker)?;
     run_async(async {
         let findings =
             strait_broker::check_join(&settings).await.map_err(|error| Failure::Failed(error.into()))?;
-        if !findings.is_empty() || *output != Output::Table {
-            print(*output, &FINDINGS, findings.iter().map(row).collect())?;
+        if !findings.is_empty() || output != Output::Table {
+            print(output, &FINDINGS, findings.iter().map(row).collect())?;
         }
         if findings.iter().any(|finding| finding.is_blocking) {
             return Err(Failure::known(Cause::NotReady, "the broker can't join this cluster".to_owned()));

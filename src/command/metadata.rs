@@ -168,7 +168,9 @@ impl From<BackupError> for Failure {
             Error::Damaged(_) | Error::Inconsistent(_) | Error::StillRunning(_) | Error::NoVoters(_) => {
                 Cause::NotReady
             }
-            Error::NoBackup(_) | Error::NoMetadata(_) | Error::NotCovered(_) => Cause::NotFound,
+            Error::NoBackup(_) | Error::NoMetadata(_) | Error::NoSingleNode(_) | Error::NotCovered(_) => {
+                Cause::NotFound
+            }
             Error::InUse(_) | Error::NotEmpty(_) | Error::OtherCluster { .. } | Error::Older { .. } => {
                 Cause::Conflict
             }

@@ -102,6 +102,21 @@ impl ConsumerGroupRecord {
         self
     }
 
+    /// What must be written again, encoded for a cluster, when a single node joins one. A member gets a state from which a
+    /// coordinator of either numbering assigns anew; one that was revoking partitions has to rejoin.
+    pub fn exported(mut self) -> Option<Self> {
+        const UNRELEASED_PARTITIONS: i8 = 3;
+        match &mut self.change {
+            ConsumerGroupChange::Member { value: Some(_), .. } => {}
+            ConsumerGroupChange::Current { value: Some(current), .. } => {
+                let is_revoking = !current.partitions_pending_revocation.is_empty();
+                current.state = if is_revoking { i8::MAX } else { UNRELEASED_PARTITIONS };
+            }
+            _ => return None,
+        }
+        Some(self)
+    }
+
     pub(super) fn encode_for_cluster(&self) -> Result<EncodedRecord, EncodeError> {
         let mut record = self.clone().with_state_shifted(-1).encode()?;
         if let ConsumerGroupChange::Member { value: Some(member), .. } = &self.change

@@ -40,12 +40,24 @@ pub const SHARED_CONFIGS: [&str; 22] = [
     "transaction.state.log.replication.factor",
 ];
 
+/// Who has written what a data folder holds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum FolderOrigin {
+    /// Nobody, or Strait in a cluster.
+    #[default]
+    Own,
+    Kafka,
+    /// A single node, whose metadata was exported.
+    SingleNode,
+}
+
 /// The broker that wants to join.
 #[derive(Clone, Debug, Default)]
 pub struct Applicant {
     pub node_id: i32,
     /// None for a new data folder.
     pub directory_id: Option<Uuid>,
+    pub origin: FolderOrigin,
     /// The number of the security protocol by the listener's name.
     pub listeners: BTreeMap<String, i16>,
     pub inter_broker_listener: String,
@@ -92,6 +104,10 @@ impl fmt::Display for Finding {
 impl Applicant {
     /// Whether it is registered with this data folder, and only restarts.
     pub fn is_member(&self, image: &ClusterImage) -> bool {
+        self.origin == FolderOrigin::Own && self.is_registered(image)
+    }
+
+    fn is_registered(&self, image: &ClusterImage) -> bool {
         let registered = image.broker(self.node_id).zip(self.directory_id);
         registered.is_some_and(|(broker, directory)| broker.log_dirs.contains(&directory))
     }
@@ -114,6 +130,7 @@ impl Applicant {
             [
                 self.check_id(image),
                 self.check_directory(image),
+                self.check_logs(image),
                 self.check_rack(image),
                 self.check_clock(image),
             ]
@@ -129,9 +146,14 @@ impl Applicant {
         let remedy = format!("use a free id, such as --node-id {}", (1..).find(is_free).unwrap_or_default());
         let broker = image.broker(id);
         if image.controllers().contains_key(&id) && !self.is_member(image) {
+            let remedy = if self.origin == FolderOrigin::Own {
+                remedy
+            } else {
+                format!("{remedy}, and an empty folder")
+            };
             return Some(Finding::error(format!("node.id {id} is a controller's"), remedy));
         }
-        Some(match broker.filter(|_| !self.is_member(image))?.fenced {
+        Some(match broker.filter(|_| !self.is_registered(image))?.fenced {
             false => Finding::error(
                 format!("broker {id} is running"),
                 format!("stop it to replace it, or {remedy}"),
@@ -156,6 +178,27 @@ impl Applicant {
         Some(Finding::error(
             format!("directory.id {directory} in meta.properties {problem}"),
             "use an empty folder",
+        ))
+    }
+
+    /// Whether the folder has all the logs that the cluster expects of this broker. With only some, it would lead with empty ones.
+    fn check_logs(&self, image: &ClusterImage) -> Option<Finding> {
+        let id = self.node_id;
+        if let Some(broker) = image.broker(id).filter(|_| self.is_registered(image)) {
+            let problem = format!("broker {id} has {} log.dirs, and Strait uses one", broker.log_dirs.len());
+            let remedy = "use an empty folder, to which all replicas are copied";
+            return (broker.log_dirs.len() > 1).then(|| Finding::error(problem, remedy));
+        }
+        let remedy = match self.origin {
+            FolderOrigin::Own => return None,
+            FolderOrigin::Kafka => "name the folder of that broker's log.dirs, or an empty one",
+            FolderOrigin::SingleNode => {
+                "start the controllers from its export, with `strait metadata restore`"
+            }
+        };
+        Some(Finding::error(
+            format!("the cluster does not know this data folder as that of broker {id}"),
+            remedy,
         ))
     }
 

@@ -16,6 +16,8 @@ mod join_check;
 // Backups: whether an image is consistent, and what a restore makes of it.
 mod invariants;
 mod restore;
+// The first image of a cluster that grows from a single node.
+mod single_node;
 #[cfg(test)]
 mod tests;
 
@@ -25,8 +27,9 @@ pub use image::{
     ReplayError, TOPIC_RESOURCE, TopicChange, TopicImage, acl_binding,
 };
 pub use invariants::{Violations, check_invariants};
-pub use join_check::{Applicant, Finding, SHARED_CONFIGS};
+pub use join_check::{Applicant, Finding, FolderOrigin, SHARED_CONFIGS};
 pub use loader::MetadataLoader;
 pub use restore::{RestoreError, restored_image};
+pub use single_node::SingleNode;
 pub use snapshot::{SnapshotWriteError, read_snapshot, snapshot_batches, snapshot_voters, write_snapshot};
 pub use supported_features::supported_features;

@@ -60,6 +60,10 @@ pub enum BackupError {
     IsGeneration(PathBuf),
     #[error("{} has no metadata of Apache Kafka: name the folder with meta.properties and __cluster_metadata-0", .0.display())]
     NoMetadata(PathBuf),
+    #[error("{} is not the data folder of a single Strait node", .0.display())]
+    NoSingleNode(PathBuf),
+    #[error("the node was not exported: {0}")]
+    Export(Box<dyn std::error::Error + Send + Sync>),
     #[error("no generation in {} has that offset or time: `strait metadata show generations` lists them", .0.display())]
     NotCovered(PathBuf),
     #[error("{} is encrypted: give its passphrase with --passphrase-file", .0.display())]

@@ -84,7 +84,7 @@ pub fn back_up_log_dir(
 }
 
 /// Old generations are removed only after the new one was read back and found valid.
-fn begin_generation(
+pub(super) fn begin_generation(
     backup: &Backup,
     cluster_id: &str,
     image: &ClusterImage,

@@ -15,6 +15,7 @@ mod log_dir;
 mod live;
 // The commands.
 mod drill;
+mod export;
 mod follow;
 mod metrics;
 mod restore;
@@ -24,6 +25,7 @@ mod verify;
 use std::pin::Pin;
 
 pub use error::{BackupError, Damage, Level};
+pub use export::export;
 pub use folder::Backup;
 pub use follow::{Schedule, back_up, back_up_log_dir};
 pub use live::LiveCluster;

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use strait_broker_core::metadata::{FolderOrigin, SingleNode};
 use strait_broker_log::{DiskStore, Store};
 use strait_http::Access;
 use tokio::task::JoinSet;
@@ -105,7 +106,7 @@ pub async fn run_on(
     node.stop();
     while acceptors.join_next().await.is_some() {}
     services.shutdown().await;
-    blocking(|| node.controller.close(0))?;
+    blocking(|| node.controller.close(SingleNode::BROKER_EPOCH))?;
     tracing::info!("broker stopped");
     served
 }
@@ -119,13 +120,16 @@ async fn run_joined(
     stop: impl Future<Output = ()>,
 ) -> Result<(), BrokerError> {
     tracing::warn!("--join is experimental: keep replicas of all data on brokers of Apache Kafka");
-    data_folder::check_joined(store.as_ref(), &settings.data)?;
+    let origin = data_folder::check_joined(store.as_ref(), &settings.data)?;
     let _lock = FolderLock::take(&settings.data)?;
     let mut stop = std::pin::pin!(stop);
     let found = tokio::select! {
-        found = joined::discover(&settings) => found?,
+        found = joined::discover(&settings, origin) => found?,
         () = &mut stop => return Ok(()),
     };
+    if origin == FolderOrigin::SingleNode {
+        data_folder::retire_metadata(store.as_ref(), &settings.data)?;
+    }
     let controller =
         blocking(|| Controller::of_cluster(Arc::clone(&settings), store, open_files::raise_limit()))?;
     let (listeners, http) = (Listener::open_all(&settings).await?, bind_http(&settings).await?);
@@ -147,6 +151,7 @@ async fn run_joined(
     };
     let served = tokio::select! {
         served = serve => served,
+        Err(error) = metrics::export(&node, &limiter) => Err(error.into()),
         error = member.failed() => Err(error.into()),
         () = stop => Ok(()),
     };

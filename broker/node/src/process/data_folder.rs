@@ -1,9 +1,10 @@
-//! The owner of a data folder. Those of Apache Kafka (`log.dirs`) differ only in their metadata: they are refused before
-//! anything in them is changed, since this broker would find them empty, and remove all their topics.
+//! The owner of a data folder. Those of Apache Kafka (`log.dirs`) differ only in their metadata: a single node refuses them
+//! before anything in them is changed, since it would find them empty, and remove all their topics.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
+use strait_broker_core::metadata::FolderOrigin;
 use strait_broker_log::Store;
 
 use crate::process::identity::write_durably;
@@ -11,7 +12,7 @@ use crate::process::identity::write_durably;
 /// The folder of the metadata log, in the data folder.
 const METADATA: &str = "__cluster_metadata-0";
 const FIRST_LOG: &str = "00000000000000000000.log";
-/// In the folder of a Strait broker that joined a cluster: the addresses of the controllers, one a line.
+/// In the folder of a Strait broker that joined a cluster, or was exported for one: the addresses of the controllers, one a line.
 const CONTROLLERS: &str = "strait-controllers";
 /// Written by a quorum of Kafka's controllers.
 const QUORUM_STATE: &str = "quorum-state";
@@ -44,7 +45,7 @@ pub enum DataFolderError {
     Joined { path: PathBuf },
     #[error(
         "{} belongs to a single node, whose topics the cluster does not know. Nothing in it was changed; --join needs an \
-         empty folder", path.display()
+         empty folder, or controllers that start from `strait cluster export`", path.display()
     )]
     SingleNode { path: PathBuf },
     #[error("{}: {source}", path.display())]
@@ -75,14 +76,31 @@ pub(crate) fn check(store: &dyn Store, folder: &Path) -> Result<(), DataFolderEr
 }
 
 /// The same for a broker that joins a cluster.
-pub(crate) fn check_joined(store: &dyn Store, folder: &Path) -> Result<(), DataFolderError> {
-    let path = folder.to_owned();
-    match owner(store, &folder.join(METADATA))? {
-        Owner::Kafka => Err(DataFolderError::Metadata { path }),
-        Owner::Nobody if stored_controllers(folder)?.is_some() => Ok(()),
-        Owner::Nobody if deleted_metadata(store, folder)?.is_none() => check(store, folder),
-        Owner::Nobody | Owner::ThisBroker => Err(DataFolderError::SingleNode { path }),
+pub(crate) fn check_joined(store: &dyn Store, folder: &Path) -> Result<FolderOrigin, DataFolderError> {
+    let is_joined = stored_controllers(folder)?.is_some();
+    match is_single_node(store, folder)? {
+        true if is_joined => Ok(FolderOrigin::SingleNode),
+        false if is_joined => Ok(FolderOrigin::Own),
+        false if deleted_metadata(store, folder)?.is_none() => match check(store, folder) {
+            Err(DataFolderError::Metadata { .. } | DataFolderError::NoMetadata { .. }) => {
+                Ok(FolderOrigin::Kafka)
+            }
+            unused => unused.map(|()| FolderOrigin::Own),
+        },
+        _ => Err(DataFolderError::SingleNode { path: folder.to_owned() }),
     }
+}
+
+/// Whether the folder has the metadata log of a single node.
+pub(crate) fn is_single_node(store: &dyn Store, folder: &Path) -> Result<bool, DataFolderError> {
+    Ok(owner(store, &folder.join(METADATA))? == Owner::ThisBroker)
+}
+
+/// Renames that log once controllers have taken over, to a name that Kafka ignores too.
+pub(crate) fn retire_metadata(store: &dyn Store, folder: &Path) -> Result<(), DataFolderError> {
+    let (path, retired) = (folder.join(METADATA), folder.join(format!("{METADATA}.exported-stray")));
+    let renamed = store.rename(&path, &retired).and_then(|()| store.sync_folder(folder));
+    renamed.map_err(|source| DataFolderError::Io { path, source })
 }
 
 /// The controllers at the last start; none where the folder never was in a cluster.

@@ -9,7 +9,7 @@ pub(crate) mod data_folder;
 pub(crate) mod identity;
 pub(crate) mod lock;
 // How many files it may open.
-mod open_files;
+pub(crate) mod open_files;
 // Periodic work.
 mod housekeeping;
 // `/metrics`.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use strait_broker_core::metadata::{Applicant, ClusterImage, Finding, SHARED_CONFIGS};
+use strait_broker_core::metadata::{Applicant, ClusterImage, Finding, FolderOrigin, SHARED_CONFIGS};
 use strait_broker_core::topic_config::broker_setting;
 use strait_client::{ClientConfig, Connection, ConnectionError};
 use strait_wire::error_code::ErrorCode;
@@ -25,10 +25,15 @@ const FETCH_BY_NAME: i16 = 12;
 const STATIC_SOURCES: [i8; 2] = [4, 5];
 const LISTENER_CONFIGS: [&str; 2] = ["inter.broker.listener.name", "security.inter.broker.protocol"];
 
-pub(super) fn applicant(settings: &Settings, stored: Option<&Identity>) -> Result<Applicant, SettingError> {
+pub(super) fn applicant(
+    settings: &Settings,
+    stored: Option<&Identity>,
+    origin: FolderOrigin,
+) -> Result<Applicant, SettingError> {
     Ok(Applicant {
         node_id: settings.node_id(),
         directory_id: stored.map(|identity| identity.directory_id),
+        origin,
         listeners: settings
             .listeners()?
             .into_iter()

@@ -3,7 +3,7 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use strait_broker_core::metadata::{ClusterImage, Finding};
+use strait_broker_core::metadata::{Applicant, ClusterImage, Finding, FolderOrigin};
 use strait_broker_log::DiskStore;
 use strait_wire::message::api_versions::{ApiVersion, ApiVersionsRequest};
 use strait_wire::metadata_record::address;
@@ -28,11 +28,14 @@ pub(crate) struct Discovered {
 }
 
 /// Finds the cluster of `--join`, and formats a new data folder for it.
-pub(crate) async fn discover(settings: &Arc<Settings>) -> Result<Discovered, JoinError> {
-    Ok(Box::pin(find(settings)).await?)
+pub(crate) async fn discover(
+    settings: &Arc<Settings>,
+    origin: FolderOrigin,
+) -> Result<Discovered, JoinError> {
+    Ok(Box::pin(find(settings, origin)).await?)
 }
 
-async fn find(settings: &Arc<Settings>) -> Result<Discovered, Reason> {
+async fn find(settings: &Arc<Settings>, origin: FolderOrigin) -> Result<Discovered, Reason> {
     let (folder, node_id) = (&settings.data, settings.node_id());
     let stored = identity::read(folder, node_id)?;
     let quorum = quorum(settings)?;
@@ -47,7 +50,7 @@ async fn find(settings: &Arc<Settings>) -> Result<Discovered, Reason> {
     };
     let mut observer = Observer::new(&quorum);
     let image = observer.catch_up().await?;
-    refuse_obstacles(settings, stored.as_ref(), &image).await?;
+    refuse_obstacles(settings, &check::applicant(settings, stored.as_ref(), origin)?, &image).await?;
     data_folder::store_controllers(folder, &controller_addresses(&image))?;
     if stored.is_none() {
         identity::write(folder, node_id, &identity)?;
@@ -68,13 +71,12 @@ fn quorum(settings: &Settings) -> Result<Quorum, Reason> {
 /// A member that restarts does not wait for the other brokers.
 async fn refuse_obstacles(
     settings: &Settings,
-    stored: Option<&Identity>,
+    applicant: &Applicant,
     image: &ClusterImage,
 ) -> Result<(), Reason> {
-    let applicant = check::applicant(settings, stored)?;
     let mut findings = applicant.check(image);
     if !applicant.is_member(image) {
-        findings.extend(check::ask_brokers(settings, &applicant, image).await?);
+        findings.extend(check::ask_brokers(settings, applicant, image).await?);
     }
     findings.extract_if(.., |finding| !finding.is_blocking).for_each(|warning| tracing::warn!("{warning}"));
     if findings.is_empty() { Ok(()) } else { Err(Reason::Obstacles(findings)) }
@@ -90,9 +92,10 @@ pub fn check_join(
 
 async fn all_findings(settings: &Settings) -> Result<Vec<Finding>, Reason> {
     let (folder, quorum) = (&settings.data, quorum(settings)?);
-    data_folder::check_joined(&DiskStore, folder)?;
+    let origin = data_folder::check_joined(&DiskStore, folder)?;
     let stored = identity::read(folder, settings.node_id())?;
-    let (cluster_id, applicant) = (quorum.cluster_id().await?, check::applicant(settings, stored.as_ref())?);
+    let (cluster_id, applicant) =
+        (quorum.cluster_id().await?, check::applicant(settings, stored.as_ref(), origin)?);
     // A start waits for controllers; a check does not.
     quorum.connection("check", settings.millis(REQUEST_TIMEOUT_MS)).open().await?;
     let image = Observer::new(&quorum).catch_up().await?;

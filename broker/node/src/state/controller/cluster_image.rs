@@ -12,7 +12,7 @@ use strait_broker_core::topic_config::TopicConfigs;
 use super::features::FinalizedFeatures;
 use super::open::OpenedTopic;
 use super::{ChangeError, Controller, broker_configs, stray};
-use crate::state::metadata::{BROKER_RESOURCE, GROUP_RESOURCE, ScramUser, TOPIC_RESOURCE};
+use crate::state::metadata::{BROKER_RESOURCE, GROUP_RESOURCE, METADATA_TOPIC, ScramUser, TOPIC_RESOURCE};
 use crate::state::partition::Partition;
 use crate::state::replication::Replication;
 use crate::state::topics::Topic;
@@ -104,11 +104,12 @@ impl Controller {
         }
     }
 
-    /// Renames folders of replicas that were deleted or moved while this broker was down.
+    /// Renames folders of replicas that were deleted or moved while this broker was down. The copy of the metadata log
+    /// that a Kafka broker left stays for its return.
     fn rename_unassigned(&self, image: &ClusterImage) -> Result<(), ChangeError> {
         for (topic, index) in self.folder.partitions()? {
             let known = image.topic_by_name(&topic).and_then(|topic| topic.partitions.get(&index));
-            if !known.is_some_and(|partition| self.is_replica(partition)) {
+            if topic != METADATA_TOPIC && !known.is_some_and(|partition| self.is_replica(partition)) {
                 stray::rename(&self.folder, (&topic, index))?;
             }
         }

@@ -29,6 +29,8 @@ mod producer_ids;
 mod load;
 // Changes that Kafka's controllers made.
 mod cluster_image;
+// All metadata, for controllers that take over.
+mod export;
 // Logs of partitions.
 mod open;
 // Folders of no topic.

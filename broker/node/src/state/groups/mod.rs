@@ -7,6 +7,8 @@ mod shard;
 mod cluster;
 // Reading it at a start.
 mod load;
+// When a single node joins a cluster.
+mod export;
 // Wakes shards at their deadlines.
 mod deadline_timer;
 
@@ -15,6 +17,8 @@ use std::sync::Arc;
 use strait_broker_core::group::{Assignors, GroupSettings, Groups, MigrationPolicy, Outcome};
 use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
+
+pub(crate) use export::export_members;
 
 use crate::settings::{Settings, broker_keys};
 use crate::state::controller::Controller;

@@ -94,6 +94,36 @@ impl MetadataImage {
         }
     }
 
+    /// Configs, users, ACLs, quotas and producer ids.
+    pub(crate) fn records_besides_topics(&self, broker_id: i32) -> Vec<MetadataRecord> {
+        let mut records = Vec::new();
+        for ((resource_type, resource), configs) in self.configs.clone() {
+            let record = |(name, value)| MetadataRecord::Config {
+                resource_type,
+                resource: resource.clone(),
+                name,
+                value: Some(value),
+            };
+            records.extend(configs.into_iter().map(record));
+        }
+        let (users, acls) = (self.scram_users.clone().into_iter(), self.acls.clone().into_iter());
+        records.extend(users.map(|(user, credential)| MetadataRecord::ScramUser { user, credential }));
+        records.extend(acls.map(|(id, binding)| MetadataRecord::AccessControlEntry { id, binding }));
+        for (entity, limits) in self.quotas.iter() {
+            records.extend(limits.iter().map(|(kind, limit)| MetadataRecord::ClientQuota {
+                entity:
+                    entity.parts().map(|(kind, name)| (kind.to_owned(), name.map(str::to_owned))).collect(),
+                key: kind.name().to_owned(),
+                value: Some(*limit),
+            }));
+        }
+        let next_producer_id = self.next_producer_id;
+        records.extend(
+            (next_producer_id > 0).then_some(MetadataRecord::ProducerIds { broker_id, next_producer_id }),
+        );
+        records
+    }
+
     /// Replaces all settings of a resource.
     pub(crate) fn set_configs(
         &mut self,
@@ -188,6 +218,27 @@ mod tests {
         assert_eq!(image.topics().count(), 0);
         image.replay(config(None));
         assert!(image.configs(TOPIC_RESOURCE, "orders").is_empty());
+    }
+
+    #[test]
+    fn records_give_the_image_again() {
+        let (name, key) = ("al".to_owned(), "producer_byte_rate".to_owned());
+        let credential =
+            ScramCredential { salt: vec![1], stored_key: vec![2], server_key: vec![3], iterations: 4_096 };
+        let records = [
+            MetadataRecord::Config {
+                resource_type: 4,
+                resource: String::new(),
+                name: "a".into(),
+                value: Some("b".into()),
+            },
+            MetadataRecord::ScramUser { user: ScramUser { name, mechanism: 1 }, credential },
+            MetadataRecord::ClientQuota { entity: vec![("user".to_owned(), None)], key, value: Some(5.0) },
+            MetadataRecord::ProducerIds { broker_id: 1, next_producer_id: 2_000 },
+        ];
+        let mut image = MetadataImage::default();
+        records.iter().for_each(|record| image.replay(record.clone()));
+        assert_eq!(image.records_besides_topics(1), records);
     }
 
     #[test]

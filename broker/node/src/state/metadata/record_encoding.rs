@@ -29,7 +29,7 @@ impl MetadataRecord {
         known.ok_or(MetadataRecordError::Unknown { key, version })
     }
 
-    fn into_kafka(self) -> Kafka {
+    pub(crate) fn into_kafka(self) -> Kafka {
         match self {
             Self::Topic { name, id } => kafka::TopicRecord { name, topic_id: id }.into(),
             Self::Partition { topic_id, index, replica } => partition_record(topic_id, index, replica),
