@@ -163,12 +163,10 @@ impl Kafka {
         Ok(())
     }
 
-    /// Starts a broker of ours that joins the cluster at these addresses.
-    pub(crate) fn start_joined(addresses: String, properties: &[&str]) -> Result<Self> {
-        let mut broker = Self::new(OURS);
-        broker.own.as_mut().context("a broker of ours")?.join = Some(addresses);
-        broker.launch(properties).with_context(|| broker.log().unwrap_or_default())?;
-        Ok(broker)
+    /// A broker of ours joins the cluster at these addresses from its next start on.
+    pub fn join_at_restart(&mut self, addresses: String) -> Result<()> {
+        self.own.as_mut().context("a broker of ours")?.join = Some(addresses);
+        Ok(())
     }
 
     pub(crate) fn new(release: Release) -> Self {
@@ -179,7 +177,7 @@ impl Kafka {
         Self { name, release, port, side_port, secured_port: None, own, line: None, is_controller: false }
     }
 
-    fn launch(&self, properties: &[&str]) -> Result<()> {
+    pub(crate) fn launch(&self, properties: &[&str]) -> Result<()> {
         if let Some(own) = &self.own {
             own.configure(&[&COMMON, properties].concat())?;
         }

@@ -13,6 +13,7 @@ pub mod bootstrap;
 pub mod bridge;
 mod clock;
 pub mod kafka;
+pub mod lossy_line;
 pub mod mirror_maker;
 pub mod mixed;
 mod operations;

@@ -1,11 +1,13 @@
-//! A cluster of Apache Kafka's controllers with brokers of Kafka and of Strait, each a process of its own.
+//! A cluster of Apache Kafka's controllers with brokers of Kafka and of Strait, each a process of its own. Within
+//! `tests/lossy-line` its nodes reach each other over that line.
 
 use std::collections::BTreeMap;
 use std::{env, thread};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 
-use crate::kafka::{CURRENT, Kafka, Release};
+use crate::kafka::{CURRENT, Kafka, OURS, Release};
+use crate::lossy_line::LossyLine;
 use crate::tools::{self, Tool};
 
 /// Brokers count from 1.
@@ -56,15 +58,34 @@ fn addresses<'a>(nodes: impl IntoIterator<Item = &'a Kafka>) -> String {
     nodes.into_iter().map(Kafka::address).collect::<Vec<_>>().join(",")
 }
 
+/// Addresses as other nodes use them.
+fn far(addresses: String) -> String {
+    LossyLine::around().map(|line| addresses.replace("127.0.0.1", &line.host)).unwrap_or(addresses)
+}
+
+fn far_listeners(name: &str) -> Vec<String> {
+    let Some(LossyLine { host, .. }) = LossyLine::around() else { return Vec::new() };
+    vec![
+        format!("listeners={name}://0.0.0.0:{{port}}"),
+        format!("advertised.listeners={name}://{host}:{{port}}"),
+    ]
+}
+
 impl MixedCluster {
     pub fn start(layout: Layout<'_>) -> Result<Self> {
+        let cluster = Self::format(format!("mixed{:016}A", crate::ports::free()), layout)?;
+        start_all(cluster.controllers.iter().chain(cluster.brokers.values())).map(|()| cluster)
+    }
+
+    /// A cluster with this id whose nodes are not started yet.
+    pub fn format(id: String, layout: Layout<'_>) -> Result<Self> {
         let controllers: Vec<_> = (FIRST_CONTROLLER_ID..FIRST_CONTROLLER_ID + layout.controllers)
             .map(|id| (id, Kafka::new(release())))
             .collect();
         let voters: Vec<_> =
-            controllers.iter().map(|(id, node)| format!("{id}@{}", node.address())).collect();
+            controllers.iter().map(|(id, node)| format!("{id}@{}", far(node.address()))).collect();
         let mut cluster = Self {
-            id: format!("mixed{:016}A", crate::ports::free()),
+            id,
             brokers: BTreeMap::new(),
             controllers: Vec::new(),
             voters: voters.join(","),
@@ -73,13 +94,15 @@ impl MixedCluster {
         let is_downgraded = layout.is_joinable && release().version >= "4.2";
         let features: &[&str] = if is_downgraded { &["share.version=0", "streams.version=0"] } else { &[] };
         for (id, mut node) in controllers {
-            node.format_node("controller", features, &cluster.arguments(&id.to_string(), &[]))?;
+            let listeners = far_listeners("CONTROLLER");
+            let listeners: Vec<_> = listeners.iter().map(String::as_str).collect();
+            node.format_node("controller", features, &cluster.arguments(&id.to_string(), &listeners))?;
             cluster.controllers.push(node);
         }
+        cluster.properties.extend(far_listeners("PLAINTEXT"));
         for (id, properties) in (1..).zip(layout.brokers) {
             cluster.format_broker(id, properties)?;
         }
-        start_all(cluster.controllers.iter().chain(cluster.brokers.values()))?;
         Ok(cluster)
     }
 
@@ -106,12 +129,30 @@ impl MixedCluster {
 
     /// Starts `strait broker --join` and waits until it answers.
     pub fn add_strait(&mut self, id: i32, properties: &[&str]) -> Result<()> {
+        self.start_strait(Kafka::new(OURS), id, properties)
+    }
+
+    /// Starts Strait on the data of a stopped Kafka broker, or Kafka on that of Strait.
+    pub fn replace_in_place(&mut self, id: i32) -> Result<()> {
+        let old = self.brokers.remove(&id).context("no such broker")?;
+        if old.release() == OURS {
+            self.format_broker(id, &[])?;
+            self.broker(id).load_data(&old.folder()?.join("data"))?;
+            return self.broker(id).restart();
+        }
+        let new = Kafka::new(OURS);
+        old.save_data(&new.folder()?.join("data"))?;
+        self.start_strait(new, id, &[])
+    }
+
+    fn start_strait(&mut self, mut broker: Kafka, id: i32, properties: &[&str]) -> Result<()> {
         let node_id = format!("node.id={id}");
-        let controllers = format!("controller.quorum.bootstrap.servers={}", self.controller_addresses());
+        let controllers = format!("controller.quorum.bootstrap.servers={}", far(self.controller_addresses()));
         let properties =
             self.properties(&[&node_id, &controllers, "broker.heartbeat.interval.ms=500"], properties);
         let join = if self.brokers.is_empty() { self.controller_addresses() } else { self.addresses() };
-        let broker = Kafka::start_joined(join, &properties)?;
+        broker.join_at_restart(far(join))?;
+        broker.launch(&properties).with_context(|| broker.log().unwrap_or_default())?;
         self.brokers.insert(id, broker);
         Ok(())
     }

@@ -84,7 +84,11 @@ impl Plan {
                 quoted(&flow.source),
                 quoted(&flow.target)
             )?;
-            writeln!(text, "topics = [{}]\nreplication_factor = 1\n{}", topics.join(", "), flow.extra)?;
+            writeln!(text, "topics = [{}]", topics.join(", "))?;
+            if !flow.extra.lines().any(|line| line.starts_with("replication_factor")) {
+                writeln!(text, "replication_factor = 1")?;
+            }
+            writeln!(text, "{}", flow.extra)?;
             let shares = settings::number("STRAIT_SHARES", 0);
             if shares > 0 && !flow.extra.contains("shares =") {
                 writeln!(text, "shares = {shares}")?;

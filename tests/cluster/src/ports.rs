@@ -13,7 +13,7 @@ pub fn free() -> u16 {
     let start = u16::try_from(std::process::id() % u32::from(SPAN)).expect("the span fits");
     for _ in 0..SPAN {
         let step = NEXT.fetch_add(1, Ordering::Relaxed);
-        let port = LOWEST + (start.wrapping_mul(7) % SPAN + step) % SPAN;
+        let port = LOWEST + (start.wrapping_mul(1_009) % SPAN + step) % SPAN;
         if TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return port;
         }

@@ -47,7 +47,7 @@ impl World {
 /// long run where a test compares speeds.
 pub(crate) fn peers() -> Command {
     let mut command = Command::new(repository().join("tests/peers/kafka"));
-    if ["STRAIT_MM2", "STRAIT_BESIDE", "STRAIT_VERIFY_RECORDS"]
+    if ["STRAIT_MM2", "STRAIT_BESIDE", "STRAIT_VERIFY_RECORDS", "STRAIT_JOINED_SPEED"]
         .iter()
         .all(|name| settings::number(name, 0) == 0)
     {

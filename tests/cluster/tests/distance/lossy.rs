@@ -1,11 +1,11 @@
 //! Both clusters behind a line that loses packets, with Kafka's default socket buffers. `STRAIT_LOSSY_MINUTES` (10).
 
-use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{env, fs, thread};
 
-use serde_json::{Value, json};
+use serde_json::json;
 use strait_cluster_tests::kafka::{self, Kafka};
+use strait_cluster_tests::lossy_line::LossyLine;
 use strait_cluster_tests::produce::{self, Stream};
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
@@ -19,15 +19,13 @@ const FAULT: Duration = Duration::from_secs(30);
 
 #[test]
 fn a_bad_line_loses_no_record() {
-    let (Ok(host), Some(line)) =
-        (env::var("STRAIT_LINE_ADDRESS"), env::var_os("STRAIT_LINE_SETTINGS").map(PathBuf::from))
-    else {
+    let Some(line) = LossyLine::around() else {
         return println!("left out: it runs within tests/lossy-line");
     };
     let Some(world) = World::enter("a_bad_line_loses_no_record") else { return };
     let [(east, source), (west, target)] = [kafka::source(), kafka::target()].map(|release| {
         let port = ports::free();
-        let address = format!("{host}:{port}");
+        let address = format!("{}:{port}", line.host);
         (
             Kafka::start_with_far_listener(release, &format!("0.0.0.0:{port}"), &address).expect("a cluster"),
             address,
@@ -37,7 +35,7 @@ fn a_bad_line_loses_no_record() {
     let load = sites.load("orders", 6, "lz4");
     let stream = Stream::start(load.clone(), RATE.into()).expect("a producer");
 
-    set(&line, &json!({ "round_trip_ms": 200, "loss_percent": 1 }));
+    line.set(&json!({ "round_trip_ms": 200, "loss_percent": 1 })).expect("set");
     let mut strait =
         Strait::start(world.folder(), &Plan::one_flow(&source, &target, "orders")).expect("strait");
     let begun = Instant::now();
@@ -49,11 +47,11 @@ fn a_bad_line_loses_no_record() {
     }
 
     let jitter = json!({ "round_trip_ms": 100, "jitter_ms": 30, "loss_percent": 0.1 });
-    set(&line, &jitter);
+    line.set(&jitter).expect("set");
     sites.wait_growth(&mut strait, "orders", 30 * i64::from(RATE));
-    set(&line, &json!({ "loss_percent": 100 }));
+    line.set(&json!({ "loss_percent": 100 })).expect("set");
     thread::sleep(FAULT);
-    set(&line, &jitter);
+    line.set(&jitter).expect("set");
     time_growth(&sites, &mut strait, "the end of a cut");
     let records = stream.finish().expect("produced");
     sites.assert_copied(&mut strait, "orders");
@@ -61,7 +59,7 @@ fn a_bad_line_loses_no_record() {
 
     // The second firewall forgets connections sooner than keepalive probes come.
     for forget_after_ms in [25_000, 10_000] {
-        set(&line, &json!({ "round_trip_ms": 100, "forget_after_ms": forget_after_ms }));
+        line.set(&json!({ "round_trip_ms": 100, "forget_after_ms": forget_after_ms })).expect("set");
         thread::sleep(FAULT);
         let stream = Stream::start(load.clone(), 10).expect("a producer");
         time_growth(&sites, &mut strait, &format!("idle behind a firewall of {forget_after_ms} ms"));
@@ -75,9 +73,4 @@ fn time_growth(sites: &Sites, strait: &mut Strait, after: &str) {
     let begun = Instant::now();
     sites.wait_growth(strait, "orders", 1);
     println!("{after}: records arrive after {:.1?}", begun.elapsed());
-}
-
-fn set(line: &Path, settings: &Value) {
-    let new = line.with_extension("new");
-    fs::write(&new, settings.to_string()).and_then(|()| fs::rename(&new, line)).expect("the line is set");
 }

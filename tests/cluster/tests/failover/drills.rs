@@ -30,7 +30,8 @@ struct Sites {
 impl Sites {
     fn start(test: &str, settings: &str) -> Option<Self> {
         let world = World::enter(test)?;
-        let [east, west] = [(); 2].map(|()| Kafka::start(OURS).expect("a broker"));
+        let [east, west] = [(); 2]
+            .map(|()| Kafka::start_with(OURS, &["log.retention.check.interval.ms=5000"]).expect("a broker"));
         topic::create(&east, ORDERS, 1, &[]).expect("a topic");
         let plan = Plan::one_flow(&east.address(), &west.address(), "orders|load");
         let mut strait =
@@ -199,7 +200,8 @@ fn scheduled_rehearsals_pass_and_no_client_notices() {
     let Some(mut sites) = Sites::start("scheduled_rehearsals_pass_and_no_client_notices", schedule) else {
         return;
     };
-    topic::create(&sites.east, "load", 4, &[]).expect("a topic");
+    let bounded = ["retention.bytes=200000000", "segment.bytes=50000000", "file.delete.delay.ms=0"];
+    topic::create(&sites.east, "load", 4, &bounded).expect("a topic");
     let stream = Stream::start(load(&sites.east, "load", 4), settings::number("STRAIT_FAILOVER_RATE", 2_000))
         .expect("a producer");
     let applications = applications(Kind::Librdkafka, &sites.east.address());

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use rdkafka::ClientContext;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, Rebalance};
-use rdkafka::error::RDKafkaErrorCode;
+use rdkafka::error::RDKafkaErrorCode::{AllBrokersDown, BrokerTransportFailure};
 use strait_cluster_tests::topic;
 
 use super::Application;
@@ -55,7 +55,7 @@ pub(crate) fn start(
             let began = Instant::now();
             while let Some(left) = INTERVAL.checked_sub(began.elapsed()) {
                 if let Some(Err(error)) = consumer.poll(left)
-                    && error.rdkafka_error_code() != Some(RDKafkaErrorCode::BrokerTransportFailure)
+                    && !matches!(error.rdkafka_error_code(), Some(BrokerTransportFailure | AllBrokersDown))
                 {
                     eprintln!("a member that reads {name}: {error}");
                 }

@@ -1,4 +1,4 @@
-//! Applications of librdkafka that run beside a scenario, each with a check of its history.
+//! Applications that run beside a scenario, each with a check of its history.
 
 // Members of groups that commit what they read.
 pub(crate) mod member;
@@ -6,16 +6,17 @@ pub(crate) mod member;
 pub(crate) mod numbers;
 // A copy of them in transactions.
 pub(crate) mod transactional_copy;
+// A count of them by Kafka Streams.
+pub(crate) mod streams;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use strait_cluster_tests::wait::{self, Attempt};
 
-const PATIENCE: Duration = Duration::from_secs(180);
+use crate::PATIENCE;
 
 /// Between an application and its test.
 #[derive(Default)]

@@ -6,8 +6,8 @@ use anyhow::{Context, Result};
 use strait_cluster_tests::admin;
 use strait_cluster_tests::mixed::MixedCluster;
 
-use super::command::Commands;
 use super::{AUTHORIZER, security};
+use crate::command::Commands;
 
 struct Applicant<'a> {
     commands: &'a Commands,

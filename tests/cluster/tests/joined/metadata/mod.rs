@@ -3,7 +3,6 @@
 //! it the only restore is that of `strait metadata verify`.
 
 mod backup;
-mod command;
 mod damage;
 mod join_check;
 mod restore;
@@ -13,7 +12,7 @@ use strait_cluster_tests::mixed::{Layout, MixedCluster};
 use strait_cluster_tests::settings;
 use strait_cluster_tests::world::World;
 
-use command::{Commands, login};
+use crate::command::{Commands, login};
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 

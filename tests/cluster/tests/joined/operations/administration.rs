@@ -17,9 +17,9 @@ use strait_wire::message::incremental_alter_configs::{
 };
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::partitions::{self, call, eventually};
 use super::{Run, STRAIT};
 use crate::load::numbers;
+use crate::partitions::{self, call, eventually};
 
 /// Waits until a part of Strait's response equals Kafka's.
 fn same<R: Call, T: PartialEq + Debug>(

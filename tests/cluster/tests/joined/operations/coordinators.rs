@@ -12,11 +12,11 @@ use strait_wire::message::delete_groups::DeleteGroupsRequest;
 use strait_wire::message::describe_transactions::DescribeTransactionsRequest;
 use strait_wire::message::list_groups::ListGroupsRequest;
 
-use super::partitions::{self, INTERNAL, call, eventually};
 use super::workload::Workload;
 use super::{PATIENCE, Run, STRAIT};
 use crate::load::numbers;
 use crate::load::transactional_copy::{Transactional, producer};
+use crate::partitions::{self, INTERNAL, call, eventually};
 
 /// Each reads the other's records: no member loses its partitions, and no transaction fails.
 pub(super) fn move_under_load(run: &mut Run) -> Result<()> {

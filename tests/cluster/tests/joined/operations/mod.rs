@@ -1,10 +1,8 @@
 //! What operators do to a cluster of two Kafka brokers and Strait, and what befalls it, under load.
 //!
 //! `STRAIT_JOINED_ROUNDS` (0) switches the long scenarios on, and is how often each repeats its fault.
-//! `STRAIT_JOINED_SCENARIOS` names some of them, separated by commas.
+//! `STRAIT_JOINED_SCENARIOS` names some of them, separated by commas. `STRAIT_JOINED_MINUTES` (3) is the length of `endurance`.
 
-// Leaders and replicas, asked for and changed.
-mod partitions;
 // The applications of a scenario.
 mod workload;
 // The scenarios.
@@ -13,25 +11,16 @@ mod coordinators;
 mod restarts;
 mod security;
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Context, Result};
-use strait_cluster_tests::mixed::{Layout, MixedCluster};
+use strait_cluster_tests::mixed::MixedCluster;
 use strait_cluster_tests::random::Random;
 use strait_cluster_tests::settings;
 use strait_cluster_tests::world::World;
 
+use crate::{PATIENCE, STRAIT, is_chosen, partitions, three_brokers};
 use workload::Workload;
-
-const STRAIT: i32 = 3;
-const PATIENCE: Duration = Duration::from_secs(180);
-const PROPERTIES: &[&str] = &[
-    "offsets.topic.replication.factor=3",
-    "transaction.state.log.replication.factor=3",
-    "transaction.state.log.min.isr=2",
-    "min.insync.replicas=2",
-    "auto.leader.rebalance.enable=false",
-];
 
 /// A cluster and what its scenarios share.
 struct Run {
@@ -52,6 +41,9 @@ const LONG: &[(&str, Scenario)] = &[
     ("kills", restarts::kills),
     ("stops", restarts::controlled_shutdowns),
     ("reassignment", administration::reassignment),
+    ("controllers", restarts::controller_kills),
+    ("endurance", restarts::endurance),
+    ("in-place", restarts::replacement_in_place),
     ("replacement", restarts::replacement),
 ];
 
@@ -61,10 +53,7 @@ fn rounds() -> u64 {
 
 impl Run {
     fn start() -> Result<Self> {
-        let mut cluster = MixedCluster::start(Layout { properties: PROPERTIES, ..Layout::default() })?;
-        cluster.add_strait(STRAIT, &["auto.create.topics.enable=true"])?;
-        partitions::create_internal_topics(&cluster)?;
-        Ok(Self { cluster, random: Random::announced("joined"), rounds: rounds() })
+        Ok(Self { cluster: three_brokers()?, random: Random::announced("joined"), rounds: rounds() })
     }
 
     fn play(&mut self, name: &str, scenario: Scenario) -> Result<()> {
@@ -87,9 +76,8 @@ impl Run {
 fn strait_follows_leads_and_coordinates() -> Result<()> {
     let Some(_world) = World::enter("joined") else { return Ok(()) };
     let mut run = Run::start()?;
-    let chosen = std::env::var("STRAIT_JOINED_SCENARIOS").ok();
     for (name, scenario) in SHORT.iter().chain(LONG.iter().filter(|_| rounds() > 0)) {
-        if chosen.as_ref().is_none_or(|names| names.split(',').any(|chosen| chosen == *name)) {
+        if is_chosen(name) {
             run.play(name, *scenario)?;
         }
     }

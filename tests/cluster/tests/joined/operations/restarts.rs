@@ -2,14 +2,17 @@
 
 use std::fs::{self, OpenOptions};
 use std::path::Path;
-use std::time::Instant;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use strait_cluster_tests::random::Random;
+use strait_cluster_tests::{admin, settings};
 
-use super::partitions::{self, INTERNAL};
-use super::workload::Workload;
+use super::workload::{PARTITIONS, Workload};
 use super::{Run, STRAIT};
+use crate::load::{numbers, streams};
+use crate::partitions::{self, INTERNAL};
 
 /// A broker that leads all partitions is killed, Strait and Kafka in turn.
 pub(super) fn kills(run: &mut Run) -> Result<()> {
@@ -21,9 +24,8 @@ pub(super) fn kills(run: &mut Run) -> Result<()> {
             eprintln!("kills: broker {id}");
             let killed = Instant::now();
             run.cluster.broker(id).kill()?;
-            load.advance()?;
-            spans.push((id, killed..Instant::now()));
             run.cluster.broker(id).restart()?;
+            spans.push((id, killed..Instant::now()));
             partitions::in_sync(&run.cluster, &[])?;
         }
     }
@@ -31,6 +33,44 @@ pub(super) fn kills(run: &mut Run) -> Result<()> {
     let gaps: Vec<_> = spans.iter().map(|(id, span)| (id, history.longest_delay(span))).collect();
     eprintln!("kills: gaps of writes by killed broker {gaps:.1?}");
     Ok(())
+}
+
+/// Each controller is killed in turn, so also the active one, and leaders move afterwards.
+pub(super) fn controller_kills(run: &mut Run) -> Result<()> {
+    let mut load = Workload::start(run, "controllers")?;
+    for controller in (0..run.rounds).flat_map(|_| &run.cluster.controllers) {
+        controller.kill()?;
+        load.advance()?;
+        controller.restart()?;
+        [1, STRAIT].into_iter().try_for_each(|id| partitions::lead(&run.cluster, &load.all_topics(), id))?;
+    }
+    load.finish(&run.cluster).map(drop)
+}
+
+/// With Kafka Streams beside the other applications, a random broker is killed each minute.
+pub(super) fn endurance(run: &mut Run) -> Result<()> {
+    const COUNTS: &str = "endurance-counts";
+    let mut load = Workload::start(run, "endurance")?;
+    let cluster = &run.cluster;
+    partitions::create(cluster, COUNTS, PARTITIONS, &[1, 2, STRAIT])?;
+    let mut counts = streams::start(&cluster.addresses(), ("endurance", COUNTS), PARTITIONS);
+    counts.reach(1)?;
+    let began = Instant::now();
+    for minute in 1..=settings::number("STRAIT_JOINED_MINUTES", 3) {
+        let id = i32::try_from(run.random.between(1, 4))?;
+        cluster.broker(id).kill()?;
+        load.advance()?;
+        cluster.broker(id).restart()?;
+        partitions::in_sync(cluster, &[])?;
+        partitions::elect(cluster, &[])?;
+        counts.reach(counts.done() + 1)?;
+        eprintln!("endurance: minute {minute}, broker {id} is back, {} records counted", counts.done());
+        thread::sleep(Duration::from_mins(minute).saturating_sub(began.elapsed()));
+    }
+    let history = load.finish(cluster)?.history;
+    counts.reach(history.records())?;
+    eprintln!("endurance: errors of Kafka Streams: {:#?}", counts.stop()?);
+    history.check(&cluster.addresses(), COUNTS)
 }
 
 /// Strait is killed and its logs lose their ends. It has to fetch them again before it leads.
@@ -100,4 +140,34 @@ pub(super) fn replacement(run: &mut Run) -> Result<()> {
     let failed = load.finish(&run.cluster)?.transactions.failed;
     ensure!(failed.is_empty(), "transactions have failed: {failed:?}");
     Ok(())
+}
+
+/// The same on the brokers' own data, also after a kill. A topic with one replica shows that nothing is copied.
+pub(super) fn replacement_in_place(run: &mut Run) -> Result<()> {
+    partitions::create(&run.cluster, "alone", 1, &[1])?;
+    let mut alone = numbers::start(&run.cluster.addresses(), "alone", 1);
+    let mut load = Workload::start(run, "in-place")?;
+    let cluster = &mut run.cluster;
+    for id in [1, 2, STRAIT, 1, 2, STRAIT] {
+        if id == 2 { cluster.broker(id).kill() } else { cluster.broker(id).stop() }?;
+        let began = Instant::now();
+        cluster.replace_in_place(id)?;
+        partitions::in_sync(cluster, &[])?;
+        let broker = cluster.broker(id);
+        eprintln!(
+            "in-place: broker {id} ({}) is in sync after {:.1?}",
+            broker.release().version,
+            began.elapsed()
+        );
+        for entry in fs::read_dir(broker.folder()?.join("data"))? {
+            let name = entry?.file_name();
+            ensure!(!name.to_string_lossy().ends_with("-stray"), "{name:?}");
+        }
+        ensure!(!broker.log()?.contains("log damaged"), "{}", broker.log()?);
+        partitions::lead(cluster, &load.all_topics(), id)?;
+        load.advance()?;
+    }
+    alone.stop()?.check(&cluster.addresses(), "alone")?;
+    admin::delete(cluster.broker(STRAIT), "alone")?;
+    load.finish(cluster).map(drop)
 }

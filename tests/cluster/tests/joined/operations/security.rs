@@ -8,9 +8,9 @@ use strait_cluster_tests::world::World;
 use strait_wire::message::describe_client_quotas::DescribeClientQuotasRequest;
 use strait_wire::message::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
 
-use super::partitions::{self, call, eventually};
 use super::{STRAIT, rounds};
 use crate::load::numbers;
+use crate::partitions::{self, call, eventually};
 
 const BROKER: &[&str] = &[
     "listeners=PLAINTEXT://127.0.0.1:{port},INNER://127.0.0.1:0",

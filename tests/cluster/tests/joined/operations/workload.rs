@@ -3,13 +3,13 @@
 use anyhow::Result;
 use strait_cluster_tests::mixed::MixedCluster;
 
-use super::partitions::{self, INTERNAL};
 use super::{Run, STRAIT};
 use crate::load::numbers::{self, History};
 use crate::load::transactional_copy::{self, Counts};
 use crate::load::{Application, member};
+use crate::partitions::{self, INTERNAL};
 
-const PARTITIONS: i32 = 6;
+pub(super) const PARTITIONS: i32 = 6;
 
 pub(super) struct Workload {
     topic: String,

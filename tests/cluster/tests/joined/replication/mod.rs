@@ -7,6 +7,7 @@ mod elections;
 mod isr;
 mod new_replicas;
 mod racks;
+mod sites;
 // What they use.
 mod topic;
 #[path = "../../broker/wire.rs"]
@@ -33,8 +34,9 @@ const PROPERTIES: &[&str] = &[
 
 type Scenario = fn(&MixedCluster) -> Result<()>;
 
-const SCENARIOS: [(&str, Scenario); 10] = [
+const SCENARIOS: [(&str, Scenario); 11] = [
     ("racks", racks::consumers_read_the_replica_of_their_rack),
+    ("sites", sites::the_larger_part_continues),
     ("deleted", new_replicas::replicas_begin_where_records_were_deleted),
     ("throttled", new_replicas::throttled_replicas_take_their_time),
     ("producers", new_replicas::followers_know_producers_when_they_lead),

@@ -15,9 +15,9 @@ use strait_wire::message::metadata::{MetadataRequest, MetadataResponse, Metadata
 
 use super::{PATIENCE, STRAIT};
 
-pub(super) const INTERNAL: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+pub(crate) const INTERNAL: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
-pub(super) fn call<R: Call>(broker: &Kafka, request: &R) -> Result<R::Response> {
+pub(crate) fn call<R: Call>(broker: &Kafka, request: &R) -> Result<R::Response> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         Ok(Connection::open(&ClientConfig::default(), &broker.address()).await?.call(request).await?)
@@ -25,36 +25,41 @@ pub(super) fn call<R: Call>(broker: &Kafka, request: &R) -> Result<R::Response> 
 }
 
 /// Waits until a check passes.
-pub(super) fn eventually(what: &str, mut check: impl FnMut() -> Result<()>) -> Result<()> {
+pub(crate) fn eventually(what: &str, mut check: impl FnMut() -> Result<()>) -> Result<()> {
     wait::until(what, PATIENCE, || check().map(Attempt::Done))
 }
 
-pub(super) fn metadata(broker: &Kafka) -> Result<MetadataResponse> {
+pub(crate) fn metadata(broker: &Kafka) -> Result<MetadataResponse> {
     call(broker, &MetadataRequest { topics: None, ..Default::default() })
 }
 
 /// Waits until a broker knows these topics, or any if none is named, and all their partitions are as wanted.
-pub(super) fn wait_for(
+pub(crate) fn wait_for(
     broker: &Kafka,
     what: &str,
     topics: &[&str],
     is_wanted: impl Fn(&MetadataResponsePartition) -> bool,
 ) -> Result<()> {
-    eventually(what, || {
-        let mut known = metadata(broker)?.topics;
-        known
-            .retain(|topic| topics.is_empty() || topics.contains(&topic.name.as_deref().unwrap_or_default()));
-        ensure!(known.len() >= topics.len(), "not all of {topics:?} exist");
-        for topic in known {
-            let other = topic.partitions.iter().find(|partition| !is_wanted(partition));
-            ensure!(other.is_none(), "{:?}: {other:?}", topic.name);
-        }
-        Ok(())
-    })
+    eventually(what, || check(broker, topics, &is_wanted))
+}
+
+fn check(
+    broker: &Kafka,
+    topics: &[&str],
+    is_wanted: impl Fn(&MetadataResponsePartition) -> bool,
+) -> Result<()> {
+    let mut known = metadata(broker)?.topics;
+    known.retain(|topic| topics.is_empty() || topics.contains(&topic.name.as_deref().unwrap_or_default()));
+    ensure!(known.len() >= topics.len(), "not all of {topics:?} exist");
+    for topic in known {
+        let other = topic.partitions.iter().find(|partition| !is_wanted(partition));
+        ensure!(other.is_none(), "{:?}: {other:?}", topic.name);
+    }
+    Ok(())
 }
 
 /// Waits until no broker knows an under-replicated partition.
-pub(super) fn in_sync(cluster: &MixedCluster, topics: &[&str]) -> Result<()> {
+pub(crate) fn in_sync(cluster: &MixedCluster, topics: &[&str]) -> Result<()> {
     let is_in_sync = |one: &MetadataResponsePartition| {
         one.leader_id >= 0 && one.isr_nodes.len() == one.replica_nodes.len()
     };
@@ -65,7 +70,7 @@ pub(super) fn in_sync(cluster: &MixedCluster, topics: &[&str]) -> Result<()> {
 }
 
 /// The brokers take turns as preferred leaders.
-pub(super) fn create(cluster: &MixedCluster, name: &str, partitions: i32, brokers: &[i32]) -> Result<()> {
+pub(crate) fn create(cluster: &MixedCluster, name: &str, partitions: i32, brokers: &[i32]) -> Result<()> {
     let mut broker_ids = brokers.to_vec();
     let assignments = (0..partitions).map(|partition_index| {
         broker_ids.rotate_left(1);
@@ -85,7 +90,7 @@ pub(super) fn create(cluster: &MixedCluster, name: &str, partitions: i32, broker
 }
 
 /// As the first client does.
-pub(super) fn create_internal_topics(cluster: &MixedCluster) -> Result<()> {
+pub(crate) fn create_internal_topics(cluster: &MixedCluster) -> Result<()> {
     for key_type in [0, 1] {
         let request = FindCoordinatorRequest {
             key_type,
@@ -101,13 +106,17 @@ pub(super) fn create_internal_topics(cluster: &MixedCluster) -> Result<()> {
     in_sync(cluster, &INTERNAL)
 }
 
-/// Makes a broker the preferred leader of all partitions of some topics.
-pub(super) fn prefer(cluster: &MixedCluster, topics: &[&str], leader: i32) -> Result<()> {
+/// Changes the replicas of all partitions of some topics, or of all if none is named.
+pub(crate) fn reassign(
+    cluster: &MixedCluster,
+    topics: &[&str],
+    change: impl Fn(&mut Vec<i32>),
+) -> Result<()> {
     let broker = cluster.broker(STRAIT);
     let changed = metadata(broker)?.topics.into_iter().filter_map(|topic| {
-        let name = topic.name.filter(|name| topics.contains(&name.as_str()))?;
+        let name = topic.name.filter(|name| topics.is_empty() || topics.contains(&name.as_str()))?;
         let partitions = topic.partitions.into_iter().map(|mut partition| {
-            partition.replica_nodes.sort_by_key(|id| *id != leader);
+            change(&mut partition.replica_nodes);
             ReassignablePartition {
                 partition_index: partition.partition_index,
                 replicas: Some(partition.replica_nodes),
@@ -115,23 +124,28 @@ pub(super) fn prefer(cluster: &MixedCluster, topics: &[&str], leader: i32) -> Re
         });
         Some(ReassignableTopic { name, partitions: partitions.collect() })
     });
-    call(broker, &AlterPartitionReassignmentsRequest { topics: changed.collect(), ..Default::default() })?;
-    wait_for(broker, "the preferred leader has changed", topics, |partition| {
-        partition.replica_nodes[0] == leader
+    call(broker, &AlterPartitionReassignmentsRequest { topics: changed.collect(), ..Default::default() })
+        .map(drop)
+}
+
+/// Makes a broker the preferred leader of the partitions that it has.
+pub(crate) fn prefer(cluster: &MixedCluster, topics: &[&str], leader: i32) -> Result<()> {
+    eventually("the preferred leader has changed", || {
+        reassign(cluster, topics, |replicas| replicas.sort_by_key(|id| *id != leader))?;
+        check(cluster.broker(STRAIT), topics, |one| !one.replica_nodes[1..].contains(&leader))
     })
 }
 
 /// Waits until the preferred leaders of some topics lead, or those of all.
-pub(super) fn elect(cluster: &MixedCluster, topics: &[&str]) -> Result<()> {
+pub(crate) fn elect(cluster: &MixedCluster, topics: &[&str]) -> Result<()> {
     let broker = cluster.broker(STRAIT);
-    wait_for(broker, "preferred leaders are in sync", topics, |one| {
-        one.isr_nodes.contains(&one.replica_nodes[0])
-    })?;
-    call(broker, &ElectLeadersRequest { topic_partitions: None, ..Default::default() })?;
-    wait_for(broker, "preferred leaders lead", topics, |one| one.leader_id == one.replica_nodes[0])
+    eventually("preferred leaders lead", || {
+        call(broker, &ElectLeadersRequest { topic_partitions: None, ..Default::default() })?;
+        check(broker, topics, |one| one.leader_id == one.replica_nodes[0])
+    })
 }
 
-pub(super) fn lead(cluster: &MixedCluster, topics: &[&str], leader: i32) -> Result<()> {
+pub(crate) fn lead(cluster: &MixedCluster, topics: &[&str], leader: i32) -> Result<()> {
     prefer(cluster, topics, leader)?;
     elect(cluster, topics)
 }
