@@ -10,6 +10,8 @@ use crate::control::ControlError;
 
 /// Reports of one kind that are kept of each flow.
 const MOST_REPORTS: usize = 20;
+/// Begins the names of operations' reports; the operation's id follows.
+pub(super) const REPORT: &str = "report/";
 /// Begins the names of drills' reports; the drill's id follows.
 pub(super) const DRILL_REPORT: &str = "drill-report/";
 /// The result of the last drill, for readiness.

@@ -50,6 +50,7 @@ use utoipa::ToSchema;
 
 use super::FailoverContext;
 use super::readiness::Evaluations;
+use super::reports::REPORT;
 use super::verification::Verifications;
 use crate::configuration::Flow;
 use lease::Candidates;
@@ -60,8 +61,6 @@ use steps::Steps;
 
 /// The newest operation of a flow.
 const OPERATION: &str = "operation";
-/// Begins the names of reports; the operation's id follows.
-const REPORT: &str = "report/";
 /// Between looks at operations of others.
 const INTERVAL: Duration = Duration::from_millis(250);
 

@@ -7,7 +7,7 @@ use strait_replicator_core::lane::StateName;
 
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
 use super::history::KeptHistory;
-use super::writers::Writers;
+use super::writers::{Writers, since_failback};
 use super::{Evaluations, brokers, history, reverse, topics};
 use crate::clock::unix_ms;
 use crate::failover::reports::LAST_DRILL;
@@ -84,7 +84,7 @@ impl Looker {
             verification: context.control.document(id, "verification/last"),
             drill: context.control.document(id, LAST_DRILL),
             disks,
-            other_writers,
+            other_writers: other_writers.map(|found| since_failback(context, id, found)),
             reverse,
             copy: copy_facts(status, &mut self.rates, kept, now_ms),
         })

@@ -7,10 +7,14 @@ use strait_client::{
     ActiveProducer, Cluster, IsolationLevel, ListOffsetsAt, PartitionOffsets, PartitionResults,
     TopicPartition,
 };
+use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::readiness::facts::{Known, OtherWriter};
+use strait_failover::report::Report;
 use strait_replicator_core::state_record::Value;
 
 use crate::clock::unix_ms;
+use crate::failover::FailoverContext;
+use crate::failover::reports::REPORT;
 use crate::partition_reader::PartitionReader;
 use crate::state_topic::{Isolation, StateTopic, StateView};
 
@@ -131,6 +135,22 @@ impl Writers {
         let batch = reader.batch_at(&reader.known_leader().await?, offset).await.ok()??;
         batch.records.last().map(|record| record.timestamp)
     }
+}
+
+/// Without those whose records a failback has copied to the source.
+pub(super) fn since_failback(
+    context: &FailoverContext,
+    flow: &str,
+    mut writers: Vec<OtherWriter>,
+) -> Vec<OtherWriter> {
+    if !writers.is_empty() {
+        let operations = context.reports::<Report>(flow, REPORT).into_iter().map(|report| report.operation);
+        let failbacks =
+            operations.filter(|one| one.kind == OperationKind::Failback && one.state == OperationState::Done);
+        let ended_at_ms = failbacks.filter_map(|one| one.ended_at_ms).max();
+        writers.retain(|writer| Some(writer.at_ms) > ended_at_ms);
+    }
+    writers
 }
 
 fn writer(place: &TopicPartition, producer_id: Option<i64>, at_ms: i64) -> OtherWriter {
