@@ -31,6 +31,9 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    // Huge pages that buffers use only in part cost about 25 MiB, and save no measurable CPU.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::thread::disable_transparent_huge_pages(true);
     let configuration = configuration(arguments)?;
     let reload = reload(arguments);
     let runtime = tokio::runtime::Builder::new_multi_thread()
