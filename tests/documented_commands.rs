@@ -29,7 +29,7 @@ const ELSEWHERE: &[&str] = &[
     // These need Kafka's controllers: `tests/cluster/tests/joined`.
     "strait broker --join",
     "strait metadata",
-    "strait cluster check",
+    "strait cluster",
     "strait context",
     "strait bootstrap",
     "strait topic alter orders --set strait.clients",

@@ -15,6 +15,8 @@ use strait_cluster_tests::{settings, topic};
 
 use super::{Application, Control, PATIENCE};
 
+const BURST_INTERVAL: Duration = Duration::from_millis(150);
+
 /// What was acknowledged, which is all that was sent.
 #[derive(Default)]
 pub(crate) struct History {
@@ -47,12 +49,11 @@ impl ProducerContext for Deliveries {
 pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application<History> {
     let (mut config, topic) = (topic::client(bootstrap), name.to_owned());
     config.set("enable.idempotence", "true").set("linger.ms", "5");
-    let pause =
-        Duration::from_secs_f64(f64::from(partitions) / settings::number("STRAIT_JOINED_RATE", 100) as f64);
+    let per_partition = settings::number("STRAIT_JOINED_RATE", 100) as f64 / f64::from(partitions);
     Application::spawn(&format!("the producer of {name}"), move |control| {
         let producer: ThreadedProducer<_> =
             config.create_with_context(Deliveries(Arc::clone(&control), Mutex::default()))?;
-        let mut number = 0_u64;
+        let (mut number, began) = (0_u64, Instant::now());
         while control.runs() {
             let value = format!("{number:0100}");
             for partition in 0..partitions {
@@ -60,7 +61,9 @@ pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application
                 producer.send(record.partition(partition).payload(&value)).map_err(|(error, _)| error)?;
             }
             number += 1;
-            thread::sleep(pause);
+            while number as f64 > per_partition * began.elapsed().as_secs_f64() {
+                thread::sleep(BURST_INTERVAL);
+            }
         }
         producer.flush(PATIENCE)?;
         let history = std::mem::take(&mut *producer.context().1.lock().expect("the history"));
