@@ -2,7 +2,7 @@
 //! `tests/lossy-line` its nodes reach each other over that line.
 
 use std::collections::BTreeMap;
-use std::{env, thread};
+use std::{env, fs, thread};
 
 use anyhow::{Context, Result, ensure};
 
@@ -56,6 +56,12 @@ pub fn start_all<'a>(nodes: impl IntoIterator<Item = &'a Kafka>) -> Result<()> {
 
 fn addresses<'a>(nodes: impl IntoIterator<Item = &'a Kafka>) -> String {
     nodes.into_iter().map(Kafka::address).collect::<Vec<_>>().join(",")
+}
+
+/// Between file systems it is copied.
+fn move_data(from: &Kafka, to: &Kafka) -> Result<()> {
+    let target = to.folder()?.join("data");
+    fs::rename(from.folder()?.join("data"), &target).or_else(|_| from.save_data(&target))
 }
 
 /// Addresses as other nodes use them.
@@ -137,11 +143,12 @@ impl MixedCluster {
         let old = self.brokers.remove(&id).context("no such broker")?;
         if old.release() == OURS {
             self.format_broker(id, &[])?;
-            self.broker(id).load_data(&old.folder()?.join("data"))?;
+            fs::remove_dir_all(self.broker(id).folder()?.join("data"))?;
+            move_data(&old, self.broker(id))?;
             return self.broker(id).restart();
         }
         let new = Kafka::new(OURS);
-        old.save_data(&new.folder()?.join("data"))?;
+        move_data(&old, &new)?;
         self.start_strait(new, id, &[])
     }
 
