@@ -250,6 +250,11 @@ impl OffsetMap {
     pub fn end(&self) -> Bound {
         self.end
     }
+
+    /// Whether the last settled offset is a copied record, and not one that was passed by.
+    pub fn ends_with_record(&self) -> bool {
+        self.open.target_of(self.end.source - 1).is_some()
+    }
 }
 
 impl Run {

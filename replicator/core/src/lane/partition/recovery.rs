@@ -36,10 +36,11 @@ impl PartitionReplicator {
             self.repeated += (tail.log_end - self.position.target_offset).max(0).unsigned_abs();
         }
         if self.adopt_sequences {
-            // Records of ours may be there whose source offsets nobody knows.
+            // After a reset, records of ours may be there from offsets that the map has as passed by.
             let has_unmapped = self.writes_again()
                 && tail.log_end > self.position.target_offset
-                && !tail.sequences.is_empty();
+                && !tail.sequences.is_empty()
+                && !self.map.ends_with_record();
             for (origin, sequence) in tail.sequences.iter() {
                 self.position.sequences.set(origin, sequence);
             }
