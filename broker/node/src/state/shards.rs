@@ -115,10 +115,10 @@ impl<S: Shard> Shards<S> {
         })
     }
 
-    /// Unloads the shards of deleted partitions, and loads those of new ones.
-    pub(crate) fn follow(&self, load: impl Fn(Leadership) -> Arc<S>) {
+    /// Unloads the shards of deleted partitions, and loads those of new ones. Returns false if there was nothing to do.
+    pub(crate) fn follow(&self, load: impl Fn(Leadership) -> Arc<S>) -> bool {
         if self.is_up_to_date() && !self.all().iter().any(|shard| shard.leadership().is_outdated()) {
-            return;
+            return false;
         }
         let _one = self.following.lock().unwrap_or_else(PoisonError::into_inner);
         let topic = self.topics.by_name(self.name);
@@ -134,6 +134,7 @@ impl<S: Shard> Shards<S> {
         });
         let shards = shards.collect();
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = Current { topic, shards };
+        true
     }
 
     fn is_up_to_date(&self) -> bool {

@@ -26,6 +26,7 @@ use crate::state::group_configs::GroupConfigs;
 use crate::state::leadership::Leadership;
 use crate::state::shards::Shards;
 use crate::state::topics::{GROUP_TOPIC, Topics};
+use crate::system::clock::now_ms;
 
 pub(crate) use cluster::ClusterView;
 pub(crate) use shard::GroupShard;
@@ -71,7 +72,10 @@ impl GroupCoordinator {
     /// Loads the groups of new partitions, and unloads those of deleted ones. A partition that can't be read
     /// has no groups until it can.
     pub(crate) fn follow_topic(&self) {
-        self.shards.follow(|leadership| self.load(leadership));
+        if self.shards.follow(|leadership| self.load(leadership)) {
+            // A timer that ran during the load did not see the new shards, and dropped their deadlines.
+            self.timer.set(now_ms());
+        }
     }
 
     /// Moves groups to the partitions that coordinate them since the topic has more than before.
