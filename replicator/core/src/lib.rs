@@ -19,7 +19,7 @@ pub mod rewrite;
 // Small batches become one.
 pub mod coalesce;
 // The way of a partition's batches to the target.
-pub mod lane;
+pub mod copy;
 // What must be in flight to far clusters.
 pub mod distance;
 // Which source offset became which target offset.
@@ -32,3 +32,7 @@ pub mod group;
 pub mod state_record;
 // A flow split into shares, and who runs which.
 pub mod shares;
+
+/// The former name of [`copy`].
+#[doc(hidden)]
+pub use copy as lane;

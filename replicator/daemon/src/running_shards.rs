@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
 use tracing::{error, warn};

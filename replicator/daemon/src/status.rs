@@ -49,7 +49,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Serialize, Serializer};
 use strait_failover::verification::Verification;
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use utoipa::ToSchema;
 
 pub use acls::{AclRuleState, AclStatus, AclsState, AclsStatus};

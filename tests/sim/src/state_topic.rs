@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use strait_broker_core::transactions::ProducerIdentity;
-use strait_replicator_core::lane::Sequence;
+use strait_replicator_core::copy::Sequence;
 use strait_replicator_core::rewrite::AbortedTransactions;
 use strait_replicator_core::state_record::{Key, State, Value};
 use strait_wire::batch::{BatchBuilder, Compression, DecompressionLimit, Entry, Stamp, closed_batches, open};

@@ -2,7 +2,7 @@
 
 use strait_wire::batch::{ClosedBatch, Compression};
 
-use crate::lane::Origin;
+use crate::copy::Origin;
 
 /// How records are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use strait_console::view::{Event, EventKind, Point, TopicRate};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::clock::unix_ms;

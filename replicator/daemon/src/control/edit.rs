@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::Setting;
 use tokio::time::timeout;
 use tracing::info;

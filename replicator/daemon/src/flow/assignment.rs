@@ -1,6 +1,6 @@
 //! What the planner tells the copy task: which partitions to copy, from whom, to whom.
 
-use strait_replicator_core::lane::{PartitionState, Position};
+use strait_replicator_core::copy::{PartitionState, Position};
 use strait_wire::ids::Uuid;
 
 /// A partition of the source.

@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 
 use super::assignment::PartitionName;
 use crate::clock::unix_ms;

@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use strait_client::Cluster;
-use strait_replicator_core::lane::{Identities, Identity, Origin};
+use strait_replicator_core::copy::{Identities, Identity, Origin};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_core::topic_origin::TopicOrigins;

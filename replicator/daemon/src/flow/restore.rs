@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use strait_replicator_core::lane::{Identities, Identity, Origin, Position};
+use strait_replicator_core::copy::{Identities, Identity, Origin, Position};
 use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic, State, StoredPosition, Value};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use strait_client::Cluster;
+use strait_replicator_core::copy::Identities;
 use strait_replicator_core::group::ByPartition;
-use strait_replicator_core::lane::Identities;
 use strait_replicator_core::shares::Shard;
 use tokio::sync::Mutex;
 

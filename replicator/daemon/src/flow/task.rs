@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::{ClientError, Cluster};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
 use tracing::{error, info, warn};
@@ -193,7 +193,7 @@ impl ShardContext {
 
 struct Running {
     shard: Shard,
-    lane: CopyTask,
+    copy_task: CopyTask,
     planner: Planner,
     state: StateTopic,
     /// What is done once for the flow.
@@ -220,7 +220,7 @@ impl Running {
         };
         let copy = async {
             tokio::select! {
-                (_, end) = async { tokio::join!(plan, thread::own_task(Box::pin(self.lane.run()))) } => end,
+                (_, end) = async { tokio::join!(plan, thread::own_task(Box::pin(self.copy_task.run()))) } => end,
                 () = self.beside => CopyTaskEnd::MustReload,
             }
         };

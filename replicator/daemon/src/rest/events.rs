@@ -14,7 +14,7 @@ use futures_util::stream::unfold;
 use serde::Serialize;
 use serde_json::{Value, json};
 use strait_http::{Audit, Problem};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, mpsc, watch};
 use tokio::time::{Interval, MissedTickBehavior, interval};

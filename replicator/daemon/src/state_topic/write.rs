@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use strait_client::{ProduceOutcome, ProducerIdentity, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::lane::Sequence;
+use strait_replicator_core::copy::Sequence;
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::batch::{ClosedBatch, Stamp};
 use strait_wire::error_code::ErrorCode;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
 use serde::Serialize;
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use utoipa::ToSchema;
 
 use super::{DaemonStatus, ErrorStatus, Subject};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use strait_replicator_core::lane::{Side, StateName};
+use strait_replicator_core::copy::{Side, StateName};
 use strait_replicator_core::shares::Shard;
 use tokio::time::Instant;
 

@@ -1,7 +1,7 @@
 //! Ranges of the source that are not at the target: the newest as a list, all of them counted.
 
 use serde::Serialize;
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use utoipa::ToSchema;
 

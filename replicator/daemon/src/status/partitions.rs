@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use tokio::time::Instant;
 use utoipa::ToSchema;
 

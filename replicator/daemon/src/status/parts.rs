@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use tokio::time::Instant;
 
@@ -16,7 +16,7 @@ use super::traffic::Link;
 use super::{DaemonStatus, ErrorStatus, FlowStatus, PartitionStatus, SourceEnd, Subject};
 use crate::clock::unix_ms;
 
-/// One part, as its lane and those around it see it.
+/// One shard, as its copy task and those around it see it.
 #[derive(Clone, Debug)]
 pub(crate) struct ShardStatus {
     pub(crate) state: StateName,

@@ -1,7 +1,7 @@
 //! States that the core names, as schemas: who reads the description of REST sees all that there can be.
 
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::{self, PartitionSync, Translated};
-use strait_replicator_core::lane::StateName;
 use strum::VariantNames;
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{RefOr, Schema};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
-use strait_replicator_core::lane::StateName;
 
 use crate::report::DrillResult;
 use crate::verification::VerificationResult;

@@ -1,7 +1,7 @@
 //! Each check by a table: one thing is wrong, and the check says so with its figure and what to do.
 
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
-use strait_replicator_core::lane::StateName;
 
 use super::facts::*;
 use super::*;

@@ -20,7 +20,7 @@ pub(crate) fn a_topic_whose_name_is_taken(bridge: &Bridge, strait: &mut Strait) 
     let refused = wait_state(strait, "pay.ments", "refused");
     assert!(refused["reason"].to_string().contains("INVALID_TOPIC_EXCEPTION"), "{refused}");
     wait_state(strait, "west.orders", "from_target");
-    // What the lanes report meanwhile hides nothing.
+    // What the copy tasks report meanwhile hides nothing.
     for name in ["roomy", "beside"] {
         topic::create(&bridge.east, name, 1, &["retention.ms=4444444"]).expect("a topic");
         crate::send(bridge, name, 1);

@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use strait_replicator_core::lane::{BatchOutcome, Identities, Outgoing, Wants};
+use strait_replicator_core::copy::{BatchOutcome, Identities, Outgoing, Wants};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::coalesce::{CoalesceRules, coalesce};
-use strait_replicator_core::lane::{Delivery, Origin, PartitionReplicator, Position, Settings, TargetEnd};
+use strait_replicator_core::copy::{Delivery, Origin, PartitionReplicator, Position, Settings, TargetEnd};
 use strait_replicator_core::rewrite::{AbortedTransactions, Prepared, RewriteRules, Rewriter, SkipReason};
 use strait_wire::batch::{DecompressionLimit, Entry, closed_batches};
 use strait_wire::message::fetch::PartitionData;

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::lane::Position;
+use strait_replicator_core::copy::Position;
 use strait_replicator_core::offset_map::{ChunkPlace, SealedChunk};
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 

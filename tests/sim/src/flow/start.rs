@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::lane::{Identities, Identity, Origin, Position, Sequence};
+use strait_replicator_core::copy::{Identities, Identity, Origin, Position, Sequence};
 use strait_replicator_core::offset_map::{Chunk, StoredChunk};
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_wire::ids::Uuid;

@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::lane::{
+use strait_replicator_core::copy::{
     Identities, Origin, PartitionState, Sequence, Sequences, Side, TargetEnd, WrittenBatch,
 };
 use strait_wire::batch::{Entry, closed_batches};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use strait_broker_core::transactions::ProducerIdentity;
-use strait_replicator_core::lane::{Identity, Sequence};
+use strait_replicator_core::copy::{Identity, Sequence};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::error_code::ErrorCode;
 

@@ -1,7 +1,7 @@
 //! Keys of a flow that are an enum.
 
 use strait_client::IsolationLevel;
-use strait_replicator_core::lane;
+use strait_replicator_core::copy;
 use strait_wire::batch;
 
 use crate::configuration::key::choice;
@@ -51,7 +51,7 @@ choice! {
     }
 }
 
-impl From<Delivery> for lane::Delivery {
+impl From<Delivery> for copy::Delivery {
     fn from(delivery: Delivery) -> Self {
         match delivery {
             Delivery::ExactlyOnce | Delivery::Transactions => Self::Once,

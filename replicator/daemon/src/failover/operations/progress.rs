@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
-use strait_replicator_core::lane::Identity;
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::rename::{ReplicationPolicy, is_canary_topic};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use strait_client::{Cluster, IsolationLevel};
 use strait_failover::operation::{Direction, Operation, OperationKind};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value as StateValue};
 use tokio::time::Instant;

@@ -9,7 +9,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::{IsolationLevel, ListOffsetsAt, Producer, ProducerConfig, ProducerRecord};
 use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Unsent};
 use strait_failover::report::{Findings, GroupMove, Report, UnsentPartition};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::batch::Record;
 

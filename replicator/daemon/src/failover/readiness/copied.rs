@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use strait_failover::readiness::facts::{
     CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SyncState, SyncedFacts,
 };
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use tokio::time::Instant;
 
 use super::history::KeptHistory;

@@ -3,7 +3,7 @@
 use std::sync::Mutex;
 
 use strait_failover::readiness::facts::{ClusterFacts, Facts, Known, Outage, SourceTopic};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
 use super::history::KeptHistory;

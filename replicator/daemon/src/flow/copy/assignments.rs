@@ -1,6 +1,6 @@
 //! New, moved and ended partitions.
 
-use strait_replicator_core::lane::{PartitionState, StateName};
+use strait_replicator_core::copy::{PartitionState, StateName};
 use tracing::info;
 
 use super::CopyTask;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use strait_client::{ClientError, Connection};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::distance::FAR_MS;
-use strait_replicator_core::lane::StateName;
 
 use super::pool::Pool;
 

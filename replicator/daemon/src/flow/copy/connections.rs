@@ -3,8 +3,8 @@
 use std::fmt::Display;
 
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
+use strait_replicator_core::copy::Side;
 use strait_replicator_core::distance::FAR_MS;
-use strait_replicator_core::lane::Side;
 use strait_wire::message::api_versions::ApiVersionsRequest;
 use tokio::time::Instant;
 use tracing::{info, warn};

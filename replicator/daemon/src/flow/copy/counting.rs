@@ -1,6 +1,6 @@
 //! What the copy task counts for metrics.
 
-use strait_replicator_core::lane::Progress;
+use strait_replicator_core::copy::Progress;
 use strait_wire::batch::StampedBatch;
 
 use super::{CopyTask, Taken};

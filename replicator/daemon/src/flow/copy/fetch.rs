@@ -8,7 +8,7 @@ mod request;
 mod sessions;
 
 use strait_client::ConnectionError;
-use strait_replicator_core::lane::PartitionState;
+use strait_replicator_core::copy::PartitionState;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use tracing::error;

@@ -1,6 +1,6 @@
 //! The ledger: ranges of the source that are not at the target, in log, status and state topic.
 
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, Value};
 use tracing::error;
 

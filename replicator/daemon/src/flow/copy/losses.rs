@@ -1,7 +1,7 @@
 //! Records that are not copied: said in log and ledger, and the flow's policy decides whether the partition continues.
 
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::lane::{PartitionState, Side, StateName};
+use strait_replicator_core::copy::{PartitionState, Side, StateName};
 use strait_replicator_core::rewrite::Poison;
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strait_client::Connection;
-use strait_replicator_core::lane::PartitionState;
+use strait_replicator_core::copy::PartitionState;
 use strait_wire::message::describe_producers::{DescribeProducersRequest, TopicRequest};
 use tracing::warn;
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use strait_replicator_core::coalesce::{CoalesceRules, coalesce};
-use strait_replicator_core::distance::{Budget, Range, ReadAhead};
-use strait_replicator_core::lane::{
+use strait_replicator_core::copy::{
     FetchPosition, PartitionReplicator, PartitionState, Settings, StateName, TargetEnd,
 };
+use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{
     AbortedTransactions, Codec, Poison, Prepared, RewriteRules, Rewriter, Timestamps,
 };

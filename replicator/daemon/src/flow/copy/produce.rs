@@ -6,7 +6,7 @@ mod pipelines;
 use std::collections::BTreeMap;
 
 use strait_client::{Connection, ConnectionError, Pending, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::lane::{BatchOutcome, Wants};
+use strait_replicator_core::copy::{BatchOutcome, Wants};
 use strait_wire::batch::StampedBatch;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;

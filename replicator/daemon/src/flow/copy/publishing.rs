@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use strait_replicator_core::lane::{Position, Progress, StateName};
+use strait_replicator_core::copy::{Position, Progress, StateName};
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use tracing::{info, warn};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 use tokio::time::Instant;
 
 use super::CopyTask;

@@ -1,7 +1,7 @@
 //! Partitions that stopped at what the target refuses are tried again when settings of the remote topic changed, and each
 //! minute: the cause may be gone.
 
-use strait_replicator_core::lane::PartitionState;
+use strait_replicator_core::copy::PartitionState;
 use tracing::info;
 
 use super::CopyTask;

@@ -8,7 +8,7 @@ mod beyond_position;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use strait_replicator_core::lane::{PartitionState, TargetEnd};
+use strait_replicator_core::copy::{PartitionState, TargetEnd};
 use strait_wire::error_code::ErrorCode;
 use tracing::{debug, error, warn};
 

@@ -6,7 +6,7 @@ pub(super) mod state;
 use std::rc::Rc;
 
 use strait_client::{ClientError, ProducerIdentity};
-use strait_replicator_core::lane::{Identity, PartitionState, Sequence};
+use strait_replicator_core::copy::{Identity, PartitionState, Sequence};
 use strait_wire::error_code::ErrorCode;
 use tracing::{debug, info, warn};
 

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::time::Duration;
 
 use strait_client::{ClientConfig, ClientError, Cluster};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 
 use crate::configuration;
 use crate::status::{BrokerStatus, ClusterDescription, DaemonStatus, ErrorKind as _};

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{Cluster, Metadata};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::Translated;
-use strait_replicator_core::lane::StateName;
 use strait_replicator_core::offset_map::{Bound, Located, OffsetMap, StoredChunk, Translation};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};

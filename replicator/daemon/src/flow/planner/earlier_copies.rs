@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use futures_util::StreamExt;
 use futures_util::stream;
 use strait_client::{IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::lane::PartitionState;
+use strait_replicator_core::copy::PartitionState;
 use strait_replicator_core::mirror_maker::Alignment;
 use tracing::{error, info, warn};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strait_client::Metadata;
-use strait_replicator_core::lane::Side;
+use strait_replicator_core::copy::Side;
 use tokio::time::Instant;
 
 use super::{Planner, Selected};

@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster, Topic};
-use strait_replicator_core::lane::Position;
+use strait_replicator_core::copy::Position;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::RemoteTopic;
@@ -81,7 +81,7 @@ pub(super) enum PlanError {
     #[error("source: {0}")]
     SourceState(StateError),
     #[error("the copy task has ended")]
-    LaneGone,
+    CopyTaskGone,
 }
 
 /// What a planner is made with.
@@ -216,7 +216,7 @@ impl Planner {
                     }
                     self.context.status.end_error_before(&self.context.shard, Subject::Topics, begun_ms);
                 }
-                Err(PlanError::LaneGone) => return,
+                Err(PlanError::CopyTaskGone) => return,
                 Err(error) => self.fail(&error),
             }
             tokio::time::sleep(SOONEST).await;
@@ -259,7 +259,7 @@ impl Planner {
         match error {
             PlanError::Source(error) => self.context.status.count_error(&flow.source, error.kind()),
             PlanError::Target(error) => self.context.status.count_error(&flow.target, error.kind()),
-            PlanError::State(_) | PlanError::SourceState(_) | PlanError::LaneGone => {}
+            PlanError::State(_) | PlanError::SourceState(_) | PlanError::CopyTaskGone => {}
         }
         if let Some(error) = self.context.status.report(shard, Subject::Topics, error) {
             warn!(flow = %shard, error, "topics can't be listed, retrying");
@@ -294,7 +294,7 @@ impl Planner {
         self.begin_new(&selected, &listing.target).await?;
         let (assignments, is_complete) = self.assignments(&listing, &selected);
         self.show_without_leader(&selected, &listing.target);
-        self.context.assignments.send(assignments).await.map_err(|_| PlanError::LaneGone)?;
+        self.context.assignments.send(assignments).await.map_err(|_| PlanError::CopyTaskGone)?;
         drop(selected);
         self.planned = Some(Planned { listing, is_complete, at: Instant::now() });
         Ok(Progress { is_complete, has_changed: !touched.is_empty() })

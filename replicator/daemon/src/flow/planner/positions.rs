@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strait_client::{IsolationLevel, ListOffsetsAt, Metadata};
-use strait_replicator_core::lane::{Origin, Position, Sequence, Sequences, StateName};
+use strait_replicator_core::copy::{Origin, Position, Sequence, Sequences, StateName};
 use strait_replicator_core::selection::full_match;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use strait_wire::ids::Uuid;

@@ -1,7 +1,7 @@
 //! Why a flow can't start.
 
 use strait_client::ClientError;
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 
 use crate::configuration;
 use crate::flow::groups::GroupTaskError;

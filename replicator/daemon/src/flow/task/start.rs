@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
+use strait_replicator_core::copy::{Identities, Position, Settings};
 use strait_replicator_core::distance::MOST_IN_FLIGHT;
-use strait_replicator_core::lane::{Identities, Position, Settings};
 use strait_replicator_core::state_record::RemoteTopic;
 use strait_wire::batch::DecompressionLimit;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
@@ -85,11 +85,11 @@ pub(super) async fn start(
     };
     let (assignments, assigned) = mpsc::channel(1);
     let producers = (loaded.identities, loaded.origins);
-    let lane = shared.copy_task(producers, loaded.chunks, assigned, questions).await?;
+    let copy_task = shared.copy_task(producers, loaded.chunks, assigned, questions).await?;
     let positions = (loaded.positions, loaded.has_lost_positions);
     let planner = shared.planner(positions, loaded.remote_topics, assignments);
     info!(flow = %shard, generation, "flow is started");
-    Ok(Running { shard, lane, planner, state, beside, live })
+    Ok(Running { shard, copy_task, planner, state, beside, live })
 }
 
 /// The flow with the topics that MirrorMaker 2 or an earlier release copied under another name.

@@ -1,7 +1,7 @@
 //! A flow as connectors of MirrorMaker 2, in the JSON of Connect's `ConnectorInfo` and `ConnectorStateInfo`.
 
 use serde_json::{Value, json};
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 
 use crate::status::{ClusterStatus, FlowStatus};
 

@@ -1,6 +1,6 @@
 //! How far the copy is, and what holds it up.
 
-use strait_replicator_core::lane::StateName;
+use strait_replicator_core::copy::StateName;
 
 use super::Findings;
 use crate::readiness::facts::{Facts, PartitionFacts};

@@ -4,8 +4,8 @@
 use std::collections::HashMap;
 
 use strait_client::{Connection, ConnectionError};
+use strait_replicator_core::copy::FetchPosition;
 use strait_replicator_core::distance::{Extent, FetchKind, Range, ReadAhead, Sent};
-use strait_replicator_core::lane::FetchPosition;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
 

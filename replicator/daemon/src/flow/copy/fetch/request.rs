@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use strait_client::{Connection, ConnectionError};
-use strait_replicator_core::lane::FetchPosition;
-use strait_replicator_core::lane::fetch_session::SessionRequest;
+use strait_replicator_core::copy::FetchPosition;
+use strait_replicator_core::copy::fetch_session::SessionRequest;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic};
 

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError};
+use strait_replicator_core::copy::{FetchPosition, FetchSession, PartitionState};
 use strait_replicator_core::distance::{FetchKind, MOST_SESSIONS, session_count};
-use strait_replicator_core::lane::{FetchPosition, FetchSession, PartitionState};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{EpochEndOffset as DivergingEpoch, FetchResponse, PartitionData};
 use tracing::debug;

@@ -1,7 +1,7 @@
 //! What a flow that does not run has copied after its last stored position.
 
 use strait_client::Cluster;
-use strait_replicator_core::lane::{Beyond, Identities, Identity, Position, beyond};
+use strait_replicator_core::copy::{Beyond, Identities, Identity, Position, beyond};
 
 use super::reader::{EndReader, EndRequest};
 use crate::flow::assignment::End;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
 use strait_client::{Connection, ConnectionError, UnsupportedApiError};
-use strait_replicator_core::lane::{Identities, Origin, Sequence, Sequences, TargetEnd, WrittenBatch};
+use strait_replicator_core::copy::{Identities, Origin, Sequence, Sequences, TargetEnd, WrittenBatch};
 use strait_wire::batch::{BatchError, Entry, closed_batches};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;

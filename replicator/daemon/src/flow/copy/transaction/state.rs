@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster, ProducerIdentity, TransactionCoordinator, TransactionResult};
-use strait_replicator_core::lane::{Identity, Sequence};
+use strait_replicator_core::copy::{Identity, Sequence};
 use strait_replicator_core::shares::{Shard, Share};
 use strait_replicator_core::state_record::{Key, Value};
 

@@ -1,9 +1,9 @@
 //! Reading the target's end after a start or a failure, and what follows losses on either side.
 
 use super::{Delivery, PartitionReplicator, Phase, Position, TargetEnd};
-use crate::lane::identity::Origin;
-use crate::lane::position::{Beyond, Sequences, beyond};
-use crate::lane::state::{PartitionState, Side};
+use crate::copy::identity::Origin;
+use crate::copy::position::{Beyond, Sequences, beyond};
+use crate::copy::state::{PartitionState, Side};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
 use crate::rewrite::{Poison, SourceRun};

@@ -3,8 +3,8 @@
 use strait_wire::batch::{ClosedBatch, Stamp};
 
 use super::{Delivery, InFlight, Outgoing, PartitionReplicator, Phase, Wants, data_of, records_of};
-use crate::lane::identity::Identities;
-use crate::lane::position::Sequence;
+use crate::copy::identity::Identities;
+use crate::copy::position::Sequence;
 use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
 
 impl PartitionReplicator {

@@ -1,8 +1,8 @@
 //! Fetched batches: queued, or dropped where the target has them already.
 
 use super::{PartitionReplicator, Phase, Position, data_of, records_of};
-use crate::lane::pieces;
-use crate::lane::state::PartitionState;
+use crate::copy::pieces;
+use crate::copy::state::PartitionState;
 use crate::rewrite::{Prepared, SourceRun};
 
 impl PartitionReplicator {

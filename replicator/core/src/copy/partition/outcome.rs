@@ -7,8 +7,8 @@ use super::{
     BatchOutcome, Delivery, InFlight, PartitionReplicator, Phase, Position, Progress, RefusedRecord,
     Uncommitted, data_of,
 };
-use crate::lane::position::Sequence;
-use crate::lane::state::PartitionState;
+use crate::copy::position::Sequence;
+use crate::copy::state::PartitionState;
 use crate::offset_map::SealedChunk;
 
 impl PartitionReplicator {

@@ -1,8 +1,8 @@
 //! The offset map follows what is acknowledged, committed, or found at the target after a failure.
 
 use super::{PartitionReplicator, Run};
-use crate::lane::identity::Origin;
-use crate::lane::position::{Position, Sequence, WrittenBatch};
+use crate::copy::identity::Origin;
+use crate::copy::position::{Position, Sequence, WrittenBatch};
 use crate::offset_map::{ChunkPlace, OffsetMap, SealedChunk, StoredChunk};
 use crate::rewrite::SourceRun;
 

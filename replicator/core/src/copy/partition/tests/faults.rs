@@ -30,7 +30,7 @@ impl Target {
         let mut bytes = outgoing.batch.head.to_vec();
         bytes.extend_from_slice(&outgoing.batch.payload);
         let Some(Ok(Entry::Closed(batch))) = closed_batches(Bytes::from(bytes)).next() else {
-            panic!("what the lane sends is a batch");
+            panic!("what the replicator sends is a batch");
         };
         batch.verify_crc().expect("the checksum is patched");
         let header = *batch.header();
@@ -124,7 +124,7 @@ fn fetched(offset: i64, random: &mut Seed, mix: Mix) -> Prepared {
 
 struct Run {
     target: Target,
-    lane: PartitionReplicator,
+    replicator: PartitionReplicator,
     random: Seed,
     stored: Position,
     now_ms: u64,
@@ -138,7 +138,7 @@ impl Run {
     fn new(seed: u64, mix: Mix, settings: Settings) -> Self {
         Self {
             target: Target::default(),
-            lane: PartitionReplicator::new(settings, position(0), false),
+            replicator: PartitionReplicator::new(settings, position(0), false),
             random: Seed(seed),
             stored: position(0),
             now_ms: 0,
@@ -151,30 +151,30 @@ impl Run {
     fn run_to_the_end(&mut self) {
         for _ in 0..20_000 {
             self.step();
-            if self.lane.position().source_offset == 200 {
+            if self.replicator.position().source_offset == 200 {
                 break;
             }
         }
-        self.repeated += self.lane.repeated();
+        self.repeated += self.replicator.repeated();
     }
 
     fn step(&mut self) {
         self.now_ms += 1_000;
-        if self.lane.poll_target_end(self.now_ms) {
-            let tail = self.target.tail(self.lane.searches_batches());
-            self.lane.on_target_end(&tail, self.now_ms);
+        if self.replicator.poll_target_end(self.now_ms) {
+            let tail = self.target.tail(self.replicator.searches_batches());
+            self.replicator.on_target_end(&tail, self.now_ms);
         }
-        if let Some(offset) = self.lane.fetch_offset()
+        if let Some(offset) = self.replicator.fetch_offset()
             && offset < 200
         {
             let item = fetched(offset, &mut self.random, self.mix);
             let next = item.source_next;
-            self.lane.on_fetched(vec![item], next);
+            self.replicator.on_fetched(vec![item], next);
         }
         self.produce();
         self.end_transaction();
         if self.random.below(4) == 0 && self.target.open.is_none() {
-            let (position, chunks) = self.lane.position_to_store();
+            let (position, chunks) = self.replicator.position_to_store();
             assert!(chunks.is_empty(), "too few runs for a chunk");
             self.stored = position;
             self.target.stored = None;
@@ -188,7 +188,7 @@ impl Run {
     }
 
     fn produce(&mut self) {
-        let sent: Vec<Outgoing> = std::iter::from_fn(|| send(&mut self.lane)).collect();
+        let sent: Vec<Outgoing> = std::iter::from_fn(|| send(&mut self.replicator)).collect();
         let mut lost = false;
         for outgoing in &sent {
             lost |= self.random.below(12) == 0;
@@ -200,7 +200,7 @@ impl Run {
             } else {
                 self.target.produce(outgoing)
             };
-            self.lane.on_outcome(outcome, self.now_ms);
+            self.replicator.on_outcome(outcome, self.now_ms);
         }
         if lost && self.target.open.is_some() {
             self.abort();
@@ -209,18 +209,18 @@ impl Run {
 
     fn abort(&mut self) {
         self.target.fence();
-        self.lane.on_aborted(self.now_ms);
-        self.lane.on_transactional_identity();
+        self.replicator.on_aborted(self.now_ms);
+        self.replicator.on_transactional_identity();
     }
 
     fn end_transaction(&mut self) {
         if self.target.open.is_none() || self.random.below(3) != 0 {
             return;
         }
-        match self.lane.uncommitted_position() {
+        match self.replicator.uncommitted_position() {
             Some(position) if self.random.below(4) != 0 => {
                 self.target.end(Some(position.0));
-                self.lane.on_committed();
+                self.replicator.on_committed();
             }
             Some(_) | None => self.abort(),
         }
@@ -232,8 +232,8 @@ impl Run {
         if let Some(stored) = self.target.stored.take() {
             self.stored = stored;
         }
-        self.repeated += self.lane.repeated();
-        self.lane = PartitionReplicator::new(self.settings, self.stored.clone(), false);
+        self.repeated += self.replicator.repeated();
+        self.replicator = PartitionReplicator::new(self.settings, self.stored.clone(), false);
     }
 }
 
@@ -246,7 +246,7 @@ fn copy_through_faults(seed: u64, mix: Mix) {
     let (offsets, values): (Vec<i64>, Vec<String>) = run.target.values.into_iter().unzip();
     assert_eq!(values, expected, "seed {seed}");
     for (source, target) in (0..).zip(offsets) {
-        let translated = run.lane.map().locate(Upstream::offset(source));
+        let translated = run.replicator.map().locate(Upstream::offset(source));
         assert_eq!(
             translated,
             Located::Known(Translation::Exact(Downstream::offset(target))),
@@ -302,7 +302,7 @@ fn each_record_arrives_at_least_once_and_repetitions_are_counted() {
         assert!(repetitions <= run.repeated, "seed {seed}: {repetitions} of {}", run.repeated);
         let values: BTreeMap<i64, String> = run.target.values.into_iter().collect();
         for source in 0..200_i64 {
-            match run.lane.map().locate(Upstream::offset(source)) {
+            match run.replicator.map().locate(Upstream::offset(source)) {
                 Located::Known(Translation::Exact(target)) => {
                     assert_eq!(values.get(&target.value()), Some(&source.to_string()), "seed {seed}");
                 }
