@@ -14,7 +14,7 @@ pub(super) struct PartedError {
 /// The patterns of a list, each of which means alone what it means there.
 pub(super) fn patterns(list: &str) -> Result<Vec<String>, PartedError> {
     let mut patterns: Vec<String> = Vec::new();
-    let mut place = Place::default();
+    let mut place = ParserState::default();
     for part in list.split(',').map(str::trim).filter(|part| !part.is_empty()) {
         match patterns.last_mut().filter(|_| place.is_inside()) {
             Some(open) => {
@@ -30,7 +30,7 @@ pub(super) fn patterns(list: &str) -> Result<Vec<String>, PartedError> {
 
 /// What is open between two characters of a pattern.
 #[derive(Default)]
-struct Place {
+struct ParserState {
     flags: Flags,
     /// The flags that count again behind each group that is open.
     groups: Vec<Flags>,
@@ -64,7 +64,7 @@ impl Flags {
     }
 }
 
-impl Place {
+impl ParserState {
     fn is_inside(&self) -> bool {
         self.is_quoted || self.classes > 0 || !self.groups.is_empty()
     }

@@ -23,7 +23,7 @@ const BEND: f64 = 44.0;
 /// Letters of an alias that fit.
 const ALIAS_LETTERS: usize = 11;
 
-type Place = (f64, f64);
+type Point = (f64, f64);
 
 pub(crate) fn map(clusters: &[Cluster<'_>], flows: &[Flow<'_>]) -> Markup {
     if clusters.is_empty() || clusters.len() > MOST_CLUSTERS || flows.len() > MOST_FLOWS {
@@ -50,7 +50,7 @@ pub(crate) fn map(clusters: &[Cluster<'_>], flows: &[Flow<'_>]) -> Markup {
 }
 
 /// Two are beside each other, more stand in a circle.
-fn place_of(index: usize, count: usize, height: f64) -> Place {
+fn place_of(index: usize, count: usize, height: f64) -> Point {
     let radius = (WIDTH / 2.0 - NODE_WIDTH / 2.0 - 4.0, height / 2.0 - NODE_HEIGHT / 2.0 - 14.0);
     // With three and more the first stands on top.
     let turn = if count < 3 { PI } else { -PI / 2.0 };
@@ -58,7 +58,7 @@ fn place_of(index: usize, count: usize, height: f64) -> Place {
     (WIDTH / 2.0 + radius.0 * angle.cos(), height / 2.0 + radius.1 * angle.sin())
 }
 
-fn node(cluster: &Cluster<'_>, (x, y): Place) -> Markup {
+fn node(cluster: &Cluster<'_>, (x, y): Point) -> Markup {
     let (class, state) = match cluster.is_reached {
         Some(true) => ("node", "reached"),
         Some(false) => ("node bad", "unreachable"),
@@ -77,7 +77,7 @@ fn node(cluster: &Cluster<'_>, (x, y): Place) -> Markup {
     }
 }
 
-fn edge(flow: &Flow<'_>, from: Place, to: Place, has_label: bool) -> Markup {
+fn edge(flow: &Flow<'_>, from: Point, to: Point, has_label: bool) -> Markup {
     let (across, down) = (to.0 - from.0, to.1 - from.1);
     let length = across.hypot(down).max(1.0);
     // To the left of the way.
@@ -123,7 +123,7 @@ mod tests {
     #[test]
     fn clusters_do_not_cover_each_other() {
         for count in 2..=6 {
-            let places: Vec<Place> = (0..count).map(|index| place_of(index, count, 300.0)).collect();
+            let places: Vec<Point> = (0..count).map(|index| place_of(index, count, 300.0)).collect();
             for (index, one) in places.iter().enumerate() {
                 assert!(one.0 >= NODE_WIDTH / 2.0 && one.0 <= WIDTH - NODE_WIDTH / 2.0, "{places:?}");
                 for other in &places[index + 1..] {

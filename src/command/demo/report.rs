@@ -31,12 +31,12 @@ pub(super) struct Report {
 pub(super) struct Summary {
     at_east: i64,
     at_west: i64,
-    group: Vec<Place>,
+    group: Vec<GroupOffsets>,
     group_state: String,
 }
 
 /// A group's place on both sides.
-struct Place {
+struct GroupOffsets {
     partition: i64,
     east: i64,
     west: Option<i64>,
@@ -102,10 +102,10 @@ impl Report {
         self.group["group"]["state"].as_str().unwrap_or("unknown")
     }
 
-    fn places(&self) -> Vec<Place> {
+    fn places(&self) -> Vec<GroupOffsets> {
         let partitions = self.group["partitions"].as_array().into_iter().flatten();
         let of_topic = partitions.filter(|place| place["topic"] == TOPIC);
-        let place = |place: &Value| Place {
+        let place = |place: &Value| GroupOffsets {
             partition: place["partition"].as_i64().unwrap_or(-1),
             east: place["source_offset"].as_i64().unwrap_or(0),
             west: place["target_offset"].as_i64(),

@@ -5,13 +5,13 @@ use std::fmt;
 
 use crate::digest::Entry;
 
-pub(crate) fn first_difference(source: &[Entry], target: &[Entry]) -> Option<Place> {
+pub(crate) fn first_difference(source: &[Entry], target: &[Entry]) -> Option<Location> {
     let same = source.iter().zip(target).take_while(|(ours, theirs)| ours.hash == theirs.hash).count();
     if same == source.len() && same == target.len() {
         return None;
     }
     let (wanted, found) = (source.get(same), target.get(same));
-    Some(Place {
+    Some(Location {
         partition: 0,
         index: same,
         source_offset: wanted.map(|entry| entry.offset),
@@ -24,7 +24,7 @@ pub(crate) fn first_difference(source: &[Entry], target: &[Entry]) -> Option<Pla
 
 /// Where two topics part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct Location {
     /// In this partition.
     pub partition: i32,
     /// After this many equal records.
@@ -45,7 +45,7 @@ pub struct Difference {
     /// Name, records and partitions of the target.
     pub target: (String, usize, usize),
     /// The first place, in records from a partition's start.
-    pub place: Option<Place>,
+    pub place: Option<Location>,
     /// All of it, without regard to order.
     pub tally: Tally,
 }

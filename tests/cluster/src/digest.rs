@@ -6,7 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use anyhow::Result;
 use rdkafka::message::{BorrowedMessage, Headers, Message};
 
-use crate::difference::{Difference, Place, Tally, first_difference};
+use crate::difference::{Difference, Location, Tally, first_difference};
 use crate::kafka::Kafka;
 use crate::reader;
 
@@ -73,7 +73,7 @@ impl Contents {
         let same_partitions = self.partitions.keys().eq(target.partitions.keys());
         let places = self.partitions.iter().filter_map(|(partition, source)| {
             let copied = target.partitions.get(partition).map_or(&[][..], Vec::as_slice);
-            first_difference(source, copied).map(|place| Place { partition: *partition, ..place })
+            first_difference(source, copied).map(|place| Location { partition: *partition, ..place })
         });
         let place = places.min_by_key(|place| place.index);
         if same_partitions && place.is_none() {

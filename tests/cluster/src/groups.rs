@@ -15,7 +15,7 @@ use crate::{topic, wait};
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A topic and a partition of it.
-pub type Place = (String, i32);
+pub type TopicPartition = (String, i32);
 
 /// A consumer of a group that is no member of it.
 pub fn outsider(kafka: &Kafka, group: &str) -> Result<BaseConsumer> {
@@ -36,7 +36,11 @@ pub fn commit(kafka: &Kafka, group: &str, offsets: &[(&str, i32, i64)]) -> Resul
 }
 
 /// What a group committed for these places; nothing for the others.
-pub fn committed(kafka: &Kafka, group: &str, places: &[(&str, i32)]) -> Result<BTreeMap<Place, i64>> {
+pub fn committed(
+    kafka: &Kafka,
+    group: &str,
+    places: &[(&str, i32)],
+) -> Result<BTreeMap<TopicPartition, i64>> {
     let mut list = TopicPartitionList::new();
     for (topic, partition) in places {
         list.add_partition(topic, *partition);

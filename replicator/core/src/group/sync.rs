@@ -150,12 +150,12 @@ impl GroupOutcome {
 }
 
 /// Decides what of a group is committed. `wanted` has its places by topic of the target, then partition.
-pub fn sync_group<'a, Places>(
-    wanted: impl Iterator<Item = (&'a str, Places)>,
+pub fn sync_group<'a, Partitions>(
+    wanted: impl Iterator<Item = (&'a str, Partitions)>,
     target: &TargetGroup,
 ) -> GroupOutcome
 where
-    Places: Iterator<Item = (i32, Translated)>,
+    Partitions: Iterator<Item = (i32, Translated)>,
 {
     let (mut partitions, mut counts) = (ByPartition::new(), Counts::default());
     for (topic, places) in wanted {

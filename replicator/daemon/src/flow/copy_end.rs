@@ -121,7 +121,7 @@ pub(super) struct Search {
 
 /// A place at the source from which on the copy's end is looked for.
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct SearchStart {
     read_from: i64,
     /// The copy does not end before it.
     counts_from: i64,
@@ -152,10 +152,10 @@ async fn places(
     source: &PartitionReader,
     remote: &RemoteLog,
     known: Option<i64>,
-) -> Result<Vec<Place>, PartitionError> {
+) -> Result<Vec<SearchStart>, PartitionError> {
     let begin = source.offset(ListOffsetsAt::Earliest).await?;
-    let behind = |known: i64| Place { read_from: begin.max(known - BEFORE), counts_from: known };
-    let at = |offset: i64| Place { read_from: offset, counts_from: offset };
+    let behind = |known: i64| SearchStart { read_from: begin.max(known - BEFORE), counts_from: known };
+    let at = |offset: i64| SearchStart { read_from: offset, counts_from: offset };
     let by_time = remote.first_of(source, &remote.tail).await?.filter(|_| !remote.has_other_times);
     let begin = (known.is_none() || remote.has_other_times).then_some(begin);
     Ok(known.map(behind).into_iter().chain(by_time.map(at)).chain(begin.map(at)).collect())
@@ -164,7 +164,7 @@ async fn places(
 async fn look_through(
     source: &PartitionReader,
     remote: &RemoteLog,
-    place: Place,
+    place: SearchStart,
     most_records: u64,
     aligner: &mut Aligner,
 ) -> Result<(), PartitionError> {

@@ -98,7 +98,7 @@ struct Both {
 }
 
 /// An offset to translate, with the group that stands there.
-struct Place {
+struct AskedOffset {
     group: Option<String>,
     /// The topic at the side that is asked about.
     topic: String,
@@ -130,7 +130,7 @@ async fn translate_offsets(
         Way::ToSource => Direction::ToSource,
     };
     let places = match (asked.offsets, asked.groups, asked.all_groups, asked.time) {
-        (Some(offsets), None, false, None) => Ok(offsets.into_iter().map(Place::from).collect()),
+        (Some(offsets), None, false, None) => Ok(offsets.into_iter().map(AskedOffset::from).collect()),
         (None, Some(groups), false, None) => of_groups((&id, handle), direction, Groups::Named(groups)).await,
         (None, None, true, None) => of_groups((&id, handle), direction, Groups::All).await,
         (None, None, false, Some(time)) => {
@@ -165,7 +165,7 @@ async fn translate_offsets(
     Ok(Json(Offsets { offsets: rows.collect() }))
 }
 
-impl From<At> for Place {
+impl From<At> for AskedOffset {
     fn from(at: At) -> Self {
         Self { group: None, topic: at.topic, partition: at.partition, offset: at.offset }
     }
@@ -210,7 +210,7 @@ async fn of_groups(
     (flow, handle): (&str, &FlowHandle),
     direction: Direction,
     groups: Groups,
-) -> Result<Vec<Place>, Problem> {
+) -> Result<Vec<AskedOffset>, Problem> {
     let side = match direction {
         Direction::ToTarget => Side::Source,
         Direction::ToSource => Side::Target,
@@ -224,7 +224,7 @@ async fn of_groups(
         return Err(no_group(&unknown, side));
     }
     let places = found.into_iter().flat_map(|GroupOffsets { group, offsets }| {
-        offsets.into_iter().map(move |at| Place {
+        offsets.into_iter().map(move |at| AskedOffset {
             group: Some(group.clone()),
             topic: at.topic,
             partition: at.partition,
@@ -250,7 +250,7 @@ async fn of_time(
     direction: Direction,
     names: &Names,
     time: &AtTime,
-) -> Result<Vec<Place>, AskError> {
+) -> Result<Vec<AskedOffset>, AskError> {
     let cluster = match direction {
         Direction::ToTarget => &handle.source,
         Direction::ToSource => &handle.target,
@@ -272,12 +272,12 @@ async fn of_time(
             offset => first_since(&reader, offset, time.timestamp_ms).await?,
         };
         match found {
-            Some(offset) => places.push(Place { group: None, topic, partition, offset }),
+            Some(offset) => places.push(AskedOffset { group: None, topic, partition, offset }),
             None => behind_end.push((topic, partition)),
         }
     }
     let ends = list(cluster, &behind_end, ListOffsetsAt::Latest).await?;
-    places.extend(ends.into_iter().map(|((topic, partition), offset)| Place {
+    places.extend(ends.into_iter().map(|((topic, partition), offset)| AskedOffset {
         group: None,
         topic,
         partition,
@@ -329,7 +329,12 @@ async fn list(
     offsets.collect()
 }
 
-fn both(direction: Direction, place: &Place, known: Option<&(String, String)>, answer: Translated) -> Both {
+fn both(
+    direction: Direction,
+    place: &AskedOffset,
+    known: Option<&(String, String)>,
+    answer: Translated,
+) -> Both {
     let (asked, found) = (Some(place.offset), answer.offset());
     let (source_offset, target_offset) = match direction {
         Direction::ToTarget => (asked, found),

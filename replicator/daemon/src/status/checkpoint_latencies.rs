@@ -10,11 +10,11 @@ use super::samples::{Sampled, Samples};
 use crate::clock::unix_ms;
 
 /// Group, remote topic and partition.
-type Place = (String, String, i32);
+type GroupPartition = (String, String, i32);
 
 /// Milliseconds by place; nothing where these metrics are off.
 #[derive(Debug)]
-pub(crate) struct CheckpointLatencies(Option<Mutex<BTreeMap<Place, Samples>>>);
+pub(crate) struct CheckpointLatencies(Option<Mutex<BTreeMap<GroupPartition, Samples>>>);
 
 impl CheckpointLatencies {
     pub(super) fn new(is_sampled: bool) -> Self {
@@ -35,7 +35,7 @@ impl CheckpointLatencies {
     }
 
     /// Of checkpoints written lately.
-    pub(crate) fn sampled(&self, now_ms: i64) -> Vec<(Place, Sampled)> {
+    pub(crate) fn sampled(&self, now_ms: i64) -> Vec<(GroupPartition, Sampled)> {
         let Some(places) = &self.0 else { return Vec::new() };
         let places = places.lock().unwrap_or_else(PoisonError::into_inner);
         let sampled =

@@ -35,7 +35,7 @@ pub enum Need {
     /// The same of the target.
     Target,
     /// A place where both sides belong together, as they do not agree for long: see `realign` and `go_on`.
-    Place,
+    MatchingOffsets,
     /// All was compared.
     Nothing,
 }
@@ -188,7 +188,7 @@ impl Comparison {
             if !self.source.ahead.is_empty() || !self.target.ahead.is_empty() {
                 match self.compare_seen()? {
                     None => continue,
-                    Some(Need::Place) => {
+                    Some(Need::MatchingOffsets) => {
                         self.window = Some(FIRST_WINDOW);
                         return Ok(None);
                     }
@@ -252,7 +252,7 @@ impl Comparison {
         }
     }
 
-    /// Compares records of which some were looked at ahead. `Place` says that they differ.
+    /// Compares records of which some were looked at ahead. `MatchingOffsets` says that they differ.
     fn compare_seen(&mut self) -> Result<Option<Need>, BatchError> {
         let found = (self.source.look_ahead(1, self.times)?, self.target.look_ahead(1, self.times)?);
         if !found.0 {
@@ -269,7 +269,7 @@ impl Comparison {
                 self.tally.add(At::Both, self.source.batch_time, 1, mark);
                 Ok(None)
             }
-            _ => Ok(Some(Need::Place)),
+            _ => Ok(Some(Need::MatchingOffsets)),
         }
     }
 }

@@ -60,7 +60,7 @@ fn compare_with(
                 Some(batch) => comparison.give(End::Target, batch),
                 None => comparison.complete(End::Target),
             },
-            Need::Place => {
+            Need::MatchingOffsets => {
                 places += 1;
                 match place(comparison.next()) {
                     Some((source, target)) => comparison.realign(source, target, true),

@@ -150,7 +150,7 @@ fn compared(journals: &[&Journal], contents: Vec<Content>) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use super::super::journal::Place;
+    use super::super::journal::ClusterOffset;
     use super::super::number::Processed;
     use super::*;
 
@@ -166,7 +166,7 @@ mod tests {
 
     fn journals(acknowledged: &[i64], processed: &[i64]) -> [Journal; 2] {
         let topics = vec!["orders".to_owned()];
-        let place = |_| Place { cluster: "id".to_owned(), offset: 0 };
+        let place = |_| ClusterOffset { cluster: "id".to_owned(), offset: 0 };
         let producer = Journal {
             topics: topics.clone(),
             acknowledged: acknowledged.iter().map(|sequence| (number(*sequence), place(sequence))).collect(),

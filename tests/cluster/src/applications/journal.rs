@@ -8,7 +8,7 @@ use super::number::{Number, Processed};
 
 /// Where a record was acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct ClusterOffset {
     /// The cluster's id; `Kafka::cluster_id` tells it.
     pub cluster: String,
     pub offset: i64,
@@ -36,7 +36,7 @@ pub struct Journal {
     pub topics: Vec<String>,
     /// All records that a producer made; it retries until they are acknowledged.
     pub sent: BTreeSet<Number>,
-    pub acknowledged: BTreeMap<Number, Place>,
+    pub acknowledged: BTreeMap<Number, ClusterOffset>,
     /// In the order of processing.
     pub processed: Vec<Processed>,
     pub moves: Vec<Move>,
@@ -57,7 +57,7 @@ impl Journal {
             }
             Event::Acknowledged { cluster, offset, number } => {
                 self.succeeded(&cluster);
-                self.acknowledged.insert(number, Place { cluster, offset });
+                self.acknowledged.insert(number, ClusterOffset { cluster, offset });
             }
             Event::Processed(processed) => {
                 self.succeeded(&processed.cluster);

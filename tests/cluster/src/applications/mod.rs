@@ -17,7 +17,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 
 pub use self::comparison::{Outcome, compare};
 use self::event::Event;
-pub use self::journal::{Journal, Move, Place};
+pub use self::journal::{ClusterOffset, Journal, Move};
 pub use self::number::{Number, Processed};
 use crate::wait::{self, Attempt};
 

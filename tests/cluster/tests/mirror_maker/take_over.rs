@@ -44,7 +44,7 @@ pub(crate) enum End {
 }
 
 /// What each group has committed of each partition.
-type Places = BTreeMap<String, Vec<Option<i64>>>;
+type GroupOffsets = BTreeMap<String, Vec<Option<i64>>>;
 
 pub(crate) fn group_count() -> u64 {
     settings::number("STRAIT_GROUPS", 4)
@@ -204,7 +204,7 @@ groups = [\"{}-.*\"]",
         }
     }
 
-    fn committed(&self) -> anyhow::Result<Places> {
+    fn committed(&self) -> anyhow::Result<GroupOffsets> {
         let places: Vec<(&str, i32)> =
             (0..PARTITIONS).map(|partition| (self.remote.as_str(), partition)).collect();
         self.groups()
@@ -216,7 +216,7 @@ groups = [\"{}-.*\"]",
             .collect()
     }
 
-    fn assert_not_back(&self, before: &Places) {
+    fn assert_not_back(&self, before: &GroupOffsets) {
         let now = self.committed().expect("read");
         for (group, places) in before {
             let is_back = places.iter().zip(&now[group]).any(|(before, now)| now < before);
@@ -238,7 +238,7 @@ groups = [\"{}-.*\"]",
                 .collect();
             groups::commit(&self.bridge.east, &group, &places).expect("committed");
         }
-        let expected: Places = (0..)
+        let expected: GroupOffsets = (0..)
             .zip(self.groups())
             .map(|(number, group)| {
                 let place = |partition| {

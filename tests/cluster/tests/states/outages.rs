@@ -90,14 +90,14 @@ impl Case {
 }
 
 /// Two brokers, and a flow for each outage of each side.
-struct Place {
+struct Setup {
     // Fields end in this order.
     strait: Strait,
     cases: Vec<Case>,
     ends: [Kafka; 2],
 }
 
-impl Place {
+impl Setup {
     fn start(folder: &Path) -> Result<Self> {
         let password = folder.join("password");
         fs::write(&password, PASSWORD)?;
@@ -200,7 +200,7 @@ fn shown(flow: &Value) -> String {
 #[test]
 fn outages_are_shown_and_pass() {
     let Some(world) = World::enter("outages_are_shown_and_pass") else { return };
-    let mut place = Place::start(world.folder()).expect("two brokers and Strait");
+    let mut place = Setup::start(world.folder()).expect("two brokers and Strait");
     place.fill(0..100);
     place.wait_level();
 
@@ -226,7 +226,7 @@ fn outages_are_shown_and_pass() {
 }
 
 /// Whatever does not answer, and with transactions open.
-fn stops_at_once(place: &mut Place) {
+fn stops_at_once(place: &mut Setup) {
     place.fill(120..5_000);
     place.cases.iter().for_each(Case::begin);
     place.fill(5_000..5_010);
@@ -240,7 +240,7 @@ fn stops_at_once(place: &mut Place) {
 }
 
 /// Half of the flows are paused, the others can't start since their targets are dead.
-fn lag_is_known_where_nothing_is_copied(place: &mut Place) {
+fn lag_is_known_where_nothing_is_copied(place: &mut Setup) {
     assert_eq!(place.strait.stop(STOPPED_WITHIN).expect("stopped in time"), Some(0), "exit code");
     let (paused, dead): (Vec<Case>, Vec<Case>) =
         std::mem::take(&mut place.cases).into_iter().partition(|case| case.side == SOURCE);

@@ -10,12 +10,12 @@ mod error;
 mod kept;
 // One side of a partition.
 mod log;
+// Offsets that belong together.
+mod matching_offsets;
 // How fast it is read.
 mod pace;
 // One partition.
 mod partition;
-// Offsets that belong together.
-mod places;
 // One verification.
 mod run;
 // Both clusters.

@@ -9,7 +9,7 @@ use strait_failover::verification::{
 use tokio::time::Instant;
 
 use super::log::{Log, LogError, Reading};
-use super::places::Places;
+use super::matching_offsets::MatchingOffsets;
 use super::work::{Logs, Opened, Work};
 use super::{VerifyError, compacted};
 use crate::flow::{CopiedPartition, Direction};
@@ -67,7 +67,7 @@ impl Work<'_> {
                 source.offset(ListOffsetsAt::Earliest).await?,
                 target.offset(ListOffsetsAt::Earliest).await?,
             );
-            let places = Places {
+            let matching = MatchingOffsets {
                 copy: &self.sides.copy,
                 copied,
                 source,
@@ -77,16 +77,16 @@ impl Work<'_> {
                 end: (end.source, end.target),
             };
             let mut start = range.start.max(begin.0);
-            let stop = if places.is_mapped(start) { range.end } else { range.end.min(copied.begin.source) };
+            let stop = if matching.is_mapped(start) { range.end } else { range.end.min(copied.begin.source) };
             if start >= stop {
                 at = stop;
                 continue;
             }
             let pair = match known.take().filter(|next| next.source == start && next.target >= begin.1) {
                 Some(next) => Some((next.source, next.target)),
-                None => places.begin_at(start).await?,
+                None => matching.begin_at(start).await?,
             };
-            let (Some(pair), Some(target_stop)) = (pair, places.end_at(stop).await?) else {
+            let (Some(pair), Some(target_stop)) = (pair, matching.end_at(stop).await?) else {
                 entry.reason =
                     format!("source offsets {start} to {stop} are left out: the target has no such records");
                 at = stop;
@@ -95,7 +95,7 @@ impl Work<'_> {
             start = pair.0;
             if start < stop {
                 let stops = (stop, target_stop.max(pair.1));
-                match self.compare_range(&places, (start, pair.1), stops, entry).await {
+                match self.compare_range(&matching, (start, pair.1), stops, entry).await {
                     Ok(()) => {}
                     // Retention was faster: what both sides still have is compared.
                     Err(LogError::Deleted { .. }) => {
@@ -139,23 +139,23 @@ impl Work<'_> {
 
     async fn compare_range(
         &self,
-        places: &Places<'_>,
+        matching: &MatchingOffsets<'_>,
         begin: (i64, i64),
         end: (i64, i64),
         entry: &mut PartitionVerification,
     ) -> Result<(), LogError> {
         let tally = std::mem::take(&mut entry.tally);
-        let mut comparison = Comparison::new(places.rules.clone(), begin.0..end.0, begin.1..end.1, tally);
-        let mut source = places.source.read(begin.0, end.0);
-        let mut target = places.target.read(begin.1, end.1);
+        let mut comparison = Comparison::new(matching.rules.clone(), begin.0..end.0, begin.1..end.1, tally);
+        let mut source = matching.source.read(begin.0, end.0);
+        let mut target = matching.target.read(begin.1, end.1);
         let mut shown_at = Instant::now();
         let compared = loop {
             let advanced =
-                comparison.advance().map_err(|error| places.source.wrong(comparison.next().0, error));
+                comparison.advance().map_err(|error| matching.source.wrong(comparison.next().0, error));
             let done = match advanced {
                 Ok(Need::Source) => self.give(&mut comparison, End::Source, &mut source).await,
                 Ok(Need::Target) => self.give(&mut comparison, End::Target, &mut target).await,
-                Ok(Need::Place) => go_on(&mut comparison, places).await,
+                Ok(Need::MatchingOffsets) => resume(&mut comparison, matching).await,
                 Ok(Need::Nothing) => break Ok(()),
                 Err(error) => Err(error),
             };
@@ -210,8 +210,8 @@ async fn all_lost(
 }
 
 /// Continues behind records that only one side has.
-async fn go_on(comparison: &mut Comparison, places: &Places<'_>) -> Result<(), LogError> {
-    match places.after(comparison.next()).await? {
+async fn resume(comparison: &mut Comparison, matching: &MatchingOffsets<'_>) -> Result<(), LogError> {
+    match matching.after(comparison.next()).await? {
         Some(place) => comparison.realign(place.source, place.target, place.are_doubled),
         None => comparison.go_on(),
     }

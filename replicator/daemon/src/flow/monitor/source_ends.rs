@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
-use strait_client::{Cluster, IsolationLevel, Metadata};
+use strait_client::{Cluster, IsolationLevel, Metadata, TopicPartition};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -16,10 +16,12 @@ use crate::configuration::Isolation;
 /// What ListOffsets takes for a time to give the end.
 const LATEST: i64 = -1;
 
-type Place = (String, i32);
-
 /// The ends of those partitions whose leaders told them.
-pub(super) async fn ask(cluster: &Cluster, asked: Vec<Place>, isolation: Isolation) -> Vec<(Place, i64)> {
+pub(super) async fn ask(
+    cluster: &Cluster,
+    asked: Vec<TopicPartition>,
+    isolation: Isolation,
+) -> Vec<(TopicPartition, i64)> {
     let known = cluster.metadata().await;
     let unknown: BTreeSet<String> = asked
         .iter()
@@ -60,7 +62,7 @@ async fn refreshed(cluster: &Cluster, topics: BTreeSet<String>) -> Option<std::s
     cluster.refresh(Some(&topics)).await.ok()
 }
 
-fn leader_of(metadata: &Metadata, (topic, partition): &Place) -> Option<i32> {
+fn leader_of(metadata: &Metadata, (topic, partition): &TopicPartition) -> Option<i32> {
     let partition = metadata.topics.get(topic)?.partitions.get(partition)?;
     Some(partition.leader).filter(|leader| *leader >= 0)
 }
@@ -84,7 +86,11 @@ fn build_request(topics: BTreeMap<String, Vec<i32>>, isolation: Isolation) -> Li
 }
 
 /// Topics whose leaders moved are to be asked about again.
-fn read_response(response: ListOffsetsResponse, ends: &mut Vec<(Place, i64)>, moved: &mut BTreeSet<String>) {
+fn read_response(
+    response: ListOffsetsResponse,
+    ends: &mut Vec<(TopicPartition, i64)>,
+    moved: &mut BTreeSet<String>,
+) {
     for topic in response.topics {
         for partition in topic.partitions {
             match ErrorCode(partition.error_code).is_ok() {

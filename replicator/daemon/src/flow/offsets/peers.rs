@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::chunk_topic::{ChunkTopic, StoredChunks};
-use super::question::{Answer, Asked, Direction, Place, answer};
+use super::question::{Answer, Asked, Direction, Location, answer};
 use crate::flow::assignment::PartitionName;
 use crate::flow::provenance::FlowClusters;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
@@ -184,7 +184,7 @@ impl PeerOffsets {
         &self,
         known: &mut Known,
         asked: &[Asked],
-        locate: impl Fn(&OffsetMap, i64) -> Place,
+        locate: impl Fn(&OffsetMap, i64) -> Location,
     ) -> Vec<Vec<Answer>> {
         let metadata = self.metadata(asked).await;
         let mut answers = Vec::with_capacity(asked.len());

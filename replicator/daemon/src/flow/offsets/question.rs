@@ -40,10 +40,10 @@ pub(in crate::flow) enum Answer {
 }
 
 /// Where a map says that an offset is on the other side.
-pub(in crate::flow) type Place = Located<i64>;
+pub(in crate::flow) type Location = Located<i64>;
 
 impl Direction {
-    pub(in crate::flow) fn locate(self, map: &OffsetMap, offset: i64) -> Place {
+    pub(in crate::flow) fn locate(self, map: &OffsetMap, offset: i64) -> Location {
         match self {
             Self::ToTarget => values(map.locate(Upstream::offset(offset)), Downstream::<Offset>::value),
             Self::ToSource => values(map.locate_back(Downstream::offset(offset)), Upstream::<Offset>::value),
@@ -58,7 +58,7 @@ impl Direction {
     }
 }
 
-fn values<T>(located: Located<T>, value: impl Fn(T) -> i64) -> Place {
+fn values<T>(located: Located<T>, value: impl Fn(T) -> i64) -> Location {
     match located {
         Located::Known(Translation::Exact(offset)) => Located::Known(Translation::Exact(value(offset))),
         Located::Known(Translation::NotYetReplicated(end)) => {
@@ -71,7 +71,7 @@ fn values<T>(located: Located<T>, value: impl Fn(T) -> i64) -> Place {
 
 /// The answer of a map; a chunk is looked for with `find` where it is not stored yet.
 pub(in crate::flow) fn answer(
-    located: Place,
+    located: Location,
     source_topic_id: Uuid,
     find: impl FnOnce(ChunkPlace) -> Option<Bytes>,
 ) -> Answer {

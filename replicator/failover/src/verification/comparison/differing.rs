@@ -43,7 +43,7 @@ impl Comparison {
                     self.window = None;
                 }
                 None if window < MOST_AHEAD => self.window = Some(window * WIDER),
-                None => return Ok(Some(Need::Place)),
+                None => return Ok(Some(Need::MatchingOffsets)),
             },
         }
         Ok(None)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
-use strait_client::{Connection, ConnectionError, UnsupportedApiError};
+use strait_client::{Connection, ConnectionError, TopicPartition, UnsupportedApiError};
 use strait_replicator_core::copy::{Identities, Origin, Sequence, Sequences, TargetEnd, WrittenBatch};
 use strait_wire::batch::{BatchError, Entry, closed_batches};
 use strait_wire::error_code::ErrorCode;
@@ -65,8 +65,6 @@ pub(in crate::flow) struct EndReader {
     pub(in crate::flow) identities: Identities,
 }
 
-type Place = (String, i32);
-
 /// What a search of the log found of ours.
 #[derive(Default)]
 struct Found {
@@ -93,8 +91,8 @@ impl EndReader {
     async fn tail(
         &self,
         asked: &EndRequest,
-        ends: &HashMap<Place, Result<i64, ErrorCode>>,
-        producers: &HashMap<Place, Result<Vec<ProducerState>, ErrorCode>>,
+        ends: &HashMap<TopicPartition, Result<i64, ErrorCode>>,
+        producers: &HashMap<TopicPartition, Result<Vec<ProducerState>, ErrorCode>>,
     ) -> Result<TargetEnd, EndError> {
         let place = (asked.target.topic.clone(), asked.partition);
         let refused = |code| EndError::Refused { topic: place.0.clone(), partition: place.1, code };
@@ -129,7 +127,7 @@ impl EndReader {
     async fn log_ends(
         &self,
         asked: &[EndRequest],
-    ) -> Result<HashMap<Place, Result<i64, ErrorCode>>, EndError> {
+    ) -> Result<HashMap<TopicPartition, Result<i64, ErrorCode>>, EndError> {
         let mut topics: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
         for one in asked {
             topics.entry(&one.target.topic).or_default().push(ListOffsetsPartition {
@@ -159,7 +157,7 @@ impl EndReader {
     async fn producers(
         &self,
         asked: &[EndRequest],
-    ) -> Result<HashMap<Place, Result<Vec<ProducerState>, ErrorCode>>, EndError> {
+    ) -> Result<HashMap<TopicPartition, Result<Vec<ProducerState>, ErrorCode>>, EndError> {
         let has_producers = self.identities.producer_ids().next().is_some();
         if !has_producers || self.connection.version_of::<DescribeProducersRequest>().is_err() {
             return Ok(HashMap::new());

@@ -16,7 +16,7 @@ const MOST_RECORDS: usize = 300_000;
 const BEFORE: i64 = 1_000;
 
 /// A partition at both sides.
-pub(super) struct Places<'a> {
+pub(super) struct MatchingOffsets<'a> {
     pub(super) copy: &'a StoredCopy,
     pub(super) copied: &'a CopiedPartition,
     pub(super) source: &'a Log,
@@ -30,14 +30,14 @@ pub(super) struct Places<'a> {
 
 /// Where both sides go on.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
+pub(super) struct OffsetPair {
     pub(super) source: i64,
     pub(super) target: i64,
     /// Records before it that only the target has there are in the source, at another place.
     pub(super) are_doubled: bool,
 }
 
-impl Places<'_> {
+impl MatchingOffsets<'_> {
     /// Whether the offset map has an offset of the source.
     pub(super) fn is_mapped(&self, source: i64) -> bool {
         source >= self.copied.begin.source
@@ -72,24 +72,24 @@ impl Places<'_> {
     }
 
     /// Where both sides go on alike that do not agree for long at these offsets.
-    pub(super) async fn after(&self, (source, target): (i64, i64)) -> Result<Option<Place>, LogError> {
+    pub(super) async fn after(&self, (source, target): (i64, i64)) -> Result<Option<OffsetPair>, LogError> {
         if self.is_mapped(source) {
             if let Some(later) = self.to_target(source).await.filter(|later| *later > target) {
                 let are_doubled = self.has_before(source, target).await?;
-                return Ok(Some(Place { source, target: later, are_doubled }));
+                return Ok(Some(OffsetPair { source, target: later, are_doubled }));
             }
             let later = self.to_source(target).await.filter(|later| *later > source);
-            return Ok(later.map(|later| Place { source: later, target, are_doubled: false }));
+            return Ok(later.map(|later| OffsetPair { source: later, target, are_doubled: false }));
         }
         let (ours, theirs) = (source..self.copied.begin.source, target..self.copied.begin.target);
         if let Some((source, target)) =
             self.find(self.source, ours.clone(), self.target, theirs.clone()).await?
         {
             let are_doubled = self.has_before(source, theirs.start).await?;
-            return Ok(Some(Place { source, target, are_doubled }));
+            return Ok(Some(OffsetPair { source, target, are_doubled }));
         }
         let found = self.find(self.target, theirs, self.source, ours).await?;
-        Ok(found.map(|(target, source)| Place { source, target, are_doubled: false }))
+        Ok(found.map(|(target, source)| OffsetPair { source, target, are_doubled: false }))
     }
 
     async fn to_target(&self, source: i64) -> Option<i64> {

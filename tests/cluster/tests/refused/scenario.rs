@@ -38,14 +38,14 @@ pub(crate) const OVERSIZE: Kind =
 pub(crate) const KEYLESS: Kind =
     Kind { name: "keyless", settings: &["cleanup.policy=compact"], key: None, value_bytes: 10 };
 
-pub(crate) struct Place<'a> {
+pub(crate) struct Scenario<'a> {
     bridge: &'a Bridge,
     kind: Kind,
     topic: String,
     remote: String,
 }
 
-impl<'a> Place<'a> {
+impl<'a> Scenario<'a> {
     pub(crate) fn make(bridge: &'a Bridge, kind: Kind, policy: &str) -> Self {
         let topic = format!("{}-{policy}", kind.name).replace('_', "-");
         let place = Self { bridge, kind, remote: format!("east.{topic}"), topic };
