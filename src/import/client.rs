@@ -18,7 +18,7 @@ use super::settings::{Reader, Setting, Settings};
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// What is about the connection and not about records.
 const CONNECTION: [&str; 6] = ["bootstrap.servers", "security.", "sasl.", "ssl.", "config.providers", "pem."];
-/// Beginnings of keys that Java's clients do not have by themselves.
+/// Beginnings of keys that Java's clients do not have on their own.
 const BESIDES: [&str; 2] = ["config.providers", "pem."];
 
 /// A client as a file describes it.

@@ -1,5 +1,5 @@
 //! Memory that reads of files fill again and again: a new buffer for each would have to be cleared first, and taken from
-//! the system anew.
+//! the system again.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -173,7 +173,7 @@ pub(crate) fn of_flow(flow: &str, limit: Option<&str>) -> Vec<Action> {
             "The flow neither reads nor writes until it is resumed. Its lag grows meanwhile.",
         ),
         told("resume", "Resume", "The flow copies from where it stopped."),
-        told("restart", "Restart", "The flow connects anew and resumes exactly where it stopped."),
+        told("restart", "Restart", "The flow reconnects and resumes exactly where it stopped."),
         Action {
             id: "limit",
             verb: "Limit rate",

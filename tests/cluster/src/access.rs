@@ -1,4 +1,4 @@
-//! A broker with names and access rules: its properties, and what may be done by whom.
+//! A broker with names and ACLs: its properties, and what may be done by whom.
 
 use std::fs;
 
@@ -11,7 +11,7 @@ const PASSWORD: &str = "harness-password";
 /// User name and password of applications that are not allowed more than others.
 pub const APPLICATION: (&str, &str) = ("application", "application-password");
 
-/// Properties of a broker with a listener for names, an open one, and Kafka's own access rules.
+/// Properties of a broker with a listener for names, an open one, and Kafka's own authorizer.
 pub(crate) fn properties(open_port: u16, controller_port: u16, secured_port: Option<u16>) -> Vec<String> {
     let (open, named) = (
         format!("PLAINTEXT://127.0.0.1:{open_port}"),

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use crate::world::repository;
 
-/// Whether the files are to be written anew.
+/// Whether the files are to be written again.
 pub fn is_recording() -> bool {
     std::env::var_os("STRAIT_RECORD").is_some()
 }

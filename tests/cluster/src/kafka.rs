@@ -121,7 +121,7 @@ impl Kafka {
         Ok(broker)
     }
 
-    /// Starts a KRaft cluster with access rules. The harness is a super user; who gives no name is `User:ANONYMOUS`.
+    /// Starts a KRaft cluster with ACLs. The harness is a super user; who gives no name is `User:ANONYMOUS`.
     pub fn start_secured(release: Release) -> Result<Self> {
         Self::start_secured_with(release, &[])
     }

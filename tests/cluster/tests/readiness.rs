@@ -34,7 +34,7 @@ const TOPICS: [&str; 4] = ["orders", "narrow", "gone", "held"];
 /// Never done in this test until their faults.
 const REHEARSED: [&str; 2] = ["verification", "drill"];
 
-/// `east` has access rules, and `skewed` a wrong clock. `named` is `east` with a login.
+/// `east` has ACLs, and `skewed` a wrong clock. `named` is `east` with a login.
 struct Clusters {
     east: Kafka,
     west: Kafka,

@@ -103,7 +103,7 @@ impl ConsumerGroupRecord {
     }
 
     /// What must be written again, encoded for a cluster, when a single node joins one. A member gets a state from which a
-    /// coordinator of either numbering assigns anew; one that was revoking partitions has to rejoin.
+    /// coordinator of either numbering assigns again; one that was revoking partitions has to rejoin.
     pub fn exported(mut self) -> Option<Self> {
         const UNRELEASED_PARTITIONS: i8 = 3;
         match &mut self.change {

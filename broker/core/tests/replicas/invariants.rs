@@ -30,7 +30,7 @@ macro_rules! ensure {
 }
 pub(crate) use ensure;
 
-/// The batches that were below a high watermark, so that consumers could read them. Each unclean election begins anew.
+/// The batches that were below a high watermark, so that consumers could read them. Each unclean election starts over.
 #[derive(Default)]
 pub(crate) struct History {
     /// By the number of unclean elections before, and by offset.

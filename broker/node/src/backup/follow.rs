@@ -102,7 +102,7 @@ pub(super) fn begin_generation(
     Ok(writer)
 }
 
-/// Another cluster, or controllers that were formatted anew, must not push the good generations out. Nor may a
+/// Another cluster, or controllers that were reformatted, must not push the good generations out. Nor may a
 /// forgotten passphrase put secrets beside encrypted ones.
 fn check_continues(backup: &Backup, cluster_id: &str, image: &ClusterImage) -> Result<(), BackupError> {
     let path = backup.path.clone();

@@ -73,7 +73,7 @@ pub enum ObserverError {
     #[error("the controller {address} belongs to another cluster")]
     OtherCluster { address: String },
     #[error(
-        "the controllers no longer have the metadata that they had committed up to offset {offset}: they were formatted anew or restored from a backup"
+        "the controllers no longer have the metadata that they had committed up to offset {offset}: they were reformatted or restored from a backup"
     )]
     Diverged { offset: i64 },
 }

@@ -1,5 +1,5 @@
-//! The shards of a coordinator, one for each partition of its topic. While the broker runs the topic may be deleted, made
-//! anew or get partitions, and one of its partitions may be opened again or get another leader: the shards follow.
+//! The shards of a coordinator, one for each partition of its topic. While the broker runs the topic may be deleted,
+//! recreated or get partitions, and one of its partitions may be opened again or get another leader: the shards follow.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};

@@ -21,7 +21,7 @@ use moving::Moving;
 
 /// Rounds before, which are not measured: a broker's first answers are slow.
 const WARM_UP_ROUNDS: u32 = 3;
-/// New records of each partition before groups move: MirrorMaker 2 tells anew where an offset lies after each 100.
+/// New records of each partition before groups move: MirrorMaker 2 tells again where an offset lies after each 100.
 const STEP: i64 = 200;
 /// What was copied is known to be copied after this time: MirrorMaker 2 reads back what it writes of it.
 const SETTLE: Duration = Duration::from_secs(2);

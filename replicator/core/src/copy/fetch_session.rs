@@ -99,7 +99,7 @@ impl FetchSession {
         }
     }
 
-    /// Begins anew with a full request: after a lost answer or a session error.
+    /// Starts over with a full request: after a lost answer or a session error.
     pub fn reset(&mut self) {
         (self.id, self.epoch) = (0, 0);
     }

@@ -11,7 +11,7 @@ pub struct RoughMap {
 const MOST_SYNCS: usize = 100_000;
 
 impl RoughMap {
-    /// The next sync. One that goes back begins anew, as for MirrorMaker 2.
+    /// The next sync. One that goes back starts over, as for MirrorMaker 2.
     pub fn push(&mut self, upstream: i64, downstream: i64) {
         match self.syncs.last() {
             Some((last, _)) if upstream < *last => self.syncs.clear(),

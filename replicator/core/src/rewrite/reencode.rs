@@ -123,7 +123,7 @@ pub(super) fn without_append_time(batch: &ClosedBatch) -> Result<ClosedBatch, Po
     })
 }
 
-/// Messages of format 0 or 1, checked and encoded anew.
+/// Messages of format 0 or 1, checked and re-encoded.
 pub(super) fn legacy(
     set: &LegacyMessageSet,
     rules: &RewriteRules,

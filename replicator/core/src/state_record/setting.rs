@@ -8,7 +8,7 @@ use super::codec::{Reader, Writer};
 pub struct Setting {
     /// As JSON.
     pub value: String,
-    /// Who changed it, as the access rules name them.
+    /// Who changed it, by the name of their token or certificate.
     pub changed_by: String,
     /// What they gave as the reason.
     pub reason: String,

@@ -446,7 +446,7 @@ async fn existing_partitions(
     Ok(asked.map_or_else(|| known.partitions.keys().copied().collect(), <[i32]>::to_vec))
 }
 
-/// The offsets at which partitions are to go on.
+/// The offsets at which partitions are to resume.
 async fn offsets(
     source: &Cluster,
     flow: &Flow,

@@ -218,7 +218,7 @@ impl Control {
         Some(made.clone())
     }
 
-    /// Connections to clusters that are reached in another way now are made anew.
+    /// Connections to clusters that are reached in another way now are reopened.
     fn forget_clusters(&self, known: &Known) {
         let clusters = &known.configuration.clusters;
         let mut kept = self.0.kept.lock().unwrap_or_else(PoisonError::into_inner);

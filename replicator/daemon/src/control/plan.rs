@@ -20,12 +20,12 @@ pub(crate) enum ChangeKind {
     Unchanged,
 }
 
-/// Whether the flow's topics go on while a change takes effect.
+/// Whether the flow's topics continue while a change takes effect.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Applied {
     AtOnce,
-    /// The flow starts anew.
+    /// The flow restarts.
     FlowRestart,
 }
 

@@ -1,4 +1,4 @@
-//! The configuration read again, while flows go on: what differs in the file is applied, and nothing else is touched.
+//! The configuration read again, while flows continue: what differs in the file is applied, and nothing else is touched.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
 use crate::configuration::{Configuration, Flow};
 
-/// Reads the configuration anew: from its file, or from a text that takes its place. The error is what is wrong with it.
+/// Reads the configuration again: from its file, or from a text that takes its place. The error is what is wrong with it.
 pub type Reload = Arc<dyn Fn(Option<String>) -> Result<Configuration, String> + Send + Sync>;
 
 /// A change, with the flow before and after it.
@@ -51,7 +51,7 @@ impl Control {
             }
             info!(changes = changes.len(), "configuration reloaded");
             let mut known = self.known();
-            // What the process began with stays until it starts anew.
+            // What the process began with stays until it restarts.
             let Configuration { data_dir, instance, worker_group, http, metrics, .. } =
                 known.configuration.clone();
             known.configuration =

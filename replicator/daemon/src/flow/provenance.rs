@@ -27,7 +27,7 @@ pub(super) enum Verdict {
 const ALLOCATED_BITS: u32 = 40;
 /// How many numbers may stand above them, so that JSON has the whole id.
 const ABOVE_ALLOCATED: u64 = (1 << 12) - 1;
-/// Verdicts kept, before all are asked for anew.
+/// Verdicts kept, before all are asked for again.
 const KNOWN_PRODUCERS: usize = 65_536;
 
 /// Verdicts by producer id of the source.

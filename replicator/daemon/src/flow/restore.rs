@@ -169,7 +169,7 @@ fn check(view: &StateView, state: &StateTopic, flow: &Flow, shard: &Shard) -> Re
     Ok(())
 }
 
-/// The map begins anew at the position then: what is before is not translated.
+/// The map restarts at the position then: what is before is not translated.
 fn say_unreadable_map(flow: &str, name: &PartitionName, map: &bytes::Bytes) {
     if !map.is_empty()
         && let Err(error) = OffsetMap::restore(map)

@@ -62,7 +62,7 @@ impl FlowSettings {
         }
     }
 
-    /// Whether a flow that runs on `self` must start anew to run on `other`.
+    /// Whether a flow that runs on `self` must restart to run on `other`.
     fn needs_restart(&self, other: &Self) -> bool {
         let changed = self.flow.changed_keys(&other.flow);
         self.flow.paused != other.flow.paused
@@ -82,7 +82,7 @@ pub(super) async fn known(settings: &mut watch::Receiver<FlowSettings>) -> Resul
     }
 }
 
-/// Completes when a flow that runs on `current` must start anew. Changes that it can take in are given to `take_in`.
+/// Completes when a flow that runs on `current` must restart. Changes that it can take in are given to `take_in`.
 pub(super) async fn outdated(
     settings: &mut watch::Receiver<FlowSettings>,
     mut current: FlowSettings,

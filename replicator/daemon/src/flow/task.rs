@@ -61,7 +61,7 @@ pub(crate) struct ShardContext {
     pub(crate) source: configuration::Cluster,
     pub(crate) target: configuration::Cluster,
     pub(crate) limits: Limits,
-    /// Another one for the same shard replaces it: it is started anew.
+    /// Another one for the same shard replaces it: it is restarted.
     pub(crate) epoch: u64,
     /// For all parts of the flow that run here.
     pub(crate) listings: Listings,

@@ -206,7 +206,7 @@ async fn abort(
 
 /// Says at which side clients are to work
 ///
-/// For bootstrap servers, DNS updates and applications that move by themselves.
+/// For bootstrap servers, DNS updates and applications that move automatically.
 #[utoipa::path(
     get, path = "/v1/flows/{flow}/active", tag = "failover",
     responses((status = 200, description = "The side and its addresses.", body = ActiveSide))

@@ -132,7 +132,7 @@ impl Operations {
         }
         known.begun += 1;
         let (number, started_at_ms) = (known.begun, unix_ms());
-        // With the time, since numbers begin anew with each start.
+        // With the time, since numbers start over with each start.
         let id = format!("{started_at_ms}-{number}");
         let (kind, state) = (kind.to_owned(), OperationState::Running);
         let operation =

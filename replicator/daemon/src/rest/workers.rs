@@ -54,7 +54,7 @@ enum WorkerState {
     Running,
     Draining,
     Drained,
-    /// The group divides its shards anew.
+    /// The group divides its shards again.
     Rebalancing,
 }
 

@@ -173,7 +173,7 @@ impl StateTopic {
         Ok(Leader { connection, topic_id: topic.id })
     }
 
-    /// Looks for the topic's leader anew, after it did not answer as one.
+    /// Looks for the topic's leader again, after it did not answer as one.
     async fn find_leader(&self) -> Result<(), StateError> {
         self.cluster.refresh(Some(&[self.name().to_owned()])).await?;
         Ok(())

@@ -65,7 +65,7 @@ impl ShardStatus {
         }
     }
 
-    /// The part begins anew: nothing moves until it has, and totals count on.
+    /// The part starts over: nothing moves until it has, and totals count on.
     pub(crate) fn restart(&mut self) {
         self.state = StateName::Waiting;
         self.records_before += std::mem::take(&mut self.records_total);

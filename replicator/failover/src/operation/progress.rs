@@ -167,7 +167,7 @@ impl Operation {
         self.steps.iter().any(|begun| begun.step == step && begun.ended_at_ms.is_some())
     }
 
-    /// A step is begun. One that was begun before, and did not end, begins anew.
+    /// A step is begun. One that was begun before, and did not end, starts over.
     pub fn begin(&mut self, step: Step, now_ms: i64) {
         if self.steps.last().is_none_or(|last| last.step != step) {
             let (found, has_changed, is_undone) = (String::new(), false, false);

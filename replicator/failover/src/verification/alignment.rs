@@ -1,4 +1,4 @@
-//! Two streams of records that do not go on alike: where they do again, and what stands between.
+//! Two streams of records that differ: where they match again, and what stands between.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -56,7 +56,7 @@ fn agree(source: Ahead, from: usize, target: Ahead, from_target: usize) -> bool 
 pub(super) fn agree_mostly(source: &[u64], target: &[u64]) -> Option<(usize, usize)> {
     let pairs = in_order(source, target);
     let is_enough = pairs.len() >= AGREEING && pairs.len() * 4 >= source.len().min(target.len());
-    // What is near the end may go on in what is not read yet.
+    // What is near the end may continue in what is not read yet.
     pairs.get(pairs.len() * 3 / 4).filter(|_| is_enough).copied()
 }
 

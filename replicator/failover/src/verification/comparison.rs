@@ -27,7 +27,7 @@ pub struct Rules {
     pub known: Known,
 }
 
-/// What a comparison needs to go on.
+/// What a comparison needs to continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
     /// More batches of the source, or word that there are none.

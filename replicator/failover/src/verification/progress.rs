@@ -21,7 +21,7 @@ pub enum VerificationState {
     Paused,
     /// Everything was compared that can be.
     Done,
-    /// It can't go on; `error` says why.
+    /// It can't continue; `error` says why.
     Failed,
 }
 
@@ -60,7 +60,7 @@ pub struct Verification {
     pub differences: u64,
     /// The same by kind.
     pub differences_by_kind: BTreeMap<DifferenceKind, u64>,
-    /// Why it does not go on; empty while it does.
+    /// Why it does not continue; empty while it does.
     pub error: String,
 }
 

@@ -55,7 +55,7 @@ public abstract class Application {
     /** What the client learned last of the cluster that it is connected to. */
     volatile String cluster = "?";
 
-    /** Why a client can't go on. */
+    /** Why a client can't continue. */
     static final class Failure extends Exception {
         final boolean isGone;
 

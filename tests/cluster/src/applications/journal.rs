@@ -20,7 +20,7 @@ pub struct Move {
     /// Ids of the clusters.
     pub from: String,
     pub to: String,
-    /// Why the application made its client anew; none where the client itself went to the other cluster.
+    /// Why the application replaced its client; none where the client itself went to the other cluster.
     pub reason: Option<String>,
     /// Between the last success there and the first one here.
     pub pause: Duration,

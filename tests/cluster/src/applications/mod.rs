@@ -144,7 +144,7 @@ impl Application {
         Ok(Self { name, journal, orders, running: Some(running) })
     }
 
-    /// Tells it to finish what it has begun, and to make its client anew from this address.
+    /// Tells it to finish what it has begun, and to replace its client by one with this address.
     pub fn move_to(&mut self, address: &str) -> Result<()> {
         (self.orders)(Order::Move(address.to_owned())).with_context(|| self.ended())
     }

@@ -1,4 +1,4 @@
-//! Groups and transactions while the topics that keep them are deleted, made anew and widened.
+//! Groups and transactions while the topics that keep them are deleted, recreated and given more partitions.
 
 use std::time::Duration;
 
@@ -125,10 +125,10 @@ fn coordinators_follow_their_topics() {
     keeps_reading(&consumer, &address).expect("the same consumer continues");
     assert_eq!(groups(&consumer).expect("listed"), ["runs"]);
 
-    // Made anew by hand, with other numbers of partitions.
+    // Recreated by hand, with other numbers of partitions.
     delete(&address, &[GROUPS, TRANSACTIONS]).expect("deleted again");
     for name in [GROUPS, TRANSACTIONS] {
-        client::create(&address, name, 2, &["cleanup.policy=compact"]).expect("made anew");
+        client::create(&address, name, 2, &["cleanup.policy=compact"]).expect("recreated");
     }
     keeps_reading(&consumer, &address).expect("the same consumer continues");
     for name in [GROUPS, TRANSACTIONS] {

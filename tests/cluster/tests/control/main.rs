@@ -1,4 +1,4 @@
-//! Flows changed by REST while records are produced: each change takes effect, others go on, and no record is lost or comes
+//! Flows changed by REST while records are produced: each change takes effect, others continue, and no record is lost or comes
 //! twice. `STRAIT_CHANGES` (24; by hand 200) is how many random changes are made between sudden deaths of Strait.
 //! `STRAIT_CONTROL_RATE` (1,000; by hand 20,000) is the load in records per second beside an operator's tasks, to which
 //! `STRAIT_CONTROL_FAILOVER=1` adds drills, verification and failover.

@@ -89,7 +89,7 @@ topics = .*
     writer.abort().expect("aborted");
     assert_whole(&mut strait, &west, OPEN.topic);
     drop(writer);
-    // The target is made anew: offset syncs of Strait's own are at the source now.
+    // The target is recreated: offset syncs of Strait's own are at the source now.
     assert_eq!(strait.stop(LIMIT).expect("stopped"), Some(0));
     let nothing = world.folder().join("nothing");
     fs::create_dir(&nothing).expect("a folder");

@@ -1,4 +1,4 @@
-//! Strait after a real MirrorMaker 2 that was killed: its target is as the kill left it, at an earlier state, or made anew,
+//! Strait after a real MirrorMaker 2 that was killed: its target is as the kill left it, at an earlier state, or recreated,
 //! or the remote topic was emptied or deleted; with its offset syncs at the source and without them; and MirrorMaker 2 wrote
 //! with and without transactions. Each committed record is at the target once. `STRAIT_LOST_TARGETS` (0; by hand 1) runs it.
 

@@ -278,7 +278,7 @@ impl Room {
         assert!((1..source.len()).contains(&translated), "{translated} of {} are known", source.len());
     }
 
-    /// Nothing is at the target of what the data folder says was copied, as in a cluster that was made anew under its old id.
+    /// Nothing is at the target of what the data folder says was copied, as in a cluster that was recreated under its old id.
     fn all_deleted(&mut self) {
         self.stop();
         for name in [STATE, REMOTE] {
@@ -291,7 +291,7 @@ impl Room {
     }
 
     /// A topic that keeps its name: others may have written its last records, so that nobody knows how far it was copied. It
-    /// is not copied twice, and begins anew when the remote topic does.
+    /// is not copied twice, and starts over when the remote topic does.
     fn state_lost_beside_others(&mut self, folder: &Path) {
         // It would be the same flow.
         self.stop();

@@ -4,7 +4,7 @@
 mod internal_topics;
 // Groups at the target while offsets are synced.
 mod kept_places;
-// Groups go on at the very record that they would have read next.
+// Groups resume at the very record that they would have read next.
 mod next_record;
 // MirrorMaker 2's figures beside.
 mod beside;

@@ -120,7 +120,7 @@ impl<'a> Scenario<'a> {
         assert!(copied.len() <= usize::try_from(REFUSED[0]).expect("small"), "{} copied", copied.len());
     }
 
-    /// The other partitions go on while one is stopped.
+    /// The other partitions continue while one is stopped.
     pub(crate) fn assert_others_move(&self, strait: &mut Strait) {
         let mut writer = Writer::open(&self.bridge.east.address(), &[]).expect("a producer");
         for partition in (0..PARTITIONS).filter(|partition| *partition != ODD) {

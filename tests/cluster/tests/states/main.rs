@@ -21,7 +21,7 @@ fn losses_have_names_and_ranges() {
     cases.run("recreated while running, longer", || recreated::while_running(&bridge, "longer", 150));
     cases.run("recreated while stopped, shorter", || recreated::while_stopped(&bridge, "briefer", 30));
     cases.run("recreated while stopped, longer", || recreated::while_stopped(&bridge, "lengthier", 150));
-    cases.run("retention overtakes, go on", || retention::goes_on_behind_the_gap(&bridge));
+    cases.run("retention overtakes, continue", || retention::goes_on_behind_the_gap(&bridge));
     cases.run("retention overtakes, stop", || retention::stops_before_the_gap(&bridge));
     cases.run("hanging transaction", || transaction::that_hangs_is_named(&bridge));
     cases.run("source restarted", || restarts::change_nothing(&bridge, "resumed", &bridge.east));
@@ -30,7 +30,7 @@ fn losses_have_names_and_ranges() {
     cases.run("target truncated", || truncated::at_the_target(&bridge));
     cases.run("target truncated while stopped", || truncated::at_the_target_while_stopped(&bridge));
     cases.run("remote topic deleted, stop", || remote_topic::deleted_stops_the_partition(&bridge));
-    cases.run("remote topic deleted, go on", || remote_topic::deleted_is_made_anew(&bridge));
+    cases.run("remote topic deleted, continue", || remote_topic::deleted_is_recreated(&bridge));
     // The last: what is made later may be put on the broker that it adds.
     cases.run("no leader", || leaders::missing_are_shown(&bridge));
     cases.finish();

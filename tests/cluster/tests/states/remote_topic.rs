@@ -16,7 +16,7 @@ pub(crate) fn deleted_stops_the_partition(bridge: &Bridge) {
     assert_eq!(topic::span(&bridge.west, "east.dropped"), 0, "records copied behind the loss");
 }
 
-pub(crate) fn deleted_is_made_anew(bridge: &Bridge) {
+pub(crate) fn deleted_is_recreated(bridge: &Bridge) {
     let name = "renewed";
     let mut strait = copied_hundred(bridge, name, "on_truncated = \"continue\"");
     admin::delete(&bridge.west, "east.renewed").expect("deleted");

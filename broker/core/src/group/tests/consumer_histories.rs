@@ -156,7 +156,7 @@ impl World {
                     client.wanted = wanted;
                 }
             }
-            // It lost everything and begins anew.
+            // It lost everything and starts over.
             ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::GROUP_ID_NOT_FOUND => {
                 client.epoch = 0;
                 client.has.clear();

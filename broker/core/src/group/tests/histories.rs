@@ -110,7 +110,7 @@ impl World {
         self.learn();
     }
 
-    /// Members learn their ids; no generation has two leaders. A group that was deleted begins anew.
+    /// Members learn their ids; no generation has two leaders. A group that was deleted starts over.
     fn learn(&mut self) {
         if self.shard.groups.classic(GROUP).is_none() {
             self.leaders.clear();

@@ -34,7 +34,7 @@ pub enum LoadError {
     #[error(transparent)]
     Bootstrap(#[from] BootstrapError),
     #[error(transparent)]
-    Mend(#[from] RepairError),
+    Repair(#[from] RepairError),
 }
 
 impl Controller {

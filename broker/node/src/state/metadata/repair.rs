@@ -152,7 +152,7 @@ mod tests {
         assert_eq!(fs::read(&log).expect("read"), all);
         fs::write(log.with_file_name(OF_A_TOPIC), "").expect("written");
         for _ in 0..2 {
-            assert!(repair(&DiskStore, folder.path()).expect("written anew"));
+            assert!(repair(&DiskStore, folder.path()).expect("written again"));
             assert_eq!(
                 fs::read(log.with_file_name(format!("others-{}.aside", all.len()))).expect("read"),
                 all

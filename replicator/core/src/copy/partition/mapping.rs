@@ -93,7 +93,7 @@ impl PartitionReplicator {
         self.map.forget_below(source_log_start)
     }
 
-    /// Nothing of before can be translated any more: the map begins anew at the position.
+    /// Nothing of before can be translated any more: the map restarts at the position.
     pub(super) fn restart_map(&mut self) {
         self.map = OffsetMap::new(self.position.source_offset, self.position.target_offset);
     }
@@ -115,7 +115,7 @@ impl PartitionReplicator {
     }
 
     /// Records that the target held already: `runs` are those of `origin` that follow the position. Where they are is
-    /// not known if others wrote between them and the log is too long to be searched: then the map begins anew.
+    /// not known if others wrote between them and the log is too long to be searched: then the map starts over.
     pub(super) fn map_written(&mut self, origin: Origin, runs: &[SourceRun]) {
         let Some(batches) = &self.written_batches else {
             let target_base = self.position.target_offset;
@@ -166,7 +166,7 @@ pub(super) fn placed(runs: &[SourceRun], target_base: i64) -> impl Iterator<Item
     })
 }
 
-/// What does not follow what is known begins the map anew: after records were lost on either side.
+/// What does not follow what is known restarts the map: after records were lost on either side.
 fn push(map: &mut OffsetMap, run: Run) {
     if map.push(run.source_base, run.target_base, run.count).is_err() {
         *map = OffsetMap::new(run.source_base, run.target_base);

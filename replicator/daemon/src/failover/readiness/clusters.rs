@@ -42,7 +42,7 @@ impl Clusters {
         }
         let answered = timeout(LIMIT, async { question(self.connected(alias).await?).await }).await;
         answered.unwrap_or_else(|_| {
-            // A line that was cut is opened anew the next time.
+            // A line that was cut is reopened the next time.
             lock(&self.slots).remove(alias);
             Err(format!("{alias} did not answer within {LIMIT:?}"))
         })

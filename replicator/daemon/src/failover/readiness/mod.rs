@@ -90,7 +90,7 @@ impl Evaluations {
         known.iter().filter_map(|flow| lock(&flow.latest).clone()).collect()
     }
 
-    /// Looks anew. Clusters that do not answer are waited for some seconds, and then are not known.
+    /// Looks again. Clusters that do not answer are waited for some seconds, and then are not known.
     pub(crate) async fn evaluate(&self, flow: &str) -> Result<Readiness, EvaluateError> {
         let known = self.of_flow(flow).ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
         let readiness = self.look(flow, &known).await;

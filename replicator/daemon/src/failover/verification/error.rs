@@ -10,7 +10,7 @@ use crate::control::ControlError;
 use crate::failover::context::ConnectError;
 use crate::state_topic::StateError;
 
-/// Why a verification can't begin or go on.
+/// Why a verification can't begin or continue.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum VerifyError {
     #[error("there is no flow `{0}`")]

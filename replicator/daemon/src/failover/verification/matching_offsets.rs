@@ -28,7 +28,7 @@ pub(super) struct MatchingOffsets<'a> {
     pub(super) end: (i64, i64),
 }
 
-/// Where both sides go on.
+/// Where both sides continue.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OffsetPair {
     pub(super) source: i64,
@@ -71,7 +71,7 @@ impl MatchingOffsets<'_> {
         Ok(self.by_records(source).await?.map(|(_, target)| target))
     }
 
-    /// Where both sides go on alike that do not agree for long at these offsets.
+    /// Where both sides match again after a long difference at these offsets.
     pub(super) async fn after(&self, (source, target): (i64, i64)) -> Result<Option<OffsetPair>, LogError> {
         if self.is_mapped(source) {
             if let Some(later) = self.to_target(source).await.filter(|later| *later > target) {

@@ -40,7 +40,7 @@ pub(crate) use error::VerifyError;
 use kept::{Kept, Order};
 use run::{Running, Shown, run};
 
-/// Between looks at verifications that this daemon should go on with.
+/// Between looks at verifications that this daemon should resume.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Another daemon continues a verification that did not change for so long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
@@ -117,7 +117,7 @@ impl Verifications {
                 if is_ours || seen.1.elapsed() >= ABANDONED_AFTER {
                     unchanged.remove(&place);
                     if let Err(error) = self.begin(&kept, &id, &order) {
-                        warn!(flow, id, %error, "a verification does not go on");
+                        warn!(flow, id, %error, "a verification does not continue");
                     }
                 }
             }
@@ -171,7 +171,7 @@ impl Verifications {
         Ok((self.of_order(&kept, id, &order), partitions))
     }
 
-    /// Pauses a verification, or lets it go on where it was.
+    /// Pauses a verification, or resumes it where it was.
     pub(crate) async fn set_paused(
         &self,
         flow: &str,

@@ -35,7 +35,7 @@ const AT_ONCE: usize = 4;
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const MOST_RETRIES: u32 = 60;
 
-/// Why a verification does not go on here.
+/// Why a verification does not continue here.
 enum Stopped {
     ByPerson,
     /// Another daemon has it.
@@ -82,7 +82,7 @@ impl Running {
     }
 }
 
-/// Compares until it is done, paused, or can't go on, and keeps how far it is.
+/// Compares until it is done, paused, or can't continue, and keeps how far it is.
 pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) {
     let Verification { id, scope, .. } = running.run();
     let flow = kept.flow.clone();
@@ -105,7 +105,7 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
     context.status.show_verification(run.clone());
     let Verification { records, differences, error, state, .. } = &run;
     match state {
-        VerificationState::Failed => warn!(flow, id, error, "verification can't go on"),
+        VerificationState::Failed => warn!(flow, id, error, "verification can't continue"),
         _ if *differences > 0 => warn!(flow, id, records, differences, "verification found differences"),
         _ => info!(flow, id, records, state = state.as_str(), "verification ended without a difference"),
     }

@@ -222,7 +222,7 @@ impl CopyTask {
         is_limited || self.sources.is_throttled() || self.targets.is_throttled()
     }
 
-    /// Takes an error back that is mended.
+    /// Clears an error whose cause is gone.
     fn end_copy_error(&mut self, now_ms: u64) {
         if self.failed_at_ms.take_if(|failed_at_ms| now_ms >= *failed_at_ms + MENDED_AFTER_MS).is_some() {
             self.context.status.end_error(&self.context.shard, Subject::Copy);

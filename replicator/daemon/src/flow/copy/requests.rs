@@ -1,4 +1,4 @@
-//! What a person asks of single partitions: to go on at another offset, or without some records. A request is a record
+//! What a person asks of single partitions: to resume at another offset, or without some records. A request is a record
 //! of the state topic. The position that it leads to is written in one batch with its removal, so that it is done once.
 
 use strait_replicator_core::copy::{PartitionState, StateName};

@@ -1,4 +1,4 @@
-//! The steps of the flow's transaction: joined, filled, committed, and begun anew after a failure.
+//! The steps of the flow's transaction: joined, filled, committed, and begun again after a failure.
 
 // Its phase, members and requests.
 pub(super) mod state;

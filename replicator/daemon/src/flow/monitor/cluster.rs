@@ -13,7 +13,7 @@ use crate::status::{BrokerStatus, ClusterDescription, DaemonStatus, ErrorKind as
 const INTERVAL: Duration = Duration::from_secs(1);
 /// A cluster that is silent for longer is shown as unreachable; the answer is waited for all the same.
 const SILENT_AFTER: Duration = Duration::from_secs(5);
-/// After this time an attempt is given up, so that a line that was cut is tried anew.
+/// After this time an attempt is given up, so that a line that was cut is tried again.
 const MOST_PATIENCE: Duration = Duration::from_secs(10);
 
 /// A cluster that is watched, with the connections of whoever watches.

@@ -39,7 +39,7 @@ pub(super) struct Listing {
     pub(super) settings: Settings,
     /// About as many bytes as both answers had.
     weight: usize,
-    /// The same for listings with the same content: nothing is to be planned anew.
+    /// The same for listings with the same content: nothing is to be planned again.
     pub(super) version: u64,
 }
 
@@ -66,7 +66,7 @@ struct KnownOrigins {
 }
 
 impl Listings {
-    /// The newest listing, read anew when its time has come. It is the same as before where nothing changed.
+    /// The newest listing, read again when its time has come. It is the same as before where nothing changed.
     pub(super) async fn get(
         &self,
         context: &PlannerContext,
@@ -98,7 +98,7 @@ impl Listings {
 }
 
 impl Lister {
-    /// Topics are selected anew for a flow that changed. Shards hear of a change one after the other.
+    /// Topics are selected again for a flow that changed. Shards hear of a change one after the other.
     fn follow_settings(&mut self, flow_version: u64) {
         if flow_version <= self.flow_version {
             return;

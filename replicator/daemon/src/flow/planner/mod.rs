@@ -237,7 +237,7 @@ impl Planner {
         }
     }
 
-    /// Takes in what changed of the flow: topics are selected anew.
+    /// Takes in what changed of the flow: topics are selected again.
     fn follow_settings(&mut self) {
         let live = self.context.live.borrow_and_update().clone();
         let changed = self.context.flow.changed_keys(&live.flow);

@@ -177,7 +177,7 @@ impl<K: Kind> PrincipalTask<K> {
         if !plan.is_settled() {
             let copied_to_source = self.copied_to_source().await?;
             let made_by_others = self.made_by_others().await?;
-            // Anew, as a flow back may have removed something meanwhile, of which nothing is remembered then.
+            // Again, as a flow back may have removed something meanwhile, of which nothing is remembered then.
             sides = self.read().await?;
             plan = self.plan(&sides, &copied_to_source, &made_by_others);
         }

@@ -1,5 +1,5 @@
 //! What is done once for a flow, by its first shard: groups, ACLs, quotas and users, heartbeats. With other settings
-//! these tasks begin anew, while the copy continues.
+//! these tasks restart, while the copy continues.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ const OF_COPY: [&str; 7] = [
 /// What the flow created at the target before.
 type Made = (MadeAcls, MadePrincipals);
 
-/// Runs all of it until something fails that only a new start can mend.
+/// Runs all of it until something fails that only a new start can fix.
 pub(super) async fn run(shared: Rc<Shared>, translator: Translator, mut made: Made) {
     let mut live = shared.live();
     loop {

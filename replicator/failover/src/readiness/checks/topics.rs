@@ -23,10 +23,8 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
         match target.topics.get(&topic.remote_topic) {
             Some(remote) => compare(topic, remote, findings),
             None => {
-                let fix = format!(
-                    "`strait flow restart {}` creates it anew and copies the topic again",
-                    facts.flow
-                );
+                let fix =
+                    format!("`strait flow restart {}` recreates it and copies the topic again", facts.flow);
                 findings.failure(format!("the target has no topic {}", topic.remote_topic), fix);
             }
         }

@@ -10,7 +10,7 @@ use crate::verification::buckets::At;
 use crate::verification::side::{Seen, Side};
 use crate::verification::unmatched::Single;
 
-/// The same at most; the steps between are wide, as each begins anew.
+/// The same at most; the steps between are wide, as each starts over.
 const MOST_AHEAD: usize = 32_768;
 const WIDER: usize = 8;
 /// Differences after which it is no longer looked for the originals of doubled records, which takes long.
@@ -113,7 +113,7 @@ impl Comparison {
         Single { mark, key, offset: seen.offset, place, time: seen.time, gap: self.gaps }
     }
 
-    /// Both sides belong together at these offsets, or go on there: what stands before, only one of them has. `are_doubled` says that the
+    /// Both sides belong together at these offsets, or continue there: what stands before, only one of them has. `are_doubled` says that the
     /// source has such records of the target too, at another place.
     pub fn realign(&mut self, source: i64, target: i64, are_doubled: bool) {
         self.gaps += 1;

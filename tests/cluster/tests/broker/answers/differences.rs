@@ -101,7 +101,7 @@ const fn of_the_future(question: &'static str, ours: &'static str) -> Difference
     Difference { file, release: Some("3.9.2"), question, places: &[""], kafka, ours, why }
 }
 
-/// The same where Kafka 3.9 finds the batch too large once it is compressed anew.
+/// The same where Kafka 3.9 finds the batch too large once it is recompressed.
 const fn of_the_small_future(question: &'static str) -> Difference {
     let (places, kafka) = (&["small-gzip"], "MESSAGE_TOO_LARGE (10)");
     Difference { places, kafka, ..of_the_future(question, "INVALID_TIMESTAMP (32) records 1") }

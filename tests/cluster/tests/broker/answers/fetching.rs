@@ -201,7 +201,7 @@ fn sessions(wire: &mut Wire, answers: &mut Answers) -> Result<()> {
     session.next("no session wanted", -1, vec![asked(2, 0)])?;
     session.id = 123_456;
     session.next("somebody else's", 1, vec![asked(2, 0)])?;
-    session.next("somebody else's made anew", 0, vec![asked(2, 0)])?;
+    session.next("somebody else's recreated", 0, vec![asked(2, 0)])?;
     Ok(())
 }
 

@@ -213,7 +213,7 @@ impl CopyTask {
             Ok(response) => {
                 session.state.reset();
                 let code = ErrorCode(response.error_code);
-                debug!(flow = %self.context.flow.id(), broker = id, %code, "fetch session begins anew");
+                debug!(flow = %self.context.flow.id(), broker = id, %code, "fetch session starts over");
             }
             Err(error) => {
                 session.state.reset();

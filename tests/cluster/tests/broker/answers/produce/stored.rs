@@ -102,5 +102,5 @@ fn header(bytes: &[u8]) -> Result<BatchHeader> {
 fn written_anew(header: &BatchHeader, payload: &Bytes) -> Result<String> {
     let codec = header.attributes.compression()?;
     let digits: String = codec.decompress(payload, LIMIT)?.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(format!("records written anew in {}: {digits}", codec.name()))
+    Ok(format!("records rewritten in {}: {digits}", codec.name()))
 }
