@@ -55,13 +55,13 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
             continue;
         }
         let backslashes = natural.chars().rev().take_while(|letter| *letter == '\\').count();
-        let goes_on = backslashes % 2 == 1;
-        let piece = if goes_on { &natural[..natural.len() - 1] } else { natural };
+        let is_continued = backslashes % 2 == 1;
+        let piece = if is_continued { &natural[..natural.len() - 1] } else { natural };
         match lines.last_mut() {
             Some((_, line)) if continues => line.push_str(piece),
             _ => lines.push((index + 1, piece.to_owned())),
         }
-        continues = goes_on;
+        continues = is_continued;
     }
     lines
 }

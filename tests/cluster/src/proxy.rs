@@ -85,8 +85,8 @@ impl Line {
         loop {
             let fault = *lock(&self.fault);
             if fault != before {
-                let goes_on = |fault| fault != Fault::Dead && fault != Fault::Cut;
-                listener.take_if(|_| !(goes_on(before) && goes_on(fault)));
+                let forwards = |fault| fault != Fault::Dead && fault != Fault::Cut;
+                listener.take_if(|_| !(forwards(before) && forwards(fault)));
                 before = fault;
             }
             match (&listener, fault) {

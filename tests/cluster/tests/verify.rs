@@ -168,7 +168,7 @@ fn changed_by_hand(bridge: &Bridge, records: u64) {
     println!("{:.1} CPU seconds while it copied", copied.cpu_seconds - before.cpu_seconds);
     let answer = verify_with_cost(&strait);
     assert_eq!((found(&answer), &answer["records"]), (changes.expected(), &json!(records)), "{answer}");
-    goes_on_after_a_death(&mut strait, &changes, &answer);
+    resumes_after_a_death(&mut strait, &changes, &answer);
 }
 
 /// Verifies everything, and prints what that costs.
@@ -187,7 +187,7 @@ fn verify_with_cost(strait: &Strait) -> Value {
 }
 
 /// A verification that a person paused, or a death ended, continues and finds the same.
-fn goes_on_after_a_death(strait: &mut Strait, changes: &Changes, before: &Value) {
+fn resumes_after_a_death(strait: &mut Strait, changes: &Changes, before: &Value) {
     let bytes = before["bytes"].as_u64().expect("bytes");
     let limited = format!("flow verify {FLOW} --limit {} -o json", bytes / 3);
     let (_, begun) = strait_command(strait, &limited);

@@ -259,7 +259,7 @@ fn the_level_of_the_topic_counts() {
 }
 
 #[test]
-fn records_numbered_wrongly_are_refused_or_numbered_anew_with_another_codec() {
+fn records_numbered_wrongly_are_refused_or_renumbered_with_another_codec() {
     let mut bytes = plain().bytes().to_vec();
     // Length (one byte), attributes and timestamp delta are before the first record's offset delta.
     assert_eq!(bytes[64], 0);
@@ -276,7 +276,7 @@ fn records_numbered_wrongly_are_refused_or_numbered_anew_with_another_codec() {
 }
 
 #[test]
-fn a_header_that_is_written_anew_loses_bits_without_meaning() {
+fn a_header_that_is_rewritten_loses_bits_without_meaning() {
     let append_time =
         TopicSettings { timestamp_type: TimestampType::LogAppendTime, ..TopicSettings::default() };
     let odd = changed(&plain(), |header| header.attributes = Attributes(0x7fd0));
@@ -287,7 +287,7 @@ fn a_header_that_is_written_anew_loses_bits_without_meaning() {
 }
 
 #[test]
-fn a_producer_without_an_epoch_is_not_written_anew() {
+fn a_producer_without_an_epoch_is_not_rewritten() {
     let odd = changed(&plain(), |header| header.producer_epoch = -1);
     assert!(run(&odd, &TopicSettings::default(), Depth::Full).is_ok());
     let compression = TopicCompression::Fixed(Compression::Zstd);

@@ -159,7 +159,7 @@ fn a_batch_without_producer_is_only_counted() {
 }
 
 #[test]
-fn expired_producers_start_anew_and_those_with_a_transaction_stay() {
+fn expired_producers_start_over_and_those_with_a_transaction_stay() {
     let mut producers = Producers::new(0);
     assert_eq!(write(&mut producers, 0, 0, 5), Ok(0));
     producers.appended(&transactional(header(8, 0, 0, 1, 5)));

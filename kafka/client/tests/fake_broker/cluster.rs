@@ -19,7 +19,7 @@ async fn lost_brokers_are_looked_for_at_the_bootstrap_addresses() {
 }
 
 #[tokio::test]
-async fn a_wish_to_be_found_anew_is_followed() {
+async fn a_wish_to_be_found_again_is_followed() {
     let (broker, config) = Broker::on_tcp(&[HONEST, REBOOTSTRAP, HONEST]).await;
     let cluster = Cluster::connect(config).await.expect("connected");
     cluster.refresh(None).await.expect("refreshed");

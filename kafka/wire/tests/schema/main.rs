@@ -59,7 +59,7 @@ fn definitions(version: &str) -> Option<BTreeMap<String, Definition>> {
 }
 
 /// Messages that had another name before Kafka 4.1.
-const NAMED_ANEW: &[&str] = &["ListConfigResourcesRequest", "ListConfigResourcesResponse"];
+const RENAMED: &[&str] = &["ListConfigResourcesRequest", "ListConfigResourcesResponse"];
 
 fn check(version: &str, room: Room) {
     let Some(definitions) = definitions(version) else { return };
@@ -67,7 +67,7 @@ fn check(version: &str, room: Room) {
     for ours in structs().into_iter().chain(of_members()) {
         match definitions.get(ours.name) {
             Some(kafka) => differences.extend(compare(ours, kafka, room)),
-            None if room == Room::VersionsBothKnow && NAMED_ANEW.contains(&ours.name) => {}
+            None if room == Room::VersionsBothKnow && RENAMED.contains(&ours.name) => {}
             None => differences.push(format!("{}: Kafka has no such message", ours.name)),
         }
     }

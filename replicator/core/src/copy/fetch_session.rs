@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_that_begins_anew_holds_what_is_wanted_now() {
+    fn a_session_that_starts_over_holds_what_is_wanted_now() {
         let mut session = FetchSession::default();
         session.want(0, at(0));
         session.want(1, at(0));

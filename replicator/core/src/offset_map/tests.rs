@@ -174,7 +174,7 @@ fn what_does_not_follow_is_refused() {
 }
 
 #[test]
-fn the_source_goes_on_where_nothing_was_to_be_copied() {
+fn the_source_continues_where_nothing_was_to_be_copied() {
     let mut map = OffsetMap::new(0, 0);
     map.push(0, 0, 10).expect("in order");
     map.advance(12);

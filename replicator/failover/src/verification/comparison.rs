@@ -34,7 +34,7 @@ pub enum Need {
     Source,
     /// The same of the target.
     Target,
-    /// A place where both sides belong together, as they do not agree for long: see `realign` and `go_on`.
+    /// A place where both sides belong together, as they do not agree for long: see `realign` and `resume`.
     MatchingOffsets,
     /// All was compared.
     Nothing,

@@ -64,7 +64,7 @@ fn compare_with(
                 places += 1;
                 match place(comparison.next()) {
                     Some((source, target)) => comparison.realign(source, target, true),
-                    None => comparison.go_on(),
+                    None => comparison.resume(),
                 }
             }
             Need::Nothing => break,

@@ -50,8 +50,10 @@ fn files_of_mirror_maker_2_give_the_same_topics() {
 }
 
 #[test]
-fn strait_and_mirror_maker_2_go_on_after_each_other() {
-    let Some(bridge) = Bridge::enter("strait_and_mirror_maker_2_go_on_after_each_other", &[]) else { return };
+fn strait_and_mirror_maker_2_resume_after_each_other() {
+    let Some(bridge) = Bridge::enter("strait_and_mirror_maker_2_resume_after_each_other", &[]) else {
+        return;
+    };
     let mut cases = Cases::begin();
     cases.run("taken over from a Connect cluster", || connect_cluster::check(&bridge));
     cases.run("handed over", || hand_over::check(&bridge));

@@ -123,7 +123,7 @@ impl Room {
     }
 
     /// More is written, all is copied once, and each offset is translated rightly.
-    fn assert_goes_on(&mut self) {
+    fn assert_resumes(&mut self) {
         self.pay(MORE);
         self.assert_exact();
     }
@@ -198,7 +198,7 @@ impl Room {
         let before = self.logged();
         self.litter(&[STATE, MAP, CHECKPOINTS, "heartbeats"]);
         self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
-        self.assert_goes_on();
+        self.assert_resumes();
     }
 
     fn garbage_while_stopped(&mut self) {
@@ -210,7 +210,7 @@ impl Room {
         self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
         self.wait_said(before, &["can't be read", MAP, "offset "]);
         self.wait_said(before, &["not a checkpoint", CHECKPOINTS, "offset="]);
-        self.assert_goes_on();
+        self.assert_resumes();
     }
 
     /// What was lost is written again, so that a start without local data resumes.
@@ -218,11 +218,11 @@ impl Room {
         let before = self.logged();
         loss.of(&self.west, STATE);
         self.wait_said(before, &["written again", STATE, "partition=0"]);
-        self.assert_goes_on();
+        self.assert_resumes();
         self.stop();
         self.strait.delete_data().expect("deleted");
         self.strait.restart().expect("started");
-        self.assert_goes_on();
+        self.assert_resumes();
     }
 
     /// The data folder has a copy.
@@ -232,11 +232,11 @@ impl Room {
         let before = self.logged();
         self.strait.restart().expect("started");
         self.wait_said(before, &[STATE, "partition=0"]);
-        self.assert_goes_on();
+        self.assert_resumes();
         self.stop();
         self.strait.delete_data().expect("deleted");
         self.strait.restart().expect("started");
-        self.assert_goes_on();
+        self.assert_resumes();
     }
 
     /// Chunks are looked for at offsets where other records are now.
@@ -287,7 +287,7 @@ impl Room {
         let before = self.logged();
         self.strait.restart().expect("started");
         self.wait_said(before, &["the copy does not count", STATE]);
-        self.assert_goes_on();
+        self.assert_resumes();
     }
 
     /// A topic that keeps its name: others may have written its last records, so that nobody knows how far it was copied. It

@@ -23,8 +23,8 @@ const LIMIT: Duration = Duration::from_secs(300);
 pub(crate) const POINTS: [usize; 12] = [0, 1, 20, 100, 250, 300, 500, 750, 900, 990, 999, 1_000];
 
 #[test]
-fn groups_go_on_at_their_next_record() {
-    let Some(world) = World::enter("groups_go_on_at_their_next_record") else { return };
+fn groups_resume_at_their_next_record() {
+    let Some(world) = World::enter("groups_resume_at_their_next_record") else { return };
     let mut random = Random::announced("offsets");
     let east = Kafka::start_with(CURRENT, &["log.cleaner.backoff.ms=500"]).expect("a source");
     let west = Kafka::start(CURRENT).expect("a target");

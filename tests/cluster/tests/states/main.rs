@@ -21,7 +21,7 @@ fn losses_have_names_and_ranges() {
     cases.run("recreated while running, longer", || recreated::while_running(&bridge, "longer", 150));
     cases.run("recreated while stopped, shorter", || recreated::while_stopped(&bridge, "briefer", 30));
     cases.run("recreated while stopped, longer", || recreated::while_stopped(&bridge, "lengthier", 150));
-    cases.run("retention overtakes, continue", || retention::goes_on_behind_the_gap(&bridge));
+    cases.run("retention overtakes, continue", || retention::resumes_behind_the_gap(&bridge));
     cases.run("retention overtakes, stop", || retention::stops_before_the_gap(&bridge));
     cases.run("hanging transaction", || transaction::that_hangs_is_named(&bridge));
     cases.run("source restarted", || restarts::change_nothing(&bridge, "resumed", &bridge.east));

@@ -7,7 +7,7 @@ use strait_cluster_tests::strait::Strait;
 
 use crate::flow::{SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_state};
 
-pub(crate) fn goes_on_behind_the_gap(bridge: &Bridge) {
+pub(crate) fn resumes_behind_the_gap(bridge: &Bridge) {
     let name = "overtaken";
     let mut strait = overtaken(bridge, name, "");
     assert_losses(&mut strait, name, &[("retention_gap", (100, 149))]);

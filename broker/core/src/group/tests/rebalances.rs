@@ -94,7 +94,7 @@ fn a_second_member_calls_the_first_back() {
 }
 
 #[test]
-fn a_stable_follower_repeats_itself_and_a_leader_begins_anew() {
+fn a_stable_follower_repeats_itself_and_a_leader_starts_over() {
     let mut shard = Shard::new();
     let ids = shard.stable(2);
     let repeat = shard.join(&ask(&ids[1]));

@@ -213,7 +213,7 @@ async fn all_lost(
 async fn resume(comparison: &mut Comparison, matching: &MatchingOffsets<'_>) -> Result<(), LogError> {
     match matching.after(comparison.next()).await? {
         Some(place) => comparison.realign(place.source, place.target, place.are_doubled),
-        None => comparison.go_on(),
+        None => comparison.resume(),
     }
     Ok(())
 }

@@ -118,7 +118,7 @@ impl CopyTask {
             return;
         }
         self.record_loss_of(index, StateName::Truncated, (source_end, position - 1));
-        self.go_on_at(index, source_end);
+        self.resume_at(index, source_end);
     }
 
     /// The source replaced what was copied by other records of a later leader.
@@ -136,10 +136,10 @@ impl CopyTask {
             return;
         }
         self.record_loss_of(index, StateName::Diverged, (end_offset, position - 1));
-        self.go_on_at(index, end_offset);
+        self.resume_at(index, end_offset);
     }
 
-    fn go_on_at(&mut self, index: usize, source_offset: i64) {
+    fn resume_at(&mut self, index: usize, source_offset: i64) {
         let now_ms = self.now_ms();
         self.with_partition(index, |copied| {
             copied.replicator.move_to(source_offset);

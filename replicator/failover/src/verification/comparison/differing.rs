@@ -147,7 +147,7 @@ impl Comparison {
     }
 
     /// No such place is known: what was looked at ahead counts as it is.
-    pub fn go_on(&mut self) {
+    pub fn resume(&mut self) {
         let half = |side: &Side| side.ahead.len().div_ceil(2);
         self.settle(half(&self.source), half(&self.target));
         self.window = None;

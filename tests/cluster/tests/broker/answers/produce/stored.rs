@@ -86,7 +86,7 @@ fn difference(sent: &Bytes, stored: &Bytes, base_offset: i64, append_time: Optio
     note("count", ours.records_count.into(), theirs.records_count.into());
     let payload = stored.slice(HEADER_LENGTH..size);
     if sent.get(HEADER_LENGTH..size) != Some(&payload[..]) {
-        changed.push(written_anew(&theirs, &payload)?);
+        changed.push(rewritten(&theirs, &payload)?);
     }
     if stored.len() != size {
         changed.push(format!("{} bytes behind it", stored.len() - size));
@@ -99,7 +99,7 @@ fn header(bytes: &[u8]) -> Result<BatchHeader> {
 }
 
 /// Two libraries compress the same records to other bytes, so records are compared opened.
-fn written_anew(header: &BatchHeader, payload: &Bytes) -> Result<String> {
+fn rewritten(header: &BatchHeader, payload: &Bytes) -> Result<String> {
     let codec = header.attributes.compression()?;
     let digits: String = codec.decompress(payload, LIMIT)?.iter().map(|byte| format!("{byte:02x}")).collect();
     Ok(format!("records rewritten in {}: {digits}", codec.name()))
