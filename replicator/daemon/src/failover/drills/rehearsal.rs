@@ -105,7 +105,7 @@ async fn groups(handle: &FlowHandle) -> Found {
         }
     }
     Ok(format!(
-        "{} groups with {count} exact offsets; {same} next records are the same on both sides, {at_end} are at the end",
+        "groups: {}; exact offsets: {count}, of which {same} at the same record on both sides and {at_end} at the end",
         groups.len()
     ))
 }

@@ -104,7 +104,7 @@ pub(super) fn credentials(facts: &Facts, findings: &mut Findings) -> String {
                 between(facts.now_ms, ends_at_ms)
             )
         }
-        None => "both clusters accept the login, and nothing of it ends".to_owned(),
+        None => "both clusters accept the login, and no certificate or token has a known expiry".to_owned(),
     }
 }
 
