@@ -144,8 +144,10 @@ async fn run_joined(
             _ = join_all(listeners.iter().map(Listener::refuse)) => {}
         }
         let bootstrap = listening(&listeners);
-        (tasks, acceptors) = (services(&node), accept(listeners, &node, &limiter));
+        tasks = services(&node);
+        // Connections wait until then: a fenced broker's metadata lacks itself, and may have no broker at all.
         unfenced.await;
+        acceptors = accept(listeners, &node, &limiter);
         announce(&node, &bootstrap, started);
         serve_http(http, &node, &limiter).await
     };

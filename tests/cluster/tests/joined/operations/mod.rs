@@ -11,12 +11,14 @@ mod coordinators;
 mod restarts;
 mod security;
 
+use std::thread;
 use std::time::Instant;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use strait_cluster_tests::mixed::MixedCluster;
 use strait_cluster_tests::random::Random;
 use strait_cluster_tests::settings;
+use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
 
 use crate::{PATIENCE, STRAIT, is_chosen, partitions, three_brokers};
@@ -89,7 +91,13 @@ fn hand_over(run: &mut Run) -> Result<()> {
     let mut load = Workload::start(run, "hand-over")?;
     partitions::lead(&run.cluster, &load.all_topics(), STRAIT)?;
     load.advance()?;
-    run.cluster.broker(STRAIT).kill()?;
-    run.cluster.broker(STRAIT).restart()?;
+    let strait = run.cluster.broker(STRAIT);
+    strait.kill()?;
+    let first = thread::scope(|scope| {
+        let ask = || partitions::metadata(strait).map(Attempt::Done);
+        let asked = scope.spawn(move || wait::until("Strait answers", PATIENCE, ask));
+        strait.restart().and(asked.join().expect("no panic"))
+    })?;
+    ensure!(first.brokers.iter().any(|broker| broker.node_id == STRAIT), "it answers while it is fenced");
     load.finish(&run.cluster).map(drop)
 }
