@@ -13,7 +13,7 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, copy, sink};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
@@ -29,6 +29,9 @@ use crate::tls;
 const CONNECTIONS: usize = 512;
 /// For a TLS handshake, and for the head of a request; a connection that is idle for so long is closed.
 const READ_LIMIT: Duration = Duration::from_secs(30);
+/// How long, and how many bytes, a client may still send after its last answer.
+const DRAIN_LIMIT: Duration = Duration::from_secs(5);
+const DRAIN_BYTES: u64 = 64 << 20;
 /// After a connection can't be accepted, as there are too many open files.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(500);
 
@@ -141,8 +144,24 @@ impl Served {
         }
     }
 
-    async fn requests(mut self, stream: impl AsyncRead + AsyncWrite + Unpin, peer: Peer) {
-        let router = self.router;
+    async fn requests(mut self, mut stream: impl AsyncRead + AsyncWrite + Unpin, peer: Peer) {
+        if let Err(error) = self.answer(&mut stream, peer).await {
+            debug!(%error, "an HTTP connection ended early");
+            if error.is_timeout() {
+                return;
+            }
+        }
+        // A close with unread bytes resets the connection: who still sends a refused body would not get the answer
+        // (RFC 9112, 9.6).
+        let (mut unread, mut discarded) = (stream.take(DRAIN_BYTES), sink());
+        tokio::select! {
+            _ = timeout(DRAIN_LIMIT, copy(&mut unread, &mut discarded)) => {}
+            () = self.stop_requested() => {}
+        }
+    }
+
+    async fn answer(&mut self, stream: impl AsyncRead + AsyncWrite + Unpin, peer: Peer) -> hyper::Result<()> {
+        let router = self.router.clone();
         let service = service_fn(move |mut request: hyper::Request<Incoming>| {
             request.extensions_mut().insert(peer.clone());
             router.clone().oneshot(request.map(Body::new))
@@ -150,19 +169,17 @@ impl Served {
         let mut builder = http1::Builder::new();
         builder.timer(TokioTimer::new()).header_read_timeout(READ_LIMIT);
         let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
-        let stopped = async {
-            // An error means that the server is gone: stop too.
-            let _ = self.stopped.wait_for(|stopped| *stopped).await;
-        };
-        let ended = tokio::select! {
+        tokio::select! {
             ended = connection.as_mut() => ended,
-            () = stopped => {
+            () = self.stop_requested() => {
                 connection.as_mut().graceful_shutdown();
                 connection.await
             }
-        };
-        if let Err(error) = ended {
-            debug!(%error, "an HTTP connection ended early");
         }
+    }
+
+    async fn stop_requested(&mut self) {
+        // An error means that the server is gone: stop too.
+        let _ = self.stopped.wait_for(|stopped| *stopped).await;
     }
 }

@@ -166,7 +166,8 @@ async fn without_tokens_this_machine_may_do_all() {
 async fn every_error_is_problem_details() {
     let running = start(None).await;
     let json = "Content-Type: application/json\r\n";
-    let large = " ".repeat(3 << 20);
+    // More than sockets buffer: it is still being sent when it is refused.
+    let large = " ".repeat(12 << 20);
     for (request, lines, body, expected) in [
         ("GET /nothing", "", "", (404, "not-found", "/nothing")),
         ("GET /who/", "", "", (404, "not-found", "/who/")),
@@ -175,6 +176,7 @@ async fn every_error_is_problem_details() {
         ("POST /old", json, r#"{"dryrun": true}"#, (422, "invalid-body", "expected `dry_run`")),
         ("POST /old", "", "{}", (415, "not-json", "application/json")),
         ("POST /old", json, &large, (413, "body-too-large", "larger than 2097152 bytes")),
+        ("POST /old", "Host: evil.example\r\n", &large, (421, "foreign-host", "evil.example")),
         ("GET /limit", "", "", (400, "invalid-request", "missing field `limit`")),
         ("GET /limit?limit=300", "", "", (400, "invalid-request", "too large")),
     ] {
