@@ -1,7 +1,7 @@
 //! `strait topic`, `produce`, `consume` and `group` on Apache Kafka and on our broker.
 
-use std::io::Write;
-use std::process::{Command, Output, Stdio};
+use std::io::{ErrorKind, Write};
+use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::{Value, json};
 use strait_cluster_tests::binary;
@@ -11,14 +11,20 @@ use strait_cluster_tests::world::World;
 
 const WRONG_INPUT: i32 = 2;
 
+/// A command that fails may end before it has read its input.
+fn finish(mut child: Child, input: &str) -> Output {
+    if let Err(error) = child.stdin.take().expect("a pipe").write_all(input.as_bytes()) {
+        assert_eq!(error.kind(), ErrorKind::BrokenPipe);
+    }
+    child.wait_with_output().expect("ended")
+}
+
 /// Runs `strait` on a cluster with lines on its standard input.
 fn strait(kafka: &Kafka, arguments: &str, input: &str) -> Output {
     let mut command = Command::new(binary::path());
     command.args(arguments.split_whitespace()).env("STRAIT_BOOTSTRAP", kafka.address());
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().expect("started");
-    child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("written");
-    child.wait_with_output().expect("ended")
+    finish(command.spawn().expect("started"), input)
 }
 
 /// What it prints when all goes well.
@@ -161,9 +167,7 @@ fn a_clients_properties_say_who_we_are() {
         let mut command = Command::new(binary::path());
         command.args(all.split_whitespace()).env_remove("STRAIT_BOOTSTRAP");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().expect("started");
-        child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("written");
-        let output = child.wait_with_output().expect("ended");
+        let output = finish(command.spawn().expect("started"), input);
         assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).expect("text")
     };
@@ -173,14 +177,13 @@ fn a_clients_properties_say_who_we_are() {
     assert_eq!(run("consume orders --group g --from beginning --max-messages 2", ""), "one\ntwo\n");
     // Without a name nothing is allowed, and the broker's reason is told.
     let open = ["produce", "orders", "--bootstrap", &kafka.open_address()];
-    let mut child = Command::new(binary::path())
+    let child = Command::new(binary::path())
         .args(open)
         .stdin(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
         .expect("started");
-    child.stdin.take().expect("a pipe").write_all(b"x\n").expect("written");
-    let output = child.wait_with_output().expect("ended");
+    let output = finish(child, "x\n");
     assert_eq!(output.status.code(), Some(1));
     let told = String::from_utf8_lossy(&output.stderr);
     assert!(told.contains("TOPIC_AUTHORIZATION_FAILED"), "{told}");
