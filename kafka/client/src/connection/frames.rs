@@ -7,9 +7,9 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 use super::transfer::LastTransfer;
 
-/// A frame's buffer grows by this much ahead of the received bytes: a response with 8 MiB of records fits without
-/// growing.
-const GROWTH: usize = 9 << 20;
+/// A frame's buffer grows by this much ahead of the received bytes: a response with 10 MiB of records, as followers
+/// ask for, fits without being copied.
+const GROWTH: usize = 11 << 20;
 /// Size of the buffer for short frames.
 const READ_BUFFER: usize = 16 << 10;
 /// How a TLS server's response to plain text begins: an alert, version 3.
