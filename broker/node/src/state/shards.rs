@@ -84,14 +84,14 @@ impl<S: Shard> Shards<S> {
         answering(&self.all(), index)
     }
 
-    /// Creates the topic where it is missing, and its shards.
+    /// Creates the topic where it is missing, and its shards. Returns false if there was nothing to do.
     pub(crate) fn ensure(
         &self,
         controller: &Controller,
         load: impl Fn(Leadership) -> Arc<S>,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<bool, ErrorCode> {
         if self.is_up_to_date() && !self.all().is_empty() {
-            return Ok(());
+            return Ok(false);
         }
         blocking(|| {
             let made = controller.ensure_internal(self.name);
@@ -99,8 +99,7 @@ impl<S: Shard> Shards<S> {
                 |error| tracing::warn!(topic = self.name, %error, "topic of a coordinator not created"),
             )
             .map_err(|_| ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
-            self.follow(load);
-            Ok(())
+            Ok(self.follow(load))
         })
     }
 

@@ -73,9 +73,13 @@ impl GroupCoordinator {
     /// has no groups until it can.
     pub(crate) fn follow_topic(&self) {
         if self.shards.follow(|leadership| self.load(leadership)) {
-            // A timer that ran during the load did not see the new shards, and dropped their deadlines.
-            self.timer.set(now_ms());
+            self.shards_loaded();
         }
+    }
+
+    /// A timer that ran during the load did not see the new shards, and dropped their deadlines.
+    fn shards_loaded(&self) {
+        self.timer.set(now_ms());
     }
 
     /// Moves groups to the partitions that coordinate them since the topic has more than before.
@@ -99,7 +103,10 @@ impl GroupCoordinator {
 
     /// Creates the topic when it is missing, so that there can be groups.
     pub(crate) fn ensure_started(&self, controller: &Controller) -> Result<(), ErrorCode> {
-        self.shards.ensure(controller, |leadership| self.load(leadership))
+        if self.shards.ensure(controller, |leadership| self.load(leadership))? {
+            self.shards_loaded();
+        }
+        Ok(())
     }
 
     fn load(&self, leadership: Leadership) -> Arc<GroupShard> {

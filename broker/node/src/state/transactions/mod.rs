@@ -93,7 +93,7 @@ impl TransactionCoordinator {
 
     /// Creates the topic when it is missing, so that there can be transactions.
     pub(crate) fn ensure_started(&self, controller: &Controller) -> Result<(), ErrorCode> {
-        self.shards.ensure(controller, |leadership| self.load(leadership))
+        self.shards.ensure(controller, |leadership| self.load(leadership)).map(drop)
     }
 
     /// Writes a marker that a coordinator or a client sent. Returns the end of the log behind it.
