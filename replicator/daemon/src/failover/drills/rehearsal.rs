@@ -105,8 +105,9 @@ async fn groups(handle: &FlowHandle) -> Found {
         }
     }
     Ok(format!(
-        "groups: {}; exact offsets: {count}, of which {same} at the same record on both sides and {at_end} at the end",
-        groups.len()
+        "groups: {}; exact offsets: {count}; compared: {}, of which {same} at the same record on both sides and {at_end} at the end",
+        groups.len(),
+        same + at_end
     ))
 }
 
