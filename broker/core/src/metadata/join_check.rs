@@ -13,6 +13,11 @@ use super::supported_features::supported_features;
 const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 const LARGEST_CLOCK_DIFFERENCE_MS: u64 = 30_000;
 const AUTHORIZER: &str = "authorizer.class.name";
+/// Keys that give the number of partitions of a coordinators' topic, with that topic.
+const PARTITION_COUNTS: [(&str, &str); 2] = [
+    ("offsets.topic.num.partitions", "__consumer_offsets"),
+    ("transaction.state.log.num.partitions", "__transaction_state"),
+];
 
 /// Static configs that are not in the metadata, and by which brokers treat the same client or partition differently.
 pub const SHARED_CONFIGS: [&str; 22] = [
@@ -83,12 +88,27 @@ impl Finding {
     }
 
     /// For one of [`SHARED_CONFIGS`]. Without the cluster's authorizer this broker would let everybody do everything.
-    pub fn of_config(name: &str, ours: &str, broker: i32, theirs: &str) -> Option<Self> {
-        let problem = format!("{name} is `{theirs}` at broker {broker} and `{ours}` here");
+    pub fn of_config(
+        image: &ClusterImage,
+        name: &str,
+        ours: &str,
+        broker: i32,
+        theirs: &str,
+    ) -> Option<Self> {
+        // Kafka's brokers that started before such a topic was created keep their own number, and would answer
+        // NOT_COORDINATOR until they restart.
+        let missing =
+            PARTITION_COUNTS.iter().find(|(key, topic)| *key == name && image.topic_by_name(topic).is_none());
+        let effect =
+            missing.map(|(_, topic)| format!(", so they would disagree on the coordinators in {topic}"));
+        let problem = format!(
+            "{name} is `{theirs}` at broker {broker} and `{ours}` here{}",
+            effect.unwrap_or_default()
+        );
         let remedy =
             if theirs.is_empty() { format!("remove {name}") } else { format!("set {name}={theirs}") };
         (ours != theirs).then_some(Self {
-            is_blocking: name == AUTHORIZER && ours.is_empty(),
+            is_blocking: missing.is_some() || (name == AUTHORIZER && ours.is_empty()),
             problem,
             remedy,
         })

@@ -63,7 +63,7 @@ pub(super) async fn ask_brokers(
     let mut answers = asked.join_all().await;
     answers.sort_by_key(|(id, _)| *id);
     let mut findings: Vec<Finding> = Vec::new();
-    for finding in answers.into_iter().flat_map(|(id, answer)| judge(settings, id, answer)) {
+    for finding in answers.into_iter().flat_map(|(id, answer)| judge(settings, image, id, answer)) {
         if findings.iter().all(|known| known.remedy != finding.remedy) {
             findings.push(finding);
         }
@@ -105,7 +105,12 @@ async fn ask(config: &ClientConfig, address: &str, id: i32, own_id: i32) -> Resu
     })
 }
 
-fn judge(settings: &Settings, id: i32, answer: Result<Answer, ConnectionError>) -> Vec<Finding> {
+fn judge(
+    settings: &Settings,
+    image: &ClusterImage,
+    id: i32,
+    answer: Result<Answer, ConnectionError>,
+) -> Vec<Finding> {
     vec![match answer {
         Err(error) if error.is_unauthorized() || matches!(error, ConnectionError::Tls { .. }) => {
             Finding::error(
@@ -129,13 +134,13 @@ fn judge(settings: &Settings, id: i32, answer: Result<Answer, ConnectionError>) 
             "allow this broker DescribeConfigs on the cluster",
         ),
         Ok(Answer { configs, .. }) => {
-            let differences = configs.iter().filter_map(|config| compare_config(settings, id, config));
+            let differences = configs.iter().filter_map(|config| compare_config(settings, image, id, config));
             return differences.chain(compare_listener(settings, id, &configs)).collect();
         }
     }]
 }
 
-fn compare_config(settings: &Settings, id: i32, config: &Config) -> Option<Finding> {
+fn compare_config(settings: &Settings, image: &ClusterImage, id: i32, config: &Config) -> Option<Finding> {
     let name = config.name.as_str();
     if !SHARED_CONFIGS.contains(&name) || !STATIC_SOURCES.contains(&config.config_source) {
         return None;
@@ -149,7 +154,7 @@ fn compare_config(settings: &Settings, id: i32, config: &Config) -> Option<Findi
             .then(|| Finding::warning(problem, format!("copy {name} from its server.properties")));
     }
     let ours = given.or_else(|| broker_setting(name)?.0.default).unwrap_or(settings.text_by_name(name));
-    Finding::of_config(name, ours.trim(), id, config.value.as_deref().unwrap_or_default())
+    Finding::of_config(image, name, ours.trim(), id, config.value.as_deref().unwrap_or_default())
 }
 
 /// The metadata does not say at which listener a broker looks for its leaders.

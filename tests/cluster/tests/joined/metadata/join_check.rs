@@ -16,8 +16,11 @@ struct Applicant<'a> {
 
 impl Applicant<'_> {
     fn configure(&self, properties: &str) -> Result<()> {
-        let text =
-            format!("node.id=7\nlisteners=PLAINTEXT://127.0.0.1:0\n{}\n{properties}", security("admin"));
+        let text = format!(
+            "node.id=7\nlisteners=PLAINTEXT://127.0.0.1:0\noffsets.topic.num.partitions=5\n\
+             transaction.state.log.num.partitions=5\n{}\n{properties}",
+            security("admin")
+        );
         Ok(fs::write(self.commands.folder.join("server.properties"), text)?)
     }
 
@@ -58,6 +61,11 @@ pub(super) fn names_each_obstacle(cluster: &MixedCluster, commands: &Commands) -
     applicant.configure("log.retention.hours=1")?;
     applicant.check(0, "set log.retention.hours=168")?;
     assert!(!commands.folder.join("applicant").exists());
+
+    let count = "transaction.state.log.num.partitions";
+    applicant.is_refused(&format!("{count}=50"), 3, "the coordinators in __transaction_state")?;
+    admin::create(cluster.broker(1), "__transaction_state", 5, &[])?;
+    applicant.check(0, &format!("set {count}=5"))?;
 
     applicant.is_refused("node.id=2", 3, "broker 2 is running")?;
     applicant.is_refused("node.id=100", 3, "is a controller's")?;
