@@ -12,7 +12,7 @@ use crate::command::Commands;
 use crate::load::{member, numbers, transactional_copy};
 use crate::{STRAIT, partitions};
 
-const PARTITIONS: i32 = 3;
+const PARTITIONS: i32 = 6;
 const TOPICS: [&str; 2] = ["orders", "copy"];
 
 #[test]
@@ -26,7 +26,8 @@ fn a_single_node_grows_into_a_cluster() -> Result<()> {
         .try_for_each(|topic| admin::create(&single, topic, PARTITIONS, &["retention.ms=7770000"]))?;
     let mut producer = numbers::start(&address, TOPICS[0], PARTITIONS);
     let mut copy = transactional_copy::start(&address, TOPICS.into(), PARTITIONS, 1);
-    let mut members = member::KINDS.map(|(kind, setting)| member::start(&address, TOPICS[0], kind, setting));
+    let mut members =
+        member::KINDS.map(|(kind, setting)| member::start(&address, (TOPICS[0], PARTITIONS), kind, setting));
     let mut consume = |records| {
         copy.reach(records)?;
         members.iter_mut().try_for_each(|member| member.reach(records))

@@ -2,12 +2,14 @@
 
 use std::fmt::Debug;
 use std::fs;
+use std::ops::RangeInclusive;
 
 use anyhow::{Result, ensure};
 use serde_json::json;
 use strait_client::Call;
 use strait_cluster_tests::admin;
 use strait_cluster_tests::mixed::MixedCluster;
+use strait_wire::message::api_versions::ApiVersionsRequest;
 use strait_wire::message::describe_cluster::DescribeClusterRequest;
 use strait_wire::message::describe_topic_partitions::DescribeTopicPartitionsRequest;
 use strait_wire::message::elect_leaders::{ElectLeadersRequest, TopicPartitions};
@@ -20,6 +22,33 @@ use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 use super::{Run, STRAIT};
 use crate::load::numbers;
 use crate::partitions::{self, call, eventually};
+
+/// Keys of the requests of which Kafka serves versions that Strait does not, as docs/cluster.md lists them.
+const FEWER_VERSIONS: [RangeInclusive<i16>; 4] = [
+    // OffsetCommit and OffsetFetch with topic ids.
+    8..=9,
+    // Share groups.
+    76..=79,
+    // AddRaftVoter and RemoveRaftVoter.
+    80..=81,
+    // Share groups and Streams groups.
+    83..=92,
+];
+
+fn serves_kafkas_versions(cluster: &MixedCluster) -> Result<()> {
+    let (client_software_name, client_software_version) = ("tests".to_owned(), "1".to_owned());
+    let request = ApiVersionsRequest { client_software_name, client_software_version };
+    let (kafka, strait) = (call(cluster.broker(1), &request)?, call(cluster.broker(STRAIT), &request)?);
+    let mut missing = kafka.api_keys;
+    ensure!(!missing.is_empty(), "Kafka has answered with error {}", kafka.error_code);
+    missing.retain(|theirs| {
+        let ours = strait.api_keys.iter().find(|ours| ours.api_key == theirs.api_key);
+        ours.is_none_or(|ours| ours.min_version > theirs.min_version || ours.max_version < theirs.max_version)
+    });
+    missing.retain(|api| !FEWER_VERSIONS.iter().any(|keys| keys.contains(&api.api_key)));
+    ensure!(missing.is_empty(), "Strait does not serve {missing:?}");
+    Ok(())
+}
 
 /// Waits until a part of Strait's response equals Kafka's.
 fn same<R: Call, T: PartialEq + Debug>(
@@ -38,6 +67,7 @@ fn same<R: Call, T: PartialEq + Debug>(
 /// A topic is created, changed and deleted through Strait, and both kinds of broker describe the same cluster.
 pub(super) fn answers_like_kafka(run: &mut Run) -> Result<()> {
     let (cluster, strait) = (&run.cluster, run.cluster.broker(STRAIT));
+    serves_kafkas_versions(cluster)?;
     partitions::create(cluster, "answers", 3, &[1, 2, STRAIT])?;
     admin::widen(strait, "answers", 4)?;
     admin::configure(strait, "answers", &[("retention.ms", "777000")])?;

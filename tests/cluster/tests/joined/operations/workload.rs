@@ -1,4 +1,4 @@
-//! A producer, a transactional copy of its topic, and a member of each kind of group.
+//! A producer, a transactional copy of its topic, and a group of each kind.
 
 use anyhow::Result;
 use strait_cluster_tests::mixed::MixedCluster;
@@ -32,8 +32,9 @@ impl Workload {
         for topic in [name, &copy_topic] {
             partitions::create(&run.cluster, topic, PARTITIONS, &[1, 2, STRAIT])?;
         }
-        let members = member::KINDS
-            .map(|(kind, setting)| member::start(&bootstrap, name, &format!("{name}-{kind}"), setting));
+        let members = member::KINDS.map(|(kind, setting)| {
+            member::start(&bootstrap, (name, PARTITIONS), &format!("{name}-{kind}"), setting)
+        });
         let mut load = Self {
             producer: numbers::start(&bootstrap, name, PARTITIONS),
             copy: transactional_copy::start(&bootstrap, (name, &copy_topic), PARTITIONS, run.random.bits()),
