@@ -45,7 +45,9 @@ fn dump_is_clean(cluster: &MixedCluster, topic: &Topic<'_>, batches: usize) -> R
     let files = files.filter(|file| file.metadata().is_ok_and(|file| file.len() > 0));
     let files: Vec<_> = files.map(|file| file.display().to_string()).collect();
     let arguments = ["--index-sanity-check", "--files", &files.join(",")];
-    let dump = cluster.broker(KAFKA).tool("org.apache.kafka.tools.DumpLogSegments", &arguments)?;
+    let kafka = cluster.broker(KAFKA);
+    let package = if kafka.release().version < "4.3" { "kafka.tools" } else { "org.apache.kafka.tools" };
+    let dump = kafka.tool(&format!("{package}.DumpLogSegments"), &arguments)?;
     ensure!(dump.matches("isvalid: true").count() == batches && !dump.contains("invalid bytes"));
     Ok(())
 }

@@ -23,6 +23,10 @@ pub(super) fn a_leader_that_cannot_write_hands_over(cluster: &MixedCluster) -> R
 }
 
 pub(super) fn only_a_replica_that_stopped_cleanly_stays_eligible(cluster: &MixedCluster) -> Result<()> {
+    if cluster.broker(KAFKA).release().version < "4.1" {
+        println!("left out: eligible leader replicas are off in Kafka 4.0");
+        return Ok(());
+    }
     let topic = Topic::create(cluster, "eligible", &[STRAIT, OTHER_STRAIT], &["min.insync.replicas=2"])?;
     topic.write(STRAIT, &batch("kept", 1, Stamp::NONE)?)?;
     cluster.broker(OTHER_STRAIT).stop()?;
