@@ -1,6 +1,8 @@
 //! An idempotent producer with `acks=all` writes 0, 1, 2, ... to each partition. `STRAIT_JOINED_RATE` (100) is the
 //! number of records a second.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -11,11 +13,14 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::producer::{BaseRecord, DeliveryResult, Producer, ProducerContext, ThreadedProducer};
 use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
-use strait_cluster_tests::{settings, topic};
+use strait_cluster_tests::kafka::Kafka;
+use strait_cluster_tests::{segment, settings, topic};
+use strait_wire::batch::{Entry, closed_batches};
 
 use super::{Application, Control, PATIENCE};
 
-const BURST_INTERVAL: Duration = Duration::from_millis(150);
+/// Records that are sent at once.
+const BURST: u32 = 15;
 
 /// What was acknowledged, which is all that was sent.
 #[derive(Default)]
@@ -25,6 +30,17 @@ pub(crate) struct History {
     /// When records were sent that were slow, and how long they took.
     delays: Vec<(Instant, Duration)>,
     faults: Vec<String>,
+    /// Partitions and offsets at which a new producer epoch begins.
+    epoch_starts: BTreeSet<(i32, u64)>,
+    /// By partition: records that the log has beyond those that were sent.
+    resent: BTreeMap<i32, u64>,
+}
+
+/// How far a partition is checked.
+#[derive(Clone, Copy, Debug, Default)]
+struct Progress {
+    read: u64,
+    next: u64,
 }
 
 struct Deliveries(Arc<Control>, Mutex<History>);
@@ -49,7 +65,9 @@ impl ProducerContext for Deliveries {
 pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application<History> {
     let (mut config, topic) = (topic::client(bootstrap), name.to_owned());
     config.set("enable.idempotence", "true").set("linger.ms", "5");
-    let per_partition = settings::number("STRAIT_JOINED_RATE", 100) as f64 / f64::from(partitions);
+    let rate = settings::number("STRAIT_JOINED_RATE", 100) as f64;
+    let (per_partition, pause) =
+        (rate / f64::from(partitions), Duration::from_secs(BURST.into()).div_f64(rate));
     Application::spawn(&format!("the producer of {name}"), move |control| {
         let producer: ThreadedProducer<_> =
             config.create_with_context(Deliveries(Arc::clone(&control), Mutex::default()))?;
@@ -62,7 +80,7 @@ pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application
             }
             number += 1;
             while number as f64 > per_partition * began.elapsed().as_secs_f64() {
-                thread::sleep(BURST_INTERVAL);
+                thread::sleep(pause);
             }
         }
         producer.flush(PATIENCE)?;
@@ -79,7 +97,37 @@ pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application
 
 impl History {
     pub(crate) fn records(&self) -> u64 {
-        self.per_partition * u64::from(self.partitions.unsigned_abs())
+        self.per_partition * u64::from(self.partitions.unsigned_abs()) + self.resent()
+    }
+
+    pub(crate) fn resent(&self) -> u64 {
+        self.resent.values().sum()
+    }
+
+    /// Lets records be repeated where, in the log of this replica, a new producer epoch begins. When one partition answers
+    /// `OUT_OF_ORDER_SEQUENCE_NUMBER` during a change of leader, librdkafka sends the unacknowledged batches of all
+    /// partitions again in a new epoch, where no broker can recognize them.
+    pub(crate) fn allow_resends(&mut self, replica: &Kafka, name: &str) -> Result<()> {
+        for partition in 0..self.partitions {
+            let segments = segment::segments(&replica.folder()?.join(format!("data/{name}-{partition}")))?;
+            let (mut epoch, mut end) = (0, 0);
+            for segment in segments {
+                for entry in closed_batches(fs::read(segment)?.into()).map_while(Result::ok) {
+                    let Entry::Closed(batch) = entry else { continue };
+                    let header = batch.header();
+                    if header.producer_epoch > epoch {
+                        self.epoch_starts.insert((partition, header.base_offset.try_into()?));
+                    }
+                    (epoch, end) = (header.producer_epoch, u64::try_from(header.next_offset())?);
+                }
+            }
+            self.resent.insert(partition, end.saturating_sub(self.per_partition));
+        }
+        Ok(())
+    }
+
+    fn is_complete(&self, partition: i32, Progress { read, next }: Progress) -> bool {
+        next >= self.per_partition && read == self.per_partition + self.resent.get(&partition).unwrap_or(&0)
     }
 
     /// The longest wait for the acknowledgement of a record that was sent in a time span.
@@ -99,12 +147,12 @@ impl History {
         let consumer: BaseConsumer = config.set("enable.partition.eof", "true").create()?;
         let ends: BaseConsumer = config.set("isolation.level", "read_uncommitted").create()?;
         consumer.assign(&all_partitions(name, self.partitions, Offset::Beginning)?)?;
-        let mut next = vec![0; usize::try_from(self.partitions)?];
+        let mut progress = vec![Progress::default(); usize::try_from(self.partitions)?];
         let (mut unfinished, deadline) = (Vec::from_iter(0..self.partitions), Instant::now() + PATIENCE);
         while !unfinished.is_empty() {
             ensure!(
                 Instant::now() < deadline,
-                "{name}: {unfinished:?} not at their end; read {next:?} of {}",
+                "{name}: {unfinished:?} not at their end; {progress:?} of {}",
                 self.per_partition
             );
             match consumer.poll(Duration::from_millis(100)) {
@@ -112,15 +160,16 @@ impl History {
                     let (partition, offset) = (record.partition(), record.offset());
                     let number: u64 =
                         String::from_utf8_lossy(record.payload().unwrap_or_default()).parse()?;
-                    let expected = &mut next[usize::try_from(partition)?];
+                    let Progress { read, next } = &mut progress[usize::try_from(partition)?];
                     ensure!(
-                        number == *expected,
-                        "{name}-{partition} has {number} at offset {offset}, not {expected}"
+                        number == *next
+                            || (number < *next && self.epoch_starts.contains(&(partition, *read))),
+                        "{name}-{partition} has {number} at offset {offset}, not {next}"
                     );
-                    *expected += 1;
+                    (*read, *next) = (*read + 1, number + 1);
                 }
                 Some(Err(KafkaError::PartitionEOF(partition)))
-                    if next[usize::try_from(partition)?] == self.per_partition =>
+                    if self.is_complete(partition, progress[usize::try_from(partition)?]) =>
                 {
                     let stable = consumer.fetch_watermarks(name, partition, PATIENCE)?.1;
                     if ends.fetch_watermarks(name, partition, PATIENCE)?.1 == stable {

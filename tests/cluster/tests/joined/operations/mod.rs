@@ -41,6 +41,7 @@ const LONG: &[(&str, Scenario)] = &[
     ("copier", coordinators::serve_kafkas_copier),
     ("power", restarts::power_losses),
     ("kills", restarts::kills),
+    ("elections", restarts::elections),
     ("stops", restarts::controlled_shutdowns),
     ("reassignment", administration::reassignment),
     ("controllers", restarts::controller_kills),

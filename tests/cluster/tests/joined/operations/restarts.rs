@@ -1,4 +1,4 @@
-//! Brokers are killed, lose power, are stopped and are replaced.
+//! Brokers are killed, lose power, are stopped, hand over their partitions and are replaced.
 
 use std::fs::{self, OpenOptions};
 use std::path::Path;
@@ -33,6 +33,22 @@ pub(super) fn kills(run: &mut Run) -> Result<()> {
     let gaps: Vec<_> = spans.iter().map(|(id, span)| (id, history.longest_delay(span))).collect();
     eprintln!("kills: gaps of writes by killed broker {gaps:.1?}");
     Ok(())
+}
+
+/// Leaders change 50 times in each round, under a producer that has several batches in flight.
+pub(super) fn elections(run: &mut Run) -> Result<()> {
+    const NAME: &str = "elections";
+    let cluster = &run.cluster;
+    partitions::create(cluster, NAME, PARTITIONS, &[1, 2, STRAIT])?;
+    let mut producer = numbers::start(&cluster.addresses(), NAME, PARTITIONS);
+    for (id, _) in [1, STRAIT, 2, 1, 2, STRAIT].into_iter().cycle().zip(0..50 * run.rounds) {
+        partitions::lead(cluster, &[NAME], id)?;
+        producer.reach(producer.done() + 60)?;
+    }
+    let mut history = producer.stop()?;
+    history.allow_resends(cluster.broker(1), NAME)?;
+    eprintln!("elections: {} records, {} resent in a new epoch", history.records(), history.resent());
+    history.check(&cluster.addresses(), NAME)
 }
 
 /// Each controller is killed in turn, so also the active one, and leaders move afterwards.

@@ -19,7 +19,7 @@ pub(super) struct Workload {
     members: Vec<Application<u64>>,
 }
 
-/// What the applications saw. No record and no commit was lost or repeated.
+/// What the applications saw. No record and no commit was lost, and no broker repeated one.
 pub(super) struct Outcome {
     pub(super) history: History,
     pub(super) transactions: Counts,
@@ -64,16 +64,18 @@ impl Workload {
 
     pub(super) fn finish(mut self, cluster: &MixedCluster) -> Result<Outcome> {
         partitions::in_sync(cluster, &[])?;
-        let history = self.producer.stop()?;
+        let mut history = self.producer.stop()?;
+        history.allow_resends(cluster.broker(1), &self.topic)?;
         self.consume(history.records())?;
         let transactions = self.copy.stop()?;
         let revocations = self.members.iter_mut().map(Application::stop).collect::<Result<Vec<_>>>()?;
         history.check(&cluster.addresses(), &self.topic)?;
         history.check(&cluster.addresses(), &self.copy_topic)?;
         eprintln!(
-            "{}: {} records, transactions {transactions:?}, revocations {revocations:?}",
+            "{}: {} records, {} resent in a new epoch, transactions {transactions:?}, revocations {revocations:?}",
             self.topic,
-            history.records()
+            history.records(),
+            history.resent()
         );
         Ok(Outcome { history, transactions, revocations })
     }
