@@ -126,6 +126,8 @@ fn tests_that_stand_for_those_of_mirror_maker_2_are_there() {
 /// Where a path of ARCHITECTURE.md may begin, and what it stands for.
 const ROOTS: &[(&str, &str)] = &[
     ("", ""),
+    ("", "replicator/flow/src/"),
+    ("", "replicator/operations/src/"),
     ("", "replicator/daemon/src/"),
     ("", "broker/node/src/"),
     ("core/", "replicator/core/src/"),

@@ -23,9 +23,26 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-failover", &["strait-replicator-core", "strait-wire"]),
     ("strait-console", &[]),
     (
+        "strait-replicator-flow",
+        &["strait-replicator-core", "strait-failover", "strait-client", "strait-wire", "strait-http"],
+    ),
+    (
+        "strait-replicator-operations",
+        &[
+            "strait-replicator-flow",
+            "strait-replicator-core",
+            "strait-failover",
+            "strait-client",
+            "strait-wire",
+            "strait-http",
+        ],
+    ),
+    (
         "strait-replicator",
         &[
             "strait-console",
+            "strait-replicator-operations",
+            "strait-replicator-flow",
             "strait-replicator-core",
             "strait-failover",
             "strait-client",
@@ -42,9 +59,9 @@ const ARROWS: &[(&str, &[&str])] = &[
 /// Packages of others that only some of our crates may use.
 const RESERVED: &[(&str, &[&str])] = &[
     ("axum", &["strait-http", "strait-replicator"]),
-    ("prometheus", &["strait-http", "strait-replicator", "strait-broker"]),
+    ("prometheus", &["strait-http", "strait-replicator-flow", "strait-replicator", "strait-broker"]),
     ("maud", &["strait-console"]),
-    ("sled", &["strait-replicator"]),
+    ("sled", &["strait-replicator-flow"]),
     ("clap", &["strait"]),
     ("config", &["strait"]),
 ];

@@ -224,7 +224,9 @@ fn add_paths(tokens: TokenStream, paths: &mut BTreeSet<Vec<String>>) {
 fn modules_use_each_other_in_one_direction() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut wrong = String::new();
-    for folder in ["kafka/client", "broker/node", "replicator/daemon"] {
+    for folder in
+        ["kafka/client", "broker/node", "replicator/flow", "replicator/operations", "replicator/daemon"]
+    {
         for circle in Crate::read(&root.join(folder).join("src/lib.rs")).circles() {
             let names: Vec<String> = circle.into_iter().collect();
             wrong.push_str(&format!("{folder}: {}\n", names.join(", ")));

@@ -20,10 +20,10 @@ use axum::http::{HeaderName, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::status::DaemonStatus;
+use strait_replicator_operations::failover::Failover;
 
-use crate::clock::unix_ms;
-use crate::failover::Failover;
-use crate::status::DaemonStatus;
 use history::SharedHistory;
 
 /// Where documents and their files are, and where content alone is.

@@ -8,22 +8,22 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use strait_http::{Access, AccessError, Server};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Configuration;
+use strait_replicator_flow::flow::monitor;
+use strait_replicator_flow::flow::{Ended, FlowRegistry, MonitorContext, OwnerLiveness};
+use strait_replicator_flow::status::DaemonStatus;
+use strait_replicator_flow::store::Store;
+use strait_replicator_flow::thread::spawn;
+use strait_replicator_operations::control::{AuditLog, Common, Control, Parts, Reload, run_all, told};
+use strait_replicator_operations::failover::{Failover, FailoverContext};
+use strait_replicator_operations::worker;
+use strait_replicator_operations::worker::{WorkerContext, WorkerRegistry};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tracing::{error, info, warn};
 
-use crate::clock::unix_ms;
-use crate::configuration::Configuration;
-use crate::control::{AuditLog, Common, Control, Parts, Reload, run_all, told};
-use crate::failover::{Failover, FailoverContext};
-use crate::flow::monitor;
-use crate::flow::{Ended, FlowRegistry, MonitorContext, OwnerLiveness};
-use crate::status::DaemonStatus;
-use crate::store::Store;
-use crate::thread::spawn;
-use crate::worker;
-use crate::worker::{WorkerContext, WorkerRegistry};
 use crate::{metrics, rest};
 
 /// From being told to stop to the end, whatever does not answer. Flows end sooner on their own.

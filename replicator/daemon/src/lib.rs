@@ -1,51 +1,39 @@
-//! The replicator daemon: the steps with I/O. Rules live in `strait-replicator-core`.
+//! The replicator daemon: it runs the flows of a configuration and serves REST, metrics and the console.
+//!
+//! The copy is in `strait-replicator-flow`, changes at run time and failover are in `strait-replicator-operations`, and the
+//! rules of both are in `strait-replicator-core` and `strait-failover`.
 
-// What it runs on.
-pub mod configuration;
-// Flows on threads, HTTP beside them.
+// Starts the flows on their threads, and the HTTP server beside them.
 mod daemon;
-// The time of day.
-mod clock;
-// Threads with an event loop of their own.
-mod thread;
-// One flow: plan, fetch, rewrite, produce.
-mod flow;
-// Changes of flows while they run.
-mod control;
-// Readiness, failover, verification and drills.
-mod failover;
-// Makes topics of our own.
-mod create_topic;
-// MirrorMaker 2's topics.
-mod internal_topic;
-// Batches to topics of ours and MirrorMaker 2's.
-mod keyed_batches;
-// Several daemons share flows.
-mod worker;
-// What fails again and again is logged once.
-mod last_failure;
-// One partition, read beside the copy tasks.
-mod partition_reader;
-// What our topics are called.
-mod topic_names;
-// What must survive, on the target.
-mod state_topic;
-// What makes a start faster, on the local disk.
-mod store;
-// Threads of flows.
-mod running_shards;
-// What it shows of itself.
-pub mod status;
-// The status as REST and as metrics.
+// The status as metrics, as REST and as pages for people.
+mod console;
 mod metrics;
 mod rest;
-// Pages for people.
-mod console;
 
-pub use control::Reload;
 pub use daemon::{DaemonError, run, run_with};
+pub use strait_replicator_operations::control::Reload;
+
+/// The typed configuration of the daemon. The caller reads files and the environment.
+pub mod configuration {
+    pub use strait_replicator_flow::configuration::{
+        ClientAuth, Cluster, Compression, Configuration, DefaultsOf, Delivery, Detail, Flow, Http, HttpTls,
+        Isolation, KEYS, Key, Kind, Limits, Mechanism, Metrics, OffsetSyncs, OnLoss, OnRefused, Problem,
+        RateLimitHours, Rename, Sasl, Secret, Start, Timestamps, Tls, TopicPatterns, TopicSettings, USABLE,
+    };
+}
+
+/// The status of the daemon and its flows, as REST serves it.
+pub mod status {
+    pub use strait_replicator_flow::status::{
+        AclRuleState, AclStatus, AclsState, AclsStatus, BrokerStatus, ClusterStatus, ConfigState,
+        ConfigStatus, ConfigsStatus, DaemonStatus, ErrorStatus, FlowState, FlowStatus, GroupPartitionStatus,
+        GroupState, GroupStatus, GroupSync, GroupTranslation, LedgerEntry, PartitionStatus, PrincipalRow,
+        PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, Subject, TopicNotCopied,
+        TopicState, TopicStatus,
+    };
+}
 
 /// Resuming where MirrorMaker 2 stopped.
 pub mod take_over {
-    pub use crate::flow::mm2::take_over::{TakeOverError, TakeOverRow, plan};
+    pub use strait_replicator_flow::flow::mm2::take_over::{TakeOverError, TakeOverRow, plan};
 }

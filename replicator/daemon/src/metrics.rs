@@ -17,11 +17,10 @@ mod verification;
 
 use prometheus::Registry;
 use strait_http::{Families, Kind};
-
-use crate::clock::unix_ms;
-use crate::configuration::Metrics;
-use crate::failover::Failover;
-use crate::status::{DaemonStatus, Rpo};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Metrics;
+use strait_replicator_flow::status::{DaemonStatus, Rpo};
+use strait_replicator_operations::failover::Failover;
 
 /// A registry that shows `status` and readiness as `metrics` says.
 pub(crate) fn registry(

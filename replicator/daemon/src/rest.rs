@@ -55,18 +55,18 @@ use axum::extract::FromRef;
 use axum::http::StatusCode;
 use axum::middleware::from_fn_with_state;
 use strait_http::Problem;
+use strait_replicator_flow::flow::{AskError, FlowHandle, FlowRegistry};
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
+use strait_replicator_operations::control::{AuditLog, Control};
+use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::failover::drills::Drills;
+use strait_replicator_operations::failover::operations::FailoverOperations;
+use strait_replicator_operations::failover::readiness::Evaluations;
+use strait_replicator_operations::failover::verification::Verifications;
+use strait_replicator_operations::worker::WorkerRegistry;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::console;
-use crate::control::{AuditLog, Control};
-use crate::failover::Failover;
-use crate::failover::drills::Drills;
-use crate::failover::operations::FailoverOperations;
-use crate::failover::readiness::Evaluations;
-use crate::failover::verification::Verifications;
-use crate::flow::{AskError, FlowHandle, FlowRegistry};
-use crate::status::{DaemonStatus, FlowStatus};
-use crate::worker::WorkerRegistry;
 
 pub(crate) use connect::{Connect, connect_by};
 pub(crate) use events::Events;

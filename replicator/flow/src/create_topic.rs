@@ -4,11 +4,11 @@ use strait_client::{BrokerError, ClientError, Cluster, NewTopic};
 use strait_wire::error_code::ErrorCode;
 
 /// Settings that a topic is to have where the cluster takes them.
-pub(crate) type Wishes<'a> = &'a [(&'a str, &'a str)];
+pub type Wishes<'a> = &'a [(&'a str, &'a str)];
 
 /// Makes a topic with the first of the wishes that the cluster takes, else with no more than its own settings. A topic that
 /// is there already is left as it is.
-pub(crate) async fn create_topic(
+pub async fn create_topic(
     cluster: &Cluster,
     topic: &NewTopic,
     wishes: &[Wishes<'_>],
@@ -27,7 +27,7 @@ pub(crate) async fn create_topic(
 }
 
 /// The same unless the topic is there: who may not create topics can use one that is.
-pub(crate) async fn create_missing_topic(
+pub async fn create_missing_topic(
     cluster: &Cluster,
     topic: &NewTopic,
     wishes: &[Wishes<'_>],

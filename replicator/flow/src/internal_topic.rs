@@ -24,7 +24,7 @@ const LEADER_PAUSE: Duration = Duration::from_millis(100);
 
 /// Why such a topic can't be read or written.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum InternalTopicError {
+pub enum InternalTopicError {
     #[error(transparent)]
     Partition(#[from] PartitionError),
     #[error("{topic} can't be created: {source}")]
@@ -35,10 +35,10 @@ pub(crate) enum InternalTopicError {
 
 /// A topic on one cluster.
 #[derive(Clone)]
-pub(crate) struct InternalTopic {
+pub struct InternalTopic {
     /// Of the first partition.
     reader: PartitionReader,
-    pub(crate) name: String,
+    pub name: String,
     /// It is made with so many.
     partitions: i32,
     replication_factor: i16,
@@ -46,7 +46,7 @@ pub(crate) struct InternalTopic {
 }
 
 impl InternalTopic {
-    pub(crate) fn new(cluster: Cluster, name: String, replication_factor: i16) -> Self {
+    pub fn new(cluster: Cluster, name: String, replication_factor: i16) -> Self {
         Self::with_partitions(cluster, name, 1, replication_factor)
     }
 
@@ -70,11 +70,7 @@ impl InternalTopic {
 
     /// Writes records to the first partition, after making the topic where it is missing. Gives the offset of each. Where the
     /// leader is another than is known they are written again: the same record twice does no harm.
-    pub(crate) async fn write(
-        &self,
-        records: &[KeyedRecord],
-        now_ms: i64,
-    ) -> Result<Vec<i64>, InternalTopicError> {
+    pub async fn write(&self, records: &[KeyedRecord], now_ms: i64) -> Result<Vec<i64>, InternalTopicError> {
         if let Some(leader) = self.reader.known_leader().await
             && let Ok(offsets) = self.append(0, &leader, records, now_ms).await
         {
@@ -160,12 +156,12 @@ impl InternalTopic {
     }
 
     /// Gives each record that is in the topic now, in order. A topic that is not there has none.
-    pub(crate) async fn read(&self, take: impl FnMut(Record)) -> Result<(), InternalTopicError> {
+    pub async fn read(&self, take: impl FnMut(Record)) -> Result<(), InternalTopicError> {
         self.read_newest(i64::MAX, take).await
     }
 
     /// The same of the last so many offsets.
-    pub(crate) async fn read_newest(
+    pub async fn read_newest(
         &self,
         offsets: i64,
         mut take: impl FnMut(Record),
@@ -212,7 +208,7 @@ impl InternalTopic {
 
 impl InternalTopicError {
     /// The cluster does not allow what we asked for.
-    pub(crate) fn is_unauthorized(&self) -> bool {
+    pub fn is_unauthorized(&self) -> bool {
         match self {
             Self::Partition(error) => error.is_unauthorized(),
             Self::Create { source, .. } => source.code.is_authorization(),

@@ -12,7 +12,7 @@ const TEXTS: usize = 3;
 
 /// The last failure of something that is tried again and again.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LastFailure {
+pub struct LastFailure {
     /// Logged since `begun_at`; empty while it works.
     said: Vec<String>,
     begun_at: Option<Instant>,
@@ -24,7 +24,7 @@ pub(crate) struct LastFailure {
 
 impl LastFailure {
     /// The failure as a text, if it is to be said now.
-    pub(crate) fn news(&mut self, failure: &impl Display) -> Option<&str> {
+    pub fn news(&mut self, failure: &impl Display) -> Option<&str> {
         self.news_at(failure, Instant::now())
     }
 
@@ -49,7 +49,7 @@ impl LastFailure {
     }
 
     /// It works again; whether it did not before.
-    pub(crate) fn end(&mut self) -> bool {
+    pub fn end(&mut self) -> bool {
         std::mem::take(self).begun_at.is_some()
     }
 }

@@ -19,7 +19,7 @@ const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
 
 /// Why a partition can't be read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PartitionError {
+pub enum PartitionError {
     #[error("{topic}-{partition}: {source}")]
     Client { topic: String, partition: i32, source: ClientError },
     #[error("{topic}-{partition}: {source}")]
@@ -38,10 +38,10 @@ pub(crate) enum PartitionError {
 
 /// A partition on one cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct PartitionReader {
-    pub(crate) cluster: Cluster,
-    pub(crate) topic: String,
-    pub(crate) partition: i32,
+pub struct PartitionReader {
+    pub cluster: Cluster,
+    pub topic: String,
+    pub partition: i32,
     isolation: IsolationLevel,
     /// Producers whose records are left out.
     left_out: Arc<BTreeSet<i64>>,
@@ -49,9 +49,9 @@ pub(crate) struct PartitionReader {
 
 /// Who leads it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Leader {
-    pub(crate) id: i32,
-    pub(crate) topic_id: Uuid,
+pub struct Leader {
+    pub id: i32,
+    pub topic_id: Uuid,
 }
 
 /// Who leads each partition.
@@ -59,39 +59,39 @@ pub(crate) type Leaders = BTreeMap<i32, Leader>;
 
 /// A batch that was opened.
 #[derive(Clone, Debug)]
-pub(crate) struct OpenBatch {
+pub struct OpenBatch {
     /// None of a marker's, nor of those that are left out.
-    pub(crate) records: Vec<Record>,
+    pub records: Vec<Record>,
     /// Behind its last offset.
-    pub(crate) next_offset: i64,
+    pub next_offset: i64,
     /// Its records have the broker's time.
     pub(crate) has_append_time: bool,
 }
 
 impl PartitionReader {
     /// Reads everything, also records of open and aborted transactions.
-    pub(crate) fn new(cluster: Cluster, topic: String, partition: i32) -> Self {
+    pub fn new(cluster: Cluster, topic: String, partition: i32) -> Self {
         let isolation = IsolationLevel::ReadUncommitted;
         Self { cluster, topic, partition, isolation, left_out: Arc::default() }
     }
 
     /// Reads committed records only: it ends where the first open transaction begins.
-    pub(crate) fn committed(self) -> Self {
+    pub fn committed(self) -> Self {
         Self { isolation: IsolationLevel::ReadCommitted, ..self }
     }
 
     /// Leaves out what these producers wrote.
-    pub(crate) fn without(self, producers: Arc<BTreeSet<i64>>) -> Self {
+    pub fn without(self, producers: Arc<BTreeSet<i64>>) -> Self {
         Self { left_out: producers, ..self }
     }
 
     /// `None` where the topic is not there.
-    pub(crate) async fn leader(&self) -> Result<Option<Leader>, PartitionError> {
+    pub async fn leader(&self) -> Result<Option<Leader>, PartitionError> {
         Ok(self.led().await?.remove(&self.partition).flatten())
     }
 
     /// The leader as far as it is known without asking; `None` where it is not.
-    pub(crate) async fn known_leader(&self) -> Option<Leader> {
+    pub async fn known_leader(&self) -> Option<Leader> {
         let metadata = self.cluster.metadata().await;
         let topic = metadata.topics.get(&self.topic).filter(|topic| topic.error.is_ok())?;
         let id = topic.partitions.get(&self.partition)?.leader;
@@ -121,12 +121,12 @@ impl PartitionReader {
     }
 
     /// The offset at one of its ends, or -1 where nothing is of a time or after it.
-    pub(crate) async fn offset(&self, at: ListOffsetsAt) -> Result<i64, PartitionError> {
+    pub async fn offset(&self, at: ListOffsetsAt) -> Result<i64, PartitionError> {
         self.offset_by(at, self.isolation).await
     }
 
     /// The end with what open transactions wrote.
-    pub(crate) async fn uncommitted_end(&self) -> Result<i64, PartitionError> {
+    pub async fn uncommitted_end(&self) -> Result<i64, PartitionError> {
         self.offset_by(ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await
     }
 
@@ -141,20 +141,12 @@ impl PartitionReader {
     }
 
     /// The batches at an offset and after it, as many as one fetch gives; none at the end. The first may begin before.
-    pub(crate) async fn batches(
-        &self,
-        leader: &Leader,
-        offset: i64,
-    ) -> Result<Vec<OpenBatch>, PartitionError> {
+    pub async fn batches(&self, leader: &Leader, offset: i64) -> Result<Vec<OpenBatch>, PartitionError> {
         self.batches_within(leader, offset, FETCH_BYTES).await
     }
 
     /// The batch that holds an offset, alone; none at the end.
-    pub(crate) async fn batch_at(
-        &self,
-        leader: &Leader,
-        offset: i64,
-    ) -> Result<Option<OpenBatch>, PartitionError> {
+    pub async fn batch_at(&self, leader: &Leader, offset: i64) -> Result<Option<OpenBatch>, PartitionError> {
         // A broker gives one batch however little is asked for.
         Ok(self.batches_within(leader, offset, 1).await?.into_iter().next())
     }
@@ -196,7 +188,7 @@ impl PartitionReader {
     }
 
     /// Gives each record from an offset on that is there now, in order, while `take` says true.
-    pub(crate) async fn read(
+    pub async fn read(
         &self,
         leader: &Leader,
         from: i64,
@@ -224,7 +216,7 @@ impl PartitionReader {
     }
 
     /// What one fetch gives from an offset on, as it is in the log.
-    pub(crate) async fn fetch(
+    pub async fn fetch(
         &self,
         leader: &Leader,
         offset: i64,
@@ -265,7 +257,7 @@ impl PartitionReader {
         if code.is_ok() { Ok(answer) } else { Err(self.refused(code)) }
     }
 
-    pub(crate) fn client(&self, source: ClientError) -> PartitionError {
+    pub fn client(&self, source: ClientError) -> PartitionError {
         PartitionError::Client { topic: self.topic.clone(), partition: self.partition, source }
     }
 
@@ -273,7 +265,7 @@ impl PartitionReader {
         PartitionError::NoLeader { topic: self.topic.clone(), partition: self.partition }
     }
 
-    pub(crate) fn batch(&self, offset: i64, source: BatchError) -> PartitionError {
+    pub fn batch(&self, offset: i64, source: BatchError) -> PartitionError {
         PartitionError::Batch { topic: self.topic.clone(), partition: self.partition, offset, source }
     }
 
@@ -288,7 +280,7 @@ impl PartitionReader {
 
 impl PartitionError {
     /// The cluster does not allow what we asked for.
-    pub(crate) fn is_unauthorized(&self) -> bool {
+    pub fn is_unauthorized(&self) -> bool {
         match self {
             Self::Client { source, .. } => source.is_unauthorized(),
             Self::Connection { source, .. } => source.is_unauthorized(),

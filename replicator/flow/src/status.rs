@@ -67,12 +67,12 @@ pub(crate) use partitions::{BehindTransaction, SourceEnd};
 pub use partitions::{PartitionStatus, TopicStatus};
 pub(crate) use parts::ShardStatus;
 pub use principals::{PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus};
-pub(crate) use rpo::{ByTopic, Rpo};
-pub(crate) use samples::Sampled;
+pub use rpo::{ByTopic, Rpo};
+pub use samples::Sampled;
 pub use schemas::{FlowState, GroupState, GroupSync, GroupTranslation};
 pub use topics::{TopicNotCopied, TopicState};
 pub(crate) use traffic::{Counts, FlowTraffic, Link, PartitionTraffic, SentBatch};
-pub(crate) use workers::WorkerStatus;
+pub use workers::WorkerStatus;
 
 /// All flows by id.
 #[derive(Clone, Debug, Default)]
@@ -123,9 +123,9 @@ pub struct FlowStatus {
     #[serde(skip)]
     pub not_copied: Arc<Vec<TopicNotCopied>>,
     #[serde(skip)]
-    pub(crate) losses: LossStatus,
+    pub losses: LossStatus,
     #[serde(skip)]
-    pub(crate) groups: Arc<GroupSnapshot>,
+    pub groups: Arc<GroupSnapshot>,
     /// Why groups could not be looked at the last time.
     pub groups_error: Option<String>,
     /// Why checkpoints could not be published the last time.
@@ -136,20 +136,20 @@ pub struct FlowStatus {
     pub scram_users: PrincipalsStatus,
     /// What the flow may be behind by its configuration.
     #[serde(skip)]
-    pub(crate) rpo_target_ms: Option<u64>,
+    pub rpo_target_ms: Option<u64>,
     /// When all that was older was at the target, as an earlier process wrote it down; milliseconds since 1970.
     #[serde(skip)]
-    pub(crate) proven_at_ms: Option<i64>,
+    pub proven_at_ms: Option<i64>,
     #[serde(skip)]
-    pub(crate) buffer_limit_bytes: Option<usize>,
+    pub buffer_limit_bytes: Option<usize>,
     #[serde(skip)]
-    pub(crate) buffered_bytes: usize,
+    pub buffered_bytes: usize,
     #[serde(skip)]
-    pub(crate) source_link: Link,
+    pub source_link: Link,
     #[serde(skip)]
-    pub(crate) target_link: Link,
+    pub target_link: Link,
     #[serde(skip)]
-    pub(crate) traffic: Arc<FlowTraffic>,
+    pub traffic: Arc<FlowTraffic>,
     #[serde(skip)]
     parts: parts::Shards,
     #[serde(skip)]
@@ -163,7 +163,7 @@ impl FlowStatus {
     }
 
     /// Why something of groups could not be done the last time.
-    pub(crate) fn groups_error(&self) -> Option<&str> {
+    pub fn groups_error(&self) -> Option<&str> {
         self.groups_error.as_deref().or(self.checkpoints_error.as_deref())
     }
 
@@ -174,7 +174,7 @@ impl FlowStatus {
 
 impl DaemonStatus {
     /// Flows that are added from now on keep samples for MirrorMaker 2's metrics.
-    pub(crate) fn sample(&self) {
+    pub fn sample(&self) {
         self.is_sampled.store(true, Ordering::Relaxed);
     }
 
@@ -220,7 +220,7 @@ impl DaemonStatus {
     }
 
     /// A flow that was deleted is no longer shown.
-    pub(crate) fn remove(&self, id: &str) {
+    pub fn remove(&self, id: &str) {
         self.lock().remove(id);
     }
 

@@ -17,7 +17,7 @@ const CACHE_BYTES: u64 = 1 << 20;
 
 /// Why the data folder can't be used.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum StoreError {
+pub enum StoreError {
     #[error("cache_dir {}: {source}", folder.display())]
     Open { folder: PathBuf, source: sled::Error },
     #[error("data folder: {0}")]
@@ -30,24 +30,24 @@ pub(crate) enum StoreError {
 
 /// One state topic: of which cluster, and which of those that had its name there.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TopicIdentity {
-    pub(crate) cluster_id: String,
-    pub(crate) topic_id: Uuid,
+pub struct TopicIdentity {
+    pub cluster_id: String,
+    pub topic_id: Uuid,
 }
 
 /// How far a state topic was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Progress {
-    pub(crate) next_offset: i64,
+pub struct Progress {
+    pub next_offset: i64,
     /// Of the batch before it.
-    pub(crate) leader_epoch: i32,
+    pub leader_epoch: i32,
     /// Records at the topic's beginning were gone before they could be copied.
     pub(crate) has_gap: bool,
 }
 
 /// The database in the data folder.
 #[derive(Clone)]
-pub(crate) struct Store {
+pub struct Store {
     database: sled::Db,
     /// One flow at a time compares and writes a copy.
     writing: Arc<Mutex<()>>,
@@ -57,7 +57,7 @@ pub(crate) struct Store {
 
 impl Store {
     /// Opens the folder, or makes it.
-    pub(crate) fn open(folder: &Path) -> Result<Self, StoreError> {
+    pub fn open(folder: &Path) -> Result<Self, StoreError> {
         let opened = sled::Config::new().path(folder).cache_capacity(CACHE_BYTES).open();
         let database = opened.map_err(|source| StoreError::Open { folder: folder.to_owned(), source })?;
         Ok(Self { database, writing: Arc::default(), opening: Arc::default() })
@@ -71,12 +71,7 @@ impl Store {
     }
 
     /// Replaces the copy of a topic, unless that one goes further.
-    pub(crate) fn keep(
-        &self,
-        topic: &TopicIdentity,
-        state: &State,
-        progress: Progress,
-    ) -> Result<(), StoreError> {
+    pub fn keep(&self, topic: &TopicIdentity, state: &State, progress: Progress) -> Result<(), StoreError> {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let tree = self.tree(topic)?;
         if progress_of(&tree)?.is_some_and(|kept| kept.next_offset >= progress.next_offset) {
@@ -100,7 +95,7 @@ impl Store {
     }
 
     /// All copies, of whichever clusters.
-    pub(crate) fn copies(&self) -> Result<Vec<State>, StoreError> {
+    pub fn copies(&self) -> Result<Vec<State>, StoreError> {
         let names = self.database.tree_names().into_iter().filter(|name| name.starts_with(b"state/"));
         names.map(|name| Ok(State::restored(entries_of(&self.database.open_tree(name)?)?))).collect()
     }
@@ -136,7 +131,7 @@ impl Store {
     }
 
     /// Removes a copy that the topic does not continue.
-    pub(crate) fn forget(&self, topic: &TopicIdentity) -> Result<(), StoreError> {
+    pub fn forget(&self, topic: &TopicIdentity) -> Result<(), StoreError> {
         self.database.drop_tree(name_of(topic))?;
         Ok(())
     }

@@ -9,7 +9,7 @@ use tokio::task::{JoinSet, LocalSet};
 use crate::status::DaemonStatus;
 
 /// Runs the future that `run` makes on a new thread; `status` shows if it hangs.
-pub(crate) fn spawn<T: Send + 'static, F: Future<Output = T> + 'static>(
+pub fn spawn<T: Send + 'static, F: Future<Output = T> + 'static>(
     name: String,
     status: &DaemonStatus,
     run: impl FnOnce() -> F + Send + 'static,

@@ -3,16 +3,15 @@
 
 /// The topics of one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TopicNames {
+pub struct TopicNames {
     /// Producer ids, positions, owners, losses, ACLs.
-    pub(crate) state: &'static str,
+    pub state: &'static str,
     /// Sealed chunks of offset maps.
     pub(crate) offset_map: &'static str,
 }
 
 /// What is made where nothing is.
-pub(crate) const CURRENT: TopicNames =
-    TopicNames { state: "__strait_state", offset_map: "__strait_offset_map" };
+pub const CURRENT: TopicNames = TopicNames { state: "__strait_state", offset_map: "__strait_offset_map" };
 
 /// Names that may be found, the first that is there counts.
 pub(crate) const KNOWN: [TopicNames; 2] =

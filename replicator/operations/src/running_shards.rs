@@ -5,12 +5,11 @@ use std::thread;
 
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
+use strait_replicator_flow::flow;
+use strait_replicator_flow::flow::{Ended, ShardContext};
+use strait_replicator_flow::status::DaemonStatus;
 use tokio::sync::watch;
 use tracing::{error, warn};
-
-use crate::flow;
-use crate::flow::{Ended, ShardContext};
-use crate::status::DaemonStatus;
 
 /// All shards of some flows, and which of them run.
 pub(crate) struct RunningShards {

@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use strait_console::view::{Event, EventKind, Point, TopicRate};
 use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus, PartitionStatus};
 use tokio::time::{MissedTickBehavior, interval};
-
-use crate::clock::unix_ms;
-use crate::status::{DaemonStatus, FlowStatus, PartitionStatus};
 
 pub(super) const HOUR_MS: i64 = 3_600_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);

@@ -3,9 +3,8 @@
 use strait_console::view::{self, ReportStep};
 use strait_failover::operation::{Operation, StepRecord};
 use strait_failover::report::{Drill, DrillStep, Report};
-
-use crate::failover::Failover;
-use crate::status::FlowStatus;
+use strait_replicator_flow::status::FlowStatus;
+use strait_replicator_operations::failover::Failover;
 
 pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
     let Some(active) = failover.operations.active(&flow.id) else { return view::Failover::default() };

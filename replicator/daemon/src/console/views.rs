@@ -4,10 +4,10 @@ use strait_console::view::{
     Check, Cluster, Flow, FlowDetails, FlowError, Group, Loss, NotCopied, Overview, Partition, Replay,
 };
 use strait_failover::readiness::Readiness;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::status::{FlowStatus, PartitionStatus};
 
 use super::history::FlowHistory;
-use crate::clock::unix_ms;
-use crate::status::{FlowStatus, PartitionStatus};
 
 pub(super) fn overview<'a>(
     flows: &'a [FlowStatus],

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use strait_http::{Families, Kind};
-
-use crate::status::{FlowStatus, TopicState};
+use strait_replicator_flow::status::{FlowStatus, TopicState};
 
 pub(super) fn collect(flow: &FlowStatus, copied_topics: usize, families: &mut Families) {
     collect_totals(flow, families);

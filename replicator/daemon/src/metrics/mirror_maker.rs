@@ -2,8 +2,7 @@
 //! JMX exporter give them. As there, all are gauges, and times are in milliseconds.
 
 use strait_http::{Families, Kind};
-
-use crate::status::{ByTopic, FlowStatus, Sampled};
+use strait_replicator_flow::status::{ByTopic, FlowStatus, Sampled};
 
 const SOURCE: &str = "kafka_connect_mirror_mirrorsourceconnector";
 const CHECKPOINT: &str = "kafka_connect_mirror_mirrorcheckpointconnector";

@@ -1,9 +1,8 @@
 //! Metrics of topics and partitions, down to the configured detail.
 
 use strait_http::{Families, Kind};
-
-use crate::configuration::Detail;
-use crate::status::{ByTopic, FlowStatus, PartitionStatus, Rpo, TopicStatus};
+use strait_replicator_flow::configuration::Detail;
+use strait_replicator_flow::status::{ByTopic, FlowStatus, PartitionStatus, Rpo, TopicStatus};
 
 pub(super) fn collect(
     flow: &FlowStatus,

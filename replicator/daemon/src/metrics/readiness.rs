@@ -2,8 +2,7 @@
 
 use strait_failover::readiness::{Level, Readiness};
 use strait_http::{Families, Kind};
-
-use crate::configuration::Detail;
+use strait_replicator_flow::configuration::Detail;
 
 pub(super) fn collect(readiness: &Readiness, detail: Detail, families: &mut Families) {
     let id = ("flow", readiness.flow.as_str());

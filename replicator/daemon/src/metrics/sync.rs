@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use strait_http::{Families, Kind};
-
-use crate::configuration::Detail;
-use crate::status::{ConfigState, FlowStatus, PrincipalsStatus};
+use strait_replicator_flow::configuration::Detail;
+use strait_replicator_flow::status::{ConfigState, FlowStatus, PrincipalsStatus};
 
 pub(super) fn collect(flow: &FlowStatus, detail: Detail, families: &mut Families) {
     collect_last_syncs(flow, families);

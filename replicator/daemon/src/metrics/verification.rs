@@ -2,9 +2,8 @@
 
 use strait_failover::verification::{DifferenceKind, VerificationState};
 use strait_http::{Families, Kind};
+use strait_replicator_flow::status::DaemonStatus;
 use strum::VariantArray;
-
-use crate::status::DaemonStatus;
 
 pub(super) fn collect(status: &DaemonStatus, flow: &str, families: &mut Families) {
     let Some(verification) = status.verification(flow) else { return };

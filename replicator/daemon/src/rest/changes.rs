@@ -7,9 +7,8 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use strait_http::{Caller, Problem};
+use strait_replicator_operations::control::{Author, Change, Control, ControlError, Edit, How};
 use utoipa::IntoParams;
-
-use crate::control::{Author, Change, Control, ControlError, Edit, How};
 
 /// What every change takes.
 #[derive(Debug, Default, Deserialize, IntoParams)]

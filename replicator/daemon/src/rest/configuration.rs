@@ -7,14 +7,14 @@ use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strait_http::Problem;
+use strait_replicator_flow::configuration::Key;
+use strait_replicator_operations::control::{Change, Control, DesiredFlow, tag_of};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{ChangeQuery, unchanged};
-use crate::configuration::Key;
-use crate::control::{Change, Control, DesiredFlow, tag_of};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -212,6 +212,8 @@ struct AuditLog {
     get, path = "/v1/audit", tag = "daemon",
     responses((status = 200, description = "The last 800 changes, and 200 refused calls and dry runs, of all workers.", body = AuditLog))
 )]
-async fn list_audit_log(State(audit): State<crate::control::AuditLog>) -> Json<AuditLog> {
+async fn list_audit_log(
+    State(audit): State<strait_replicator_operations::control::AuditLog>,
+) -> Json<AuditLog> {
     Json(AuditLog { entries: audit.entries() })
 }

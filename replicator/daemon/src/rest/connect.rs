@@ -16,11 +16,11 @@ use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use strait_http::{Caller, Problem};
+use strait_replicator_flow::status::DaemonStatus;
+use strait_replicator_operations::control::{Author, Control, Edit, How};
 
 use super::changes::unchanged;
 use super::flow_changes::paused;
-use crate::control::{Author, Control, Edit, How};
-use crate::status::DaemonStatus;
 use entities::{Connector, Kind};
 
 /// What tools do to a connector.

@@ -11,6 +11,9 @@ use strait_failover::drill::DrillMode;
 use strait_failover::operation::Options;
 use strait_failover::report::Drill;
 use strait_http::Problem;
+use strait_replicator_operations::control::How;
+use strait_replicator_operations::failover::drills::{DrillError, Drills};
+use strait_replicator_operations::failover::operations;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -19,9 +22,6 @@ use super::Sources;
 use super::changes::{Asked, ChangeQuery, not_allowed, unchanged};
 use super::failover::{ReportQuery, begin_asked};
 use super::operations::Operations;
-use crate::control::How;
-use crate::failover::drills::{DrillError, Drills};
-use crate::failover::operations;
 
 /// By default: twice the default RPO target.
 const ISOLATION: Duration = Duration::from_secs(120);

@@ -15,6 +15,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use strait_http::{Audit, Problem};
 use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::status::{DaemonStatus, FlowState};
+use strait_replicator_operations::control::Control;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, mpsc, watch};
 use tokio::time::{Interval, MissedTickBehavior, interval};
@@ -23,9 +26,6 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
-use crate::clock::unix_ms;
-use crate::control::Control;
-use crate::status::{DaemonStatus, FlowState};
 
 /// Between looks at the flows' states.
 const INTERVAL: Duration = Duration::from_millis(250);

@@ -8,13 +8,15 @@ use serde::{Deserialize, Serialize};
 use strait_failover::operation::{Operation, OperationKind, Options};
 use strait_failover::report::Report;
 use strait_http::Problem;
+use strait_replicator_operations::failover::operations::{
+    self, ActiveSide, FailoverOperations, OperationError, Plan,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, unchanged};
-use crate::failover::operations::{self, ActiveSide, FailoverOperations, OperationError, Plan};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

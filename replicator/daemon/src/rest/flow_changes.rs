@@ -6,12 +6,12 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 use strait_http::Problem;
+use strait_replicator_operations::control::{Change, Control, Edit};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, edit, not_allowed};
-use crate::control::{Change, Control, Edit};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

@@ -4,6 +4,8 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
+use strait_replicator_flow::flow::{FlowRegistry, GroupQuestion, Groups};
+use strait_replicator_flow::status::{DaemonStatus, GroupPartitionStatus, GroupState, GroupStatus};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -11,8 +13,6 @@ use utoipa_axum::routes;
 use super::changes::ChangeQuery;
 use super::pages::Paging;
 use super::{Sources, find, handle, is_asked, refused};
-use crate::flow::{FlowRegistry, GroupQuestion, Groups};
-use crate::status::{DaemonStatus, GroupPartitionStatus, GroupState, GroupStatus};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

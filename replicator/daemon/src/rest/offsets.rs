@@ -10,15 +10,17 @@ use serde::{Deserialize, Serialize};
 use strait_client::{IsolationLevel, ListOffsetsAt, TopicPartition};
 use strait_http::Problem;
 use strait_replicator_core::group::{ByPartition, Translated};
+use strait_replicator_flow::flow::{
+    AskError, Direction, FlowHandle, FlowRegistry, GroupOffsets, GroupQuestion, Groups, Side,
+};
+use strait_replicator_flow::partition_reader::{PartitionError, PartitionReader};
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus, GroupTranslation};
 use strait_wire::batch::Record;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{Sources, find, handle, refused};
-use crate::flow::{AskError, Direction, FlowHandle, FlowRegistry, GroupOffsets, GroupQuestion, Groups, Side};
-use crate::partition_reader::{PartitionError, PartitionReader};
-use crate::status::{DaemonStatus, FlowStatus, GroupTranslation};
 
 /// Offsets in one question.
 const MOST_OFFSETS: usize = 100_000;

@@ -11,13 +11,13 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use serde_json::Value;
 use strait_http::Problem;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_operations::failover::operations::FailoverOperations;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
-use crate::clock::unix_ms;
-use crate::failover::operations::FailoverOperations;
 
 /// A caller gets the result itself if it is there within this time.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);

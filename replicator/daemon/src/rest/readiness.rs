@@ -5,14 +5,14 @@ use axum::extract::{Path, State};
 use serde::Serialize;
 use strait_failover::readiness::{Readiness, RpoSample};
 use strait_http::Problem;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::status::{DaemonStatus, Rpo};
+use strait_replicator_operations::failover::readiness::Evaluations;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{Sources, find};
-use crate::clock::unix_ms;
-use crate::failover::readiness::Evaluations;
-use crate::status::{DaemonStatus, Rpo};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

@@ -4,16 +4,16 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
+use strait_replicator_flow::status::{
+    AclRuleState, AclStatus, AclsStatus, ConfigState, ConfigStatus, ConfigsStatus, DaemonStatus,
+    PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsStatus,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::pages::Paging;
 use super::{Sources, find, is_asked};
-use crate::status::{
-    AclRuleState, AclStatus, AclsStatus, ConfigState, ConfigStatus, ConfigsStatus, DaemonStatus,
-    PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsStatus,
-};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

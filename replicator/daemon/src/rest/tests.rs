@@ -9,6 +9,11 @@ use serde_json::{Value, json};
 use strait_http::{Access, Server};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
+use strait_replicator_flow::flow::FlowRegistry;
+use strait_replicator_flow::status::{DaemonStatus, PartitionStatus};
+use strait_replicator_operations::control::{AuditLog, Common, Control};
+use strait_replicator_operations::failover::{Failover, FailoverContext};
+use strait_replicator_operations::worker::WorkerRegistry;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -16,11 +21,6 @@ use tokio::time::Instant;
 
 use super::connect::{Action, Connect};
 use super::{Events, Operations, Sources, router};
-use crate::control::{AuditLog, Common, Control};
-use crate::failover::{Failover, FailoverContext};
-use crate::flow::FlowRegistry;
-use crate::status::{DaemonStatus, PartitionStatus};
-use crate::worker::WorkerRegistry;
 
 /// A server with one flow, and what was done to it.
 struct Served {

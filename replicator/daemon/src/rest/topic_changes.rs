@@ -4,14 +4,14 @@ use axum::Json;
 use axum::extract::{Path, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
+use strait_replicator_flow::configuration::Start;
+use strait_replicator_operations::control::{Change, Control, Edit, PartitionChange, PartitionEdit, ResetTo};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, edit, not_allowed, unchanged};
-use crate::configuration::Start;
-use crate::control::{Change, Control, Edit, PartitionChange, PartitionEdit, ResetTo};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

@@ -4,15 +4,15 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
+use strait_replicator_flow::status::{
+    DaemonStatus, FlowState, LedgerEntry, PartitionStatus, TopicNotCopied, TopicState, TopicStatus,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::pages::Paging;
 use super::{Sources, find, is_asked};
-use crate::status::{
-    DaemonStatus, FlowState, LedgerEntry, PartitionStatus, TopicNotCopied, TopicState, TopicStatus,
-};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

@@ -6,15 +6,15 @@ use axum::Json;
 use axum::extract::{Path, State};
 use serde::Serialize;
 use strait_http::Problem;
+use strait_replicator_flow::flow::{AskError, FlowHandle, FlowRegistry};
+use strait_replicator_flow::internal_topic::InternalTopic;
+use strait_replicator_flow::status::DaemonStatus;
 use strait_wire::mm2::{Checkpoint, CheckpointKey, Heartbeat};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{Sources, find, handle, refused};
-use crate::flow::{AskError, FlowHandle, FlowRegistry};
-use crate::internal_topic::InternalTopic;
-use crate::status::DaemonStatus;
 
 /// Heartbeats are written each second and compacted now and then: the newest tell all.
 const NEWEST_HEARTBEATS: i64 = 5_000;

@@ -7,14 +7,14 @@ use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 use strait_failover::verification::{Difference, PartitionVerification, Scope, Verification};
 use strait_http::{Caller, Problem};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_operations::failover::verification::{Verifications, VerifyError};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::unchanged;
-use crate::clock::unix_ms;
-use crate::failover::verification::{Verifications, VerifyError};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()

@@ -9,15 +9,15 @@ use serde::{Deserialize, Serialize};
 use strait_http::Problem;
 use strait_replicator_core::shares::{Member, Shard, decode_parts};
 use strait_replicator_core::state_record::{Key, State as KnownState, Value};
+use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
+use strait_replicator_flow::status::DaemonStatus;
+use strait_replicator_operations::worker::{WorkerHandle, WorkerRegistry};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::ChangeQuery;
-use crate::state_topic::{Isolation, StateTopic, StateView};
-use crate::status::DaemonStatus;
-use crate::worker::{WorkerHandle, WorkerRegistry};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new().routes(routes!(list_workers)).routes(routes!(drain_worker))

@@ -84,7 +84,7 @@ pub(super) fn secret_file(file: PathBuf) -> Source<String> {
 
 impl Http {
     /// What decides who may call.
-    pub(crate) fn access(&self) -> AccessSettings {
+    pub fn access(&self) -> AccessSettings {
         AccessSettings {
             listen: self.listen.clone(),
             allowed_hosts: self.allowed_hosts.clone(),

@@ -28,7 +28,7 @@ keys! {
 
 impl Limits {
     /// For each of so many shards of a flow.
-    pub(crate) fn bounds(&self, shards: usize) -> Bounds {
+    pub fn bounds(&self, shards: usize) -> Bounds {
         let changed = self.changed_keys(&Self::default());
         let limit = |name: &str, value| Limit {
             value,

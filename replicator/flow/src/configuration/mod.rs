@@ -111,7 +111,7 @@ impl Configuration {
     }
 
     /// For topics of ours at a target that flows share: that of the first flow there.
-    pub(crate) fn replication_factor_at(&self, target: &str) -> i16 {
+    pub fn replication_factor_at(&self, target: &str) -> i16 {
         let first = self.flows.iter().find(|flow| flow.target == target);
         first.map_or(-1, |flow| flow.replication_factor)
     }
@@ -159,7 +159,7 @@ impl Configuration {
     }
 }
 
-pub(crate) fn problem(key: &str, value: &str, allowed: &str) -> Problem {
+pub fn problem(key: &str, value: &str, allowed: &str) -> Problem {
     Problem { key: key.to_owned(), value: value.to_owned(), allowed: allowed.to_owned(), nearest: None }
 }
 

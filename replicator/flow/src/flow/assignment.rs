@@ -5,35 +5,35 @@ use strait_wire::ids::Uuid;
 
 /// A partition of the source.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct PartitionName {
-    pub(crate) topic: String,
-    pub(crate) partition: i32,
+pub struct PartitionName {
+    pub topic: String,
+    pub partition: i32,
 }
 
 /// One end of a copied partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct End {
-    pub(crate) topic: String,
+pub struct End {
+    pub topic: String,
     /// Zero where the cluster has no topic ids.
-    pub(crate) topic_id: Uuid,
-    pub(crate) leader: i32,
-    pub(crate) leader_epoch: i32,
+    pub topic_id: Uuid,
+    pub leader: i32,
+    pub leader_epoch: i32,
 }
 
 /// One partition to copy.
 #[derive(Clone, Debug)]
-pub(crate) struct Assignment {
-    pub(crate) name: PartitionName,
-    pub(crate) source: End,
-    pub(crate) target: End,
+pub struct Assignment {
+    pub name: PartitionName,
+    pub source: End,
+    pub target: End,
     /// Where to begin; used when the copy task does not have the partition yet.
-    pub(crate) position: Position,
+    pub position: Position,
     /// The position has no history at the target.
     pub(crate) adopt_sequences: bool,
     /// The source topic was recreated; copying of the old one stopped at this offset.
     pub(crate) recreated_at: Option<i64>,
     /// It is not copied for this reason: the position means nothing.
-    pub(crate) held: Option<PartitionState>,
+    pub held: Option<PartitionState>,
     /// `None` where the target does not report.
     pub(crate) target_max_message_bytes: Option<usize>,
     pub(crate) target_log_append_time: bool,

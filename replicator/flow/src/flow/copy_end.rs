@@ -103,11 +103,11 @@ pub(crate) enum CopyEnd {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Resumed {
     /// Next to copy.
-    pub(crate) source_offset: i64,
+    pub source_offset: i64,
     /// The target's end.
-    pub(crate) target_offset: i64,
+    pub target_offset: i64,
     /// For a person; empty where what was stored is true.
-    pub(crate) said: String,
+    pub said: String,
 }
 
 /// Where the copy's end is looked for.

@@ -3,7 +3,7 @@
 // ACLs of copied topics.
 mod acls;
 // The partitions to copy, as the planner gives them to the copy task.
-pub(crate) mod assignment;
+pub mod assignment;
 // Fetches, rewrites, produces; owns every partition's state machine.
 mod copy;
 // Where a copy ends among the records of the source.
@@ -15,7 +15,7 @@ mod live;
 // Ranges that are not at the target, for decisions.
 mod losses;
 // What MirrorMaker 2 left, and what its tools read.
-pub(crate) mod mm2;
+pub mod mm2;
 // Whether clusters answer, and where the source ends.
 mod monitor;
 // Offsets of one side as offsets of the other.
@@ -43,17 +43,17 @@ mod sync_error;
 // Starts and restarts the parts of a flow.
 mod task;
 
-pub(crate) use acls::{acl_as_request, topic_acls};
-pub(crate) use copy::records_beyond;
-pub(crate) use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side};
-pub(crate) use monitor::{MonitorContext, Monitored, monitor};
-pub(crate) use offsets::peers::CopiedPartition;
-pub(crate) use offsets::question::Direction;
-pub(crate) use ownership::Renewals;
-pub(crate) use ownership::liveness::OwnerLiveness;
-pub(crate) use planner::{Listings, position_of};
-pub(crate) use registry::{AskError, FlowHandle, FlowRegistry};
-pub(crate) use selected_topics::selected_topics;
-pub(crate) use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};
-pub(crate) use stored_copy::{OtherProducers, StoredCopy};
-pub(crate) use task::{Ended, ShardContext, spawn};
+pub use acls::{acl_as_request, topic_acls};
+pub use copy::records_beyond;
+pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side};
+pub use monitor::{MonitorContext, Monitored, monitor};
+pub use offsets::peers::CopiedPartition;
+pub use offsets::question::Direction;
+pub use ownership::Renewals;
+pub use ownership::liveness::OwnerLiveness;
+pub use planner::{Listings, position_of};
+pub use registry::{AskError, FlowHandle, FlowRegistry};
+pub use selected_topics::selected_topics;
+pub use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};
+pub use stored_copy::{OtherProducers, StoredCopy};
+pub use task::{Ended, ShardContext, spawn};

@@ -13,21 +13,21 @@ use crate::status::GroupStatus;
 
 /// A running flow's clusters and those of its tasks that answer questions.
 #[derive(Clone, Debug)]
-pub(crate) struct FlowHandle {
-    pub(crate) source: Cluster,
-    pub(crate) target: Cluster,
-    pub(crate) translator: Translator,
+pub struct FlowHandle {
+    pub source: Cluster,
+    pub target: Cluster,
+    pub translator: Translator,
     pub(super) groups: mpsc::Sender<GroupQuestion>,
     /// Ends what the task that looks after groups does now.
     pub(super) urgent: Arc<Notify>,
-    pub(crate) policy: ReplicationPolicy,
+    pub policy: ReplicationPolicy,
     /// What remote names call the source.
-    pub(crate) source_alias: String,
+    pub source_alias: String,
 }
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum AskError {
+pub enum AskError {
     #[error(transparent)]
     NotRunning(#[from] NotRunningError),
     #[error("{0}")]
@@ -36,13 +36,13 @@ pub(crate) enum AskError {
 
 impl FlowHandle {
     /// Commits what is known of groups at the target, though the source may not answer.
-    pub(crate) async fn commit_known_groups(&self) -> Result<Vec<GroupStatus>, AskError> {
+    pub async fn commit_known_groups(&self) -> Result<Vec<GroupStatus>, AskError> {
         self.urgent.notify_waiters();
         self.ask_groups(|answer| GroupQuestion::CommitKnown { answer }).await
     }
 
     /// Asks the task that looks after groups.
-    pub(crate) async fn ask_groups<T>(
+    pub async fn ask_groups<T>(
         &self,
         question: impl FnOnce(oneshot::Sender<Result<T, String>>) -> GroupQuestion,
     ) -> Result<T, AskError> {
@@ -54,14 +54,14 @@ impl FlowHandle {
 
 /// Handles of running flows by flow id. That of a flow that stopped stays: its tasks no longer answer.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct FlowRegistry(Arc<Mutex<BTreeMap<String, FlowHandle>>>);
+pub struct FlowRegistry(Arc<Mutex<BTreeMap<String, FlowHandle>>>);
 
 impl FlowRegistry {
     pub(super) fn insert(&self, flow: String, handle: FlowHandle) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(flow, handle);
     }
 
-    pub(crate) fn get(&self, flow: &str) -> Option<FlowHandle> {
+    pub fn get(&self, flow: &str) -> Option<FlowHandle> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).get(flow).cloned()
     }
 }

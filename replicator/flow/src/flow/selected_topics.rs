@@ -9,7 +9,7 @@ use strait_replicator_core::selection::FlowSelection;
 use crate::configuration::{Flow, Rename};
 
 /// Topics that are selected and that the source lists.
-pub(crate) fn selected_topics<'a>(
+pub fn selected_topics<'a>(
     selection: &FlowSelection,
     source: &'a Metadata,
 ) -> impl Iterator<Item = &'a Topic> {

@@ -10,38 +10,38 @@ use crate::configuration::Flow;
 
 /// The settings of a flow, and what was asked of single partitions.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct FlowSettings {
-    pub(crate) flow: Arc<Flow>,
+pub struct FlowSettings {
+    pub flow: Arc<Flow>,
     /// Each is done once, by whoever copies the partition.
-    pub(crate) requests: Arc<Requests>,
+    pub requests: Arc<Requests>,
     /// When somebody asked for a restart last, milliseconds since 1970.
-    pub(crate) restarted_at_ms: i64,
+    pub restarted_at_ms: i64,
     /// Whether changes are known that the target keeps. Nothing is copied before.
-    pub(crate) is_known: bool,
+    pub is_known: bool,
     /// Why they are not.
-    pub(crate) unreadable: Option<Unreadable>,
+    pub unreadable: Option<Unreadable>,
     /// Greater with each change.
-    pub(crate) version: u64,
+    pub version: u64,
 }
 
 /// Why the target's changes can't be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Unreadable {
-    pub(crate) reason: String,
-    pub(crate) is_unauthorized: bool,
+pub struct Unreadable {
+    pub reason: String,
+    pub is_unauthorized: bool,
 }
 
-pub(crate) type Requests = BTreeMap<PartitionName, Request>;
+pub type Requests = BTreeMap<PartitionName, Request>;
 
 /// What is asked of a partition, with the setting of the flow that asks for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Request {
-    pub(crate) setting: String,
-    pub(crate) kind: RequestKind,
+pub struct Request {
+    pub setting: String,
+    pub kind: RequestKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RequestKind {
+pub enum RequestKind {
     /// Copying resumes at this offset of the source.
     Reset { offset: i64 },
     /// Records of the source from the first offset to the last are not copied.
@@ -51,7 +51,7 @@ pub(crate) enum RequestKind {
 }
 
 impl FlowSettings {
-    pub(crate) fn new(flow: Flow) -> Self {
+    pub fn new(flow: Flow) -> Self {
         Self {
             flow: Arc::new(flow),
             requests: Arc::default(),

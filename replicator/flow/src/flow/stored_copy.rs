@@ -19,7 +19,7 @@ use crate::configuration::Flow;
 use crate::state_topic::{StateError, StateTopic};
 
 /// Reads what is stored of one flow.
-pub(crate) struct StoredCopy {
+pub struct StoredCopy {
     offsets: PeerOffsets,
     translator: Translator,
     provenance: Mutex<Provenance>,
@@ -27,20 +27,16 @@ pub(crate) struct StoredCopy {
 
 /// Producers whose records are no part of the copy.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct OtherProducers {
+pub struct OtherProducers {
     /// Flows that brought the target's records to the source.
-    pub(crate) at_source: Arc<BTreeSet<i64>>,
+    pub at_source: Arc<BTreeSet<i64>>,
     /// Flows that brought records of other clusters to the target.
-    pub(crate) at_target: Arc<BTreeSet<i64>>,
+    pub at_target: Arc<BTreeSet<i64>>,
 }
 
 impl StoredCopy {
     /// Nothing where the target has no state topic: no flow wrote to it.
-    pub(crate) async fn find(
-        flow: &Flow,
-        source: &Cluster,
-        target: &Cluster,
-    ) -> Result<Option<Self>, StateError> {
+    pub async fn find(flow: &Flow, source: &Cluster, target: &Cluster) -> Result<Option<Self>, StateError> {
         let mut state = StateTopic::of(target.clone());
         if !state.exists().await? {
             return Ok(None);
@@ -61,7 +57,7 @@ impl StoredCopy {
     }
 
     /// All partitions that the flow copied.
-    pub(crate) async fn partitions(&self) -> Result<Vec<CopiedPartition>, StateError> {
+    pub async fn partitions(&self) -> Result<Vec<CopiedPartition>, StateError> {
         self.offsets.copied().await
     }
 
@@ -75,18 +71,13 @@ impl StoredCopy {
         self.translator.copied_from(offsets, asks_target).await
     }
 
-    pub(crate) async fn other_producers(&self) -> Result<OtherProducers, StateError> {
+    pub async fn other_producers(&self) -> Result<OtherProducers, StateError> {
         let beside = self.provenance.lock().await.writers_beside().await?;
         Ok(OtherProducers { at_source: beside.at_source, at_target: beside.at_target })
     }
 
     /// The offset at the other side of the record at an offset, or of the next one that was copied. Nothing where that is not known.
-    pub(crate) async fn translate(
-        &self,
-        direction: Direction,
-        name: &PartitionName,
-        offset: i64,
-    ) -> Option<i64> {
+    pub async fn translate(&self, direction: Direction, name: &PartitionName, offset: i64) -> Option<i64> {
         let answers = self.offsets.answers(direction, &[(name.clone(), vec![offset])]).await;
         let answer = answers.into_iter().flatten().next()?;
         self.translator.finish(direction, name, offset, answer).await.exact()

@@ -46,33 +46,33 @@ const STOP_LIMIT: Duration = Duration::from_secs(4);
 
 /// What a part of a flow runs on.
 #[derive(Clone)]
-pub(crate) struct ShardContext {
+pub struct ShardContext {
     /// The flow as it was when the part was started last.
-    pub(crate) flow: Flow,
+    pub flow: Flow,
     /// What it is to run on now.
-    pub(crate) settings: watch::Receiver<FlowSettings>,
+    pub settings: watch::Receiver<FlowSettings>,
     /// What of the flow runs.
-    pub(crate) shard: Shard,
+    pub shard: Shard,
     /// When other instances last renewed their leases.
-    pub(crate) liveness: OwnerLiveness,
+    pub liveness: OwnerLiveness,
     /// For all parts of the flow that run here.
-    pub(crate) renewals: Renewals,
-    pub(crate) instance: String,
-    pub(crate) source: configuration::Cluster,
-    pub(crate) target: configuration::Cluster,
-    pub(crate) limits: Limits,
+    pub renewals: Renewals,
+    pub instance: String,
+    pub source: configuration::Cluster,
+    pub target: configuration::Cluster,
+    pub limits: Limits,
     /// Another one for the same shard replaces it: it is restarted.
-    pub(crate) epoch: u64,
+    pub epoch: u64,
     /// For all parts of the flow that run here.
-    pub(crate) listings: Listings,
-    pub(crate) registry: FlowRegistry,
-    pub(crate) status: DaemonStatus,
-    pub(crate) store: Option<Store>,
+    pub listings: Listings,
+    pub registry: FlowRegistry,
+    pub status: DaemonStatus,
+    pub store: Option<Store>,
 }
 
 /// How a part of a flow ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ended {
+pub enum Ended {
     /// It was told to.
     Stopped,
     /// Another instance has taken it over.
@@ -80,7 +80,7 @@ pub(crate) enum Ended {
 }
 
 /// Runs a part of a flow on a thread of its own.
-pub(crate) fn spawn(parts: ShardContext, shutdown: watch::Receiver<bool>) -> io::Result<JoinHandle<Ended>> {
+pub fn spawn(parts: ShardContext, shutdown: watch::Receiver<bool>) -> io::Result<JoinHandle<Ended>> {
     let status = parts.status.clone();
     thread::spawn(parts.shard.to_string(), &status, move || run(parts, shutdown))
 }

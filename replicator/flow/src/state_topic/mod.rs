@@ -31,7 +31,7 @@ use super::keyed_batches::BatchLimit;
 use super::store::Store;
 use super::topic_names::{CURRENT, KNOWN, TopicNames};
 
-pub(crate) use read::{Isolation, StateView};
+pub use read::{Isolation, StateView};
 
 pub(crate) const STATE_PARTITION: i32 = 0;
 /// How long a new topic may take until it has a leader.
@@ -39,7 +39,7 @@ const CREATE_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Why the state can't be read or written.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum StateError {
+pub enum StateError {
     #[error("state topic: {0}")]
     Client(#[from] ClientError),
     #[error("state topic: {0}")]
@@ -74,7 +74,7 @@ pub(crate) enum StateError {
 
 impl StateError {
     /// A broker rejects our credentials, or does not allow us what we asked for.
-    pub(crate) fn is_unauthorized(&self) -> bool {
+    pub fn is_unauthorized(&self) -> bool {
         match self {
             Self::Client(error) => error.is_unauthorized(),
             Self::Connection(error) => error.is_unauthorized(),
@@ -96,7 +96,7 @@ impl StateError {
 
 /// The state topic of one cluster.
 #[derive(Clone)]
-pub(crate) struct StateTopic {
+pub struct StateTopic {
     cluster: Cluster,
     topics: TopicNames,
     replication_factor: i16,
@@ -113,7 +113,7 @@ struct Leader {
 
 impl StateTopic {
     /// Finds the topic or creates it.
-    pub(crate) async fn open(
+    pub async fn open(
         cluster: Cluster,
         replication_factor: i16,
         store: Option<Store>,
@@ -135,7 +135,7 @@ impl StateTopic {
     }
 
     /// The topic of a cluster that is only read, where it may be absent.
-    pub(crate) fn of(cluster: Cluster) -> Self {
+    pub fn of(cluster: Cluster) -> Self {
         let batch_limit = BatchLimit::default();
         Self {
             cluster,
@@ -148,14 +148,14 @@ impl StateTopic {
     }
 
     /// Asks the cluster whether the topic is there.
-    pub(crate) async fn exists(&mut self) -> Result<bool, StateError> {
+    pub async fn exists(&mut self) -> Result<bool, StateError> {
         let found = find(&self.cluster).await?;
         self.topics = found.unwrap_or(self.topics);
         Ok(found.is_some())
     }
 
     /// The topic's name.
-    pub(crate) fn name(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         self.topics.state
     }
 

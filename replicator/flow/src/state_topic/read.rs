@@ -35,7 +35,7 @@ const EARLIEST: i64 = -2;
 
 /// Which records count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Isolation {
+pub enum Isolation {
     /// All that are written outside of transactions; open ones are not waited for.
     OutsideTransactions,
     /// All but those of aborted transactions; open ones are waited for.
@@ -47,8 +47,8 @@ const SAID_RECORDS: u32 = 10;
 
 /// What one reader knows of the topic.
 #[derive(Default)]
-pub(crate) struct StateView {
-    pub(crate) state: State,
+pub struct StateView {
+    pub state: State,
     pub(super) topic_id: Uuid,
     pub(super) next_offset: i64,
     /// Of the batch before `next_offset`; -1 when there is none.
@@ -62,7 +62,7 @@ pub(crate) struct StateView {
     /// Where the topic begins, once it was read.
     log_start: Option<i64>,
     /// Values that are none of ours under keys of ours, and where they are. What was known before still counts.
-    pub(crate) unreadable: BTreeMap<Key, (i64, StateRecordError)>,
+    pub unreadable: BTreeMap<Key, (i64, StateRecordError)>,
     /// Records without a key of ours.
     foreign: u32,
     /// Keys that it has; all without one.
@@ -71,12 +71,12 @@ pub(crate) struct StateView {
 
 impl StateView {
     /// A view that has changed settings only, however much else the topic has.
-    pub(crate) fn of_settings() -> Self {
+    pub fn of_settings() -> Self {
         Self { keeps: Some(is_setting), ..Self::default() }
     }
 
     /// A view that has the producer ids of flows only.
-    pub(crate) fn of_producers() -> Self {
+    pub fn of_producers() -> Self {
         Self { keeps: Some(is_producer), ..Self::default() }
     }
 
@@ -102,11 +102,7 @@ impl StateView {
 
 impl StateTopic {
     /// Reads up to what is the end at the call; from the beginning where the topic lost what was read of it.
-    pub(crate) async fn catch_up(
-        &self,
-        view: &mut StateView,
-        isolation: Isolation,
-    ) -> Result<(), StateError> {
+    pub async fn catch_up(&self, view: &mut StateView, isolation: Isolation) -> Result<(), StateError> {
         match self.follow(view, isolation).await {
             Err(StateError::Lost { .. }) => {
                 view.replace(StateView::default());
@@ -117,7 +113,7 @@ impl StateTopic {
     }
 
     /// Reads up to what is the end at the call. Where the topic lost what was read of it, that is an error and the view stays.
-    pub(crate) async fn follow(&self, view: &mut StateView, isolation: Isolation) -> Result<(), StateError> {
+    pub async fn follow(&self, view: &mut StateView, isolation: Isolation) -> Result<(), StateError> {
         let caught_up = self.try_catch_up(view, isolation).await;
         if caught_up.is_err() {
             self.find_leader().await?;

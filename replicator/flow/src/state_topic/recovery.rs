@@ -25,7 +25,7 @@ impl StateTopic {
     }
 
     /// Makes the topic where it is gone, and writes what was known of parts and is not in it. Gives what it says then.
-    pub(crate) async fn restore(&self, known: &State, parts: &[&Shard]) -> Result<StateView, StateError> {
+    pub async fn restore(&self, known: &State, parts: &[&Shard]) -> Result<StateView, StateError> {
         let name = self.name();
         create(&self.cluster, name, self.replication_factor).await?;
         let without_copy = Self { store: None, ..self.clone() };

@@ -33,7 +33,7 @@ enum Written {
 
 impl StateTopic {
     /// Writes records and waits until the target has them.
-    pub(crate) async fn write(&self, records: Vec<(Key, Value)>) -> Result<(), StateError> {
+    pub async fn write(&self, records: Vec<(Key, Value)>) -> Result<(), StateError> {
         self.write_within(&encoded(&records), WRITE_DEADLINE).await
     }
 
@@ -43,13 +43,13 @@ impl StateTopic {
     }
 
     /// Writes tombstones and waits until the target has them.
-    pub(crate) async fn remove(&self, keys: &[Key]) -> Result<(), StateError> {
+    pub async fn remove(&self, keys: &[Key]) -> Result<(), StateError> {
         let records: Vec<KeyedRecord> = keys.iter().map(|key| (key.encode(), None)).collect();
         self.write_within(&records, WRITE_DEADLINE).await
     }
 
     /// Writes records and tombstones, in one batch if the topic takes one of that size.
-    pub(crate) async fn write_and_remove(
+    pub async fn write_and_remove(
         &self,
         records: &[(Key, Value)],
         removed: &[Key],

@@ -91,7 +91,7 @@ pub struct AclStatus {
 }
 
 impl AclStatus {
-    pub(crate) fn new(acl: &TopicAcl, state: AclRuleState) -> Self {
+    pub fn new(acl: &TopicAcl, state: AclRuleState) -> Self {
         Self {
             topic: acl.topics.name.clone(),
             pattern: acl.topics.kind.name(),

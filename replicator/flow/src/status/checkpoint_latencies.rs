@@ -14,7 +14,7 @@ type GroupPartition = (String, String, i32);
 
 /// Milliseconds by place; nothing where these metrics are off.
 #[derive(Debug)]
-pub(crate) struct CheckpointLatencies(Option<Mutex<BTreeMap<GroupPartition, Samples>>>);
+pub struct CheckpointLatencies(Option<Mutex<BTreeMap<GroupPartition, Samples>>>);
 
 impl CheckpointLatencies {
     pub(super) fn new(is_sampled: bool) -> Self {
@@ -22,7 +22,7 @@ impl CheckpointLatencies {
     }
 
     /// Checkpoints were written and others removed.
-    pub(crate) fn written(&self, due: &[Checkpoint], gone: &[CheckpointKey], took: Duration) {
+    pub fn written(&self, due: &[Checkpoint], gone: &[CheckpointKey], took: Duration) {
         let Some(places) = &self.0 else { return };
         let (mut places, now_ms) = (places.lock().unwrap_or_else(PoisonError::into_inner), unix_ms());
         for one in due {
@@ -35,7 +35,7 @@ impl CheckpointLatencies {
     }
 
     /// Of checkpoints written lately.
-    pub(crate) fn sampled(&self, now_ms: i64) -> Vec<(GroupPartition, Sampled)> {
+    pub fn sampled(&self, now_ms: i64) -> Vec<(GroupPartition, Sampled)> {
         let Some(places) = &self.0 else { return Vec::new() };
         let places = places.lock().unwrap_or_else(PoisonError::into_inner);
         let sampled =

@@ -13,8 +13,8 @@ use super::{DaemonStatus, ErrorStatus, Subject};
 #[derive(Clone, Debug)]
 pub(crate) struct ClusterFailure {
     /// `unreachable` or `unauthorized`.
-    pub(crate) state: StateName,
-    pub(crate) error: String,
+    pub state: StateName,
+    pub error: String,
     since_ms: i64,
     at_ms: i64,
 }
@@ -31,9 +31,9 @@ pub(super) struct KnownCluster {
 
 /// What a cluster said of itself when it answered last.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct ClusterDescription {
-    pub(crate) id: Option<String>,
-    pub(crate) brokers: Vec<BrokerStatus>,
+pub struct ClusterDescription {
+    pub id: Option<String>,
+    pub brokers: Vec<BrokerStatus>,
 }
 
 /// Clusters by alias.
@@ -82,7 +82,7 @@ impl DaemonStatus {
     }
 
     /// The cluster answered, or did not, and then what follows for its flows.
-    pub(crate) fn set_cluster(&self, alias: &str, answered: Result<(), (StateName, String)>) {
+    pub fn set_cluster(&self, alias: &str, answered: Result<(), (StateName, String)>) {
         let now_ms = crate::clock::unix_ms();
         let mut clusters = self.clusters();
         let cluster = clusters.entry(alias.to_owned()).or_default();
@@ -95,7 +95,7 @@ impl DaemonStatus {
     }
 
     /// Takes in what a cluster says of itself.
-    pub(crate) fn describe_cluster(&self, alias: &str, described: ClusterDescription) {
+    pub fn describe_cluster(&self, alias: &str, described: ClusterDescription) {
         let mut clusters = self.clusters();
         let cluster = clusters.entry(alias.to_owned()).or_default();
         if *cluster.described != described {
@@ -104,21 +104,21 @@ impl DaemonStatus {
     }
 
     /// Why a cluster is of no use now, and since when, in milliseconds since 1970.
-    pub(crate) fn cluster_failure(&self, alias: &str) -> Option<(StateName, String, i64)> {
+    pub fn cluster_failure(&self, alias: &str) -> Option<(StateName, String, i64)> {
         let clusters = self.clusters();
         let failure = clusters.get(alias)?.failure.as_ref()?;
         Some((failure.state, failure.error.clone(), failure.since_ms))
     }
 
     /// Whether each cluster that was asked is reached.
-    pub(crate) fn clusters_reached(&self) -> Vec<(String, bool)> {
+    pub fn clusters_reached(&self) -> Vec<(String, bool)> {
         let clusters = self.clusters();
         let asked = clusters.iter().filter(|(_, cluster)| cluster.is_asked);
         asked.map(|(alias, cluster)| (alias.clone(), cluster.failure.is_none())).collect()
     }
 
     /// All clusters that flows use.
-    pub(crate) fn cluster_statuses(&self) -> Vec<ClusterStatus> {
+    pub fn cluster_statuses(&self) -> Vec<ClusterStatus> {
         let clusters = self.clusters();
         let shown = clusters.iter().map(|(alias, cluster)| ClusterStatus {
             alias: alias.clone(),

@@ -61,7 +61,7 @@ impl DaemonStatus {
     }
 
     /// Since the start, by alias and kind.
-    pub(crate) fn error_counts(&self) -> ErrorCounts {
+    pub fn error_counts(&self) -> ErrorCounts {
         self.error_counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }

@@ -51,11 +51,11 @@ impl ErrorStatus {
 
 /// The errors of a part of a flow.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Errors(BTreeMap<Subject, (ErrorStatus, LastFailure)>);
+pub struct Errors(BTreeMap<Subject, (ErrorStatus, LastFailure)>);
 
 impl Errors {
     /// Takes an error in; gives the text for the log, if it is to be logged now.
-    pub(crate) fn report(&mut self, subject: Subject, error: &impl Display) -> Option<&str> {
+    pub fn report(&mut self, subject: Subject, error: &impl Display) -> Option<&str> {
         let found = ErrorStatus::now(subject, error.to_string());
         let (known, last_failure) =
             self.0.entry(subject).or_insert_with(|| (found.clone(), LastFailure::default()));
@@ -64,7 +64,7 @@ impl Errors {
     }
 
     /// It works again.
-    pub(crate) fn end(&mut self, subject: Subject) {
+    pub fn end(&mut self, subject: Subject) {
         self.0.remove(&subject);
     }
 
@@ -82,7 +82,7 @@ impl Errors {
 
 impl DaemonStatus {
     /// Shows an error of a part; gives the text for the log, if it is to be logged now.
-    pub(crate) fn report(&self, shard: &Shard, subject: Subject, error: &impl Display) -> Option<String> {
+    pub fn report(&self, shard: &Shard, subject: Subject, error: &impl Display) -> Option<String> {
         let mut news = None;
         self.update_shard(shard, |shard| news = shard.errors.report(subject, error).map(str::to_owned));
         news

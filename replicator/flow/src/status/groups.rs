@@ -52,54 +52,54 @@ pub(crate) type Outcomes = BTreeMap<String, GroupOutcome>;
 
 /// Groups of the source and what became of them, as of one round. It is shared by those who publish and show it.
 #[derive(Debug, Default)]
-pub(crate) struct GroupSnapshot {
-    pub(crate) groups: Vec<TranslatedGroup>,
+pub struct GroupSnapshot {
+    pub groups: Vec<TranslatedGroup>,
     /// Groups whose offsets could not be read.
     pub(crate) unread: BTreeSet<String>,
     /// Without those that the target was not asked about.
-    pub(crate) outcomes: Outcomes,
+    pub outcomes: Outcomes,
     /// When the pass ended, milliseconds since 1970.
-    pub(crate) at_ms: i64,
+    pub at_ms: i64,
 }
 
 /// A group with its offsets translated.
 #[derive(Debug)]
-pub(crate) struct TranslatedGroup {
-    pub(crate) id: String,
+pub struct TranslatedGroup {
+    pub id: String,
     /// Has committed, but is no group with members: another program keeps its offsets.
     pub(crate) is_memberless: bool,
     /// By name at the target.
-    pub(crate) topics: BTreeMap<Arc<str>, TranslatedTopic>,
+    pub topics: BTreeMap<Arc<str>, TranslatedTopic>,
 }
 
 #[derive(Debug)]
-pub(crate) struct TranslatedTopic {
-    pub(crate) source: Arc<str>,
-    pub(crate) partitions: LiteMap<i32, TranslatedPartition>,
+pub struct TranslatedTopic {
+    pub source: Arc<str>,
+    pub partitions: LiteMap<i32, TranslatedPartition>,
 }
 
 #[derive(Debug)]
-pub(crate) struct TranslatedPartition {
-    pub(crate) source_offset: i64,
-    pub(crate) metadata: String,
-    pub(crate) translated: Translated,
+pub struct TranslatedPartition {
+    pub source_offset: i64,
+    pub metadata: String,
+    pub translated: Translated,
 }
 
 impl GroupSnapshot {
     /// Of all groups, with their ids.
-    pub(crate) fn states(&self) -> impl Iterator<Item = (&str, GroupState)> {
+    pub fn states(&self) -> impl Iterator<Item = (&str, GroupState)> {
         self.groups.iter().map(|group| (group.id.as_str(), self.state(group).0))
     }
 
-    pub(crate) fn statuses(&self) -> impl Iterator<Item = GroupStatus> {
+    pub fn statuses(&self) -> impl Iterator<Item = GroupStatus> {
         self.groups.iter().map(|group| self.status(group))
     }
 
-    pub(crate) fn status_of(&self, id: &str) -> Option<GroupStatus> {
+    pub fn status_of(&self, id: &str) -> Option<GroupStatus> {
         self.groups.iter().find(|group| group.id == id).map(|group| self.status(group))
     }
 
-    pub(crate) fn and(mut self, next: Self) -> Self {
+    pub fn and(mut self, next: Self) -> Self {
         self.groups.extend(next.groups);
         self.unread.extend(next.unread);
         self.outcomes.extend(next.outcomes);
@@ -107,7 +107,7 @@ impl GroupSnapshot {
     }
 
     /// With the reason.
-    pub(crate) fn state(&self, group: &TranslatedGroup) -> (GroupState, &str) {
+    pub fn state(&self, group: &TranslatedGroup) -> (GroupState, &str) {
         match self.outcomes.get(&group.id) {
             Some(outcome) => (outcome.state, &outcome.reason),
             None => (GroupState::NotSynced, "sync_groups is off"),

@@ -15,9 +15,9 @@ const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 /// Who has no leader for a partition.
 #[derive(Clone, Debug)]
 pub(crate) struct WithoutLeader {
-    pub(crate) remote_topic: String,
-    pub(crate) side: Side,
-    pub(crate) since: Instant,
+    pub remote_topic: String,
+    pub side: Side,
+    pub since: Instant,
 }
 
 impl WithoutLeader {

@@ -45,17 +45,17 @@ impl LedgerEntry {
 
 /// Losses for one reason since the daemon started; these numbers only grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct LossCount {
-    pub(crate) reason: StateName,
-    pub(crate) ranges: u64,
-    pub(crate) offsets: u64,
+pub struct LossCount {
+    pub reason: StateName,
+    pub ranges: u64,
+    pub offsets: u64,
 }
 
 /// What a flow lost.
 #[derive(Clone, Debug)]
-pub(crate) struct LossStatus {
+pub struct LossStatus {
     pub(super) ledger: Vec<LedgerEntry>,
-    pub(crate) counts: [LossCount; LOSS_REASONS.len()],
+    pub counts: [LossCount; LOSS_REASONS.len()],
 }
 
 impl Default for LossStatus {

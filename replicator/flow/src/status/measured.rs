@@ -32,7 +32,7 @@ impl FlowStatus {
 
 impl DaemonStatus {
     /// Whether a part that runs here, or ran, knows which partitions the flow has.
-    pub(crate) fn has_partitions(&self, flow: &str) -> bool {
+    pub fn has_partitions(&self, flow: &str) -> bool {
         self.lock().get(flow).is_some_and(|flow| flow.parts.have_partitions())
     }
 

@@ -16,18 +16,18 @@ const FRESH_FOR: Duration = Duration::from_secs(6);
 
 /// Where a partition of the source ended, and when it was asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct SourceEnd {
-    pub(crate) offset: i64,
-    pub(crate) at: Instant,
+pub struct SourceEnd {
+    pub offset: i64,
+    pub at: Instant,
 }
 
 /// An open transaction holds a partition back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct BehindTransaction {
+pub struct BehindTransaction {
     /// Milliseconds since 1970.
-    pub(crate) since_ms: i64,
+    pub since_ms: i64,
     /// Offsets that it hides.
-    pub(crate) hidden_records: i64,
+    pub hidden_records: i64,
 }
 
 /// One partition, as REST shows it. What is not known is null.
@@ -47,7 +47,7 @@ pub struct PartitionStatus {
     /// When the source told its end last, milliseconds since 1970.
     pub lag_measured_at_ms: Option<i64>,
     #[serde(skip)]
-    pub(crate) end: Option<SourceEnd>,
+    pub end: Option<SourceEnd>,
     /// The broker of the source that it is fetched from now: an answer that does not name it tells that its end is the same.
     #[serde(skip)]
     pub(super) fetched_from: Option<i32>,
@@ -58,15 +58,15 @@ pub struct PartitionStatus {
     #[serde(skip)]
     pub(super) was_level: bool,
     #[serde(skip)]
-    pub(crate) behind_transaction: Option<BehindTransaction>,
+    pub behind_transaction: Option<BehindTransaction>,
     /// Everything copied is below this offset of the remote partition.
     #[serde(skip)]
-    pub(crate) target_offset: Option<i64>,
+    pub target_offset: Option<i64>,
 }
 
 impl PartitionStatus {
     /// A partition of which the lag is not computed yet.
-    pub(crate) fn new(
+    pub fn new(
         (topic, partition): (&str, i32),
         remote_topic: &str,
         position: Option<i64>,
@@ -97,7 +97,7 @@ impl PartitionStatus {
         Self { fetched_from: broker, ..self }
     }
 
-    pub(crate) fn in_state(self, state: StateName, detail: String) -> Self {
+    pub fn in_state(self, state: StateName, detail: String) -> Self {
         Self { state, detail, ..self }
     }
 

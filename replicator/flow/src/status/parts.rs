@@ -18,23 +18,23 @@ use crate::clock::unix_ms;
 
 /// One shard, as its copy task and those around it see it.
 #[derive(Clone, Debug)]
-pub(crate) struct ShardStatus {
-    pub(crate) state: StateName,
-    pub(crate) errors: Errors,
-    pub(crate) records_total: u64,
-    pub(crate) bytes_total: u64,
-    pub(crate) repeated_records_total: u64,
-    pub(crate) records_per_second: f64,
-    pub(crate) bytes_per_second: f64,
+pub struct ShardStatus {
+    pub state: StateName,
+    pub errors: Errors,
+    pub records_total: u64,
+    pub bytes_total: u64,
+    pub repeated_records_total: u64,
+    pub records_per_second: f64,
+    pub bytes_per_second: f64,
     /// Totals of earlier runs of the part.
     records_before: u64,
     bytes_before: u64,
     repeated_before: u64,
     /// Of batches between fetch and acknowledgement.
-    pub(crate) buffered_bytes: usize,
-    pub(crate) buffer_limit_bytes: Option<usize>,
-    pub(crate) source_link: Link,
-    pub(crate) target_link: Link,
+    pub buffered_bytes: usize,
+    pub buffer_limit_bytes: Option<usize>,
+    pub source_link: Link,
+    pub target_link: Link,
     /// None before it is known which they are.
     pub(super) partitions: Option<Vec<PartitionStatus>>,
     /// When each broker of the source last answered a fetch.
@@ -66,7 +66,7 @@ impl ShardStatus {
     }
 
     /// The part starts over: nothing moves until it has, and totals count on.
-    pub(crate) fn restart(&mut self) {
+    pub fn restart(&mut self) {
         self.state = StateName::Waiting;
         self.records_before += std::mem::take(&mut self.records_total);
         self.bytes_before += std::mem::take(&mut self.bytes_total);
@@ -79,7 +79,7 @@ impl ShardStatus {
     }
 
     /// Another instance copies the part: what was known here of its partitions is old.
-    pub(crate) fn leave_to_others(&mut self, state: StateName) {
+    pub fn leave_to_others(&mut self, state: StateName) {
         self.state = state;
         self.partitions = None;
         self.without_leader.clear();
@@ -100,7 +100,7 @@ impl ShardStatus {
     }
 
     /// Takes in the states of partitions. The part's state is that of the worst, or `moving` where all move.
-    pub(crate) fn show_partitions(&mut self, partitions: Vec<PartitionStatus>, moving: StateName) {
+    pub fn show_partitions(&mut self, partitions: Vec<PartitionStatus>, moving: StateName) {
         let partitions = with_leaderless(partitions, self.partitions.as_ref(), &self.without_leader);
         // Where only some partitions are paused the others tell more.
         let states = partitions.iter().map(|partition| partition.state);
@@ -261,7 +261,7 @@ impl FlowStatus {
     }
 
     /// Why nothing of the flow is copied, where that is not wanted.
-    pub(crate) fn not_ready(&self) -> Option<String> {
+    pub fn not_ready(&self) -> Option<String> {
         let is_copied = || self.partitions.iter().any(|partition| partition.state == StateName::Running);
         let is_ready = match self.state {
             StateName::Unreachable => false,
@@ -285,13 +285,13 @@ fn is_held(state: StateName) -> bool {
 
 impl DaemonStatus {
     /// The state of each flow, for those who look often.
-    pub(crate) fn states(&self) -> BTreeMap<String, StateName> {
+    pub fn states(&self) -> BTreeMap<String, StateName> {
         let clusters = self.clusters().clone();
         self.lock().iter().map(|(id, flow)| (id.clone(), flow.state_now(&clusters))).collect()
     }
 
     /// Changes one part's status; unknown flows are ignored.
-    pub(crate) fn update_shard(&self, shard: &Shard, change: impl FnOnce(&mut ShardStatus)) {
+    pub fn update_shard(&self, shard: &Shard, change: impl FnOnce(&mut ShardStatus)) {
         self.update(&shard.flow, |flow| {
             change(flow.parts.running.entry(shard.clone()).or_insert_with(ShardStatus::new));
         });
@@ -305,7 +305,7 @@ impl DaemonStatus {
     }
 
     /// The part no longer runs here.
-    pub(crate) fn remove_shard(&self, shard: &Shard) {
+    pub fn remove_shard(&self, shard: &Shard) {
         self.threads.forget(&shard.to_string());
         self.update(&shard.flow, |flow| {
             if let Some(gone) = flow.parts.running.remove(shard) {

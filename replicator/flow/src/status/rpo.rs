@@ -9,17 +9,17 @@ use std::collections::BTreeMap;
 use super::{Counts, FlowStatus, PartitionStatus};
 
 /// What was copied of the partitions of each topic.
-pub(crate) type ByTopic = BTreeMap<String, BTreeMap<i32, Counts>>;
+pub type ByTopic = BTreeMap<String, BTreeMap<i32, Counts>>;
 
 /// Seconds by topic; None where something is not known and nothing tells that it is behind.
-pub(crate) struct Rpo<'a> {
+pub struct Rpo<'a> {
     by_topic: BTreeMap<&'a str, Option<f64>>,
     /// Of a flow of which it is not known where its source ends.
     otherwise: Option<f64>,
 }
 
 impl<'a> Rpo<'a> {
-    pub(crate) fn of(flow: &'a FlowStatus, counts: &ByTopic, now_ms: i64) -> Self {
+    pub fn of(flow: &'a FlowStatus, counts: &ByTopic, now_ms: i64) -> Self {
         let since_proven = flow.proven_at_ms.map(|at_ms| seconds_since(at_ms, now_ms));
         let mut by_topic: BTreeMap<&str, Option<f64>> = BTreeMap::new();
         for partition in &flow.partitions {
@@ -32,12 +32,12 @@ impl<'a> Rpo<'a> {
         Self { by_topic, otherwise: flow.lag_seconds.is_none().then_some(since_proven).flatten() }
     }
 
-    pub(crate) fn of_topic(&self, topic: &str) -> Option<f64> {
+    pub fn of_topic(&self, topic: &str) -> Option<f64> {
         self.by_topic.get(topic).copied().flatten()
     }
 
     /// None before the end of the source is known, unless an earlier process wrote something down.
-    pub(crate) fn of_flow(&self) -> Option<f64> {
+    pub fn of_flow(&self) -> Option<f64> {
         self.by_topic.values().copied().reduce(worst).flatten().or(self.otherwise)
     }
 }

@@ -14,23 +14,23 @@ struct Window {
 
 /// The two newest windows, and the last value.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Samples {
+pub struct Samples {
     windows: [Option<Window>; 2],
     last: f64,
 }
 
 /// What samples come to.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Sampled {
-    pub(crate) last: f64,
-    pub(crate) least: f64,
-    pub(crate) most: f64,
-    pub(crate) average: f64,
-    pub(crate) sum_per_second: f64,
+pub struct Sampled {
+    pub last: f64,
+    pub least: f64,
+    pub most: f64,
+    pub average: f64,
+    pub sum_per_second: f64,
 }
 
 impl Samples {
-    pub(crate) fn add(&mut self, value: f64, now_ms: i64) {
+    pub fn add(&mut self, value: f64, now_ms: i64) {
         self.last = value;
         let fresh = Window { began_ms: now_ms, count: 0, sum: 0.0, least: value, most: value };
         let [newest, older] = &mut self.windows;
@@ -45,7 +45,7 @@ impl Samples {
     }
 
     /// Nothing where nothing was measured lately.
-    pub(crate) fn sampled(&self, now_ms: i64) -> Option<Sampled> {
+    pub fn sampled(&self, now_ms: i64) -> Option<Sampled> {
         let is_recent = |window: &&Window| now_ms < window.began_ms + 2 * WINDOW_MS;
         let recent = || self.windows.iter().flatten().filter(is_recent);
         let began_ms = recent().map(|window| window.began_ms).min()?;

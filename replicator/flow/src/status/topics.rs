@@ -51,7 +51,7 @@ impl TopicState {
     }
 
     /// A person must do something, else it is never copied.
-    pub(crate) fn is_problem(self) -> bool {
+    pub fn is_problem(self) -> bool {
         matches!(self, Self::Conflict | Self::Refused)
     }
 }

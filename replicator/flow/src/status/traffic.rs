@@ -18,13 +18,13 @@ const REQUEST_BUCKETS: [f64; 12] = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1
 
 /// What one flow copies here.
 #[derive(Debug)]
-pub(crate) struct FlowTraffic {
+pub struct FlowTraffic {
     /// From the time of a batch's newest record to the target's acknowledgement, once for each batch.
-    pub(crate) latency: Histogram,
+    pub latency: Histogram,
     /// From sending a request to its response.
-    pub(crate) fetches: Histogram,
-    pub(crate) produces: Histogram,
-    pub(crate) checkpoints: CheckpointLatencies,
+    pub fetches: Histogram,
+    pub produces: Histogram,
+    pub checkpoints: CheckpointLatencies,
     partitions: Mutex<BTreeMap<String, BTreeMap<i32, Arc<PartitionTraffic>>>>,
     /// Partitions keep samples for MirrorMaker 2's metrics.
     is_sampled: bool,
@@ -32,10 +32,10 @@ pub(crate) struct FlowTraffic {
 
 /// The connections on which a flow copies from or to one cluster.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Link {
+pub struct Link {
     /// To the farthest broker.
-    pub(crate) round_trip_ms: u64,
-    pub(crate) connections: usize,
+    pub round_trip_ms: u64,
+    pub connections: usize,
 }
 
 impl Link {
@@ -47,35 +47,35 @@ impl Link {
 
 /// What is copied of one partition.
 #[derive(Debug)]
-pub(crate) struct PartitionTraffic(Mutex<Counts>);
+pub struct PartitionTraffic(Mutex<Counts>);
 
 /// Since the daemon started.
 #[derive(Clone, Debug)]
-pub(crate) struct Counts {
-    pub(crate) records: u64,
-    pub(crate) bytes: u64,
-    pub(crate) fetched_bytes: u64,
+pub struct Counts {
+    pub records: u64,
+    pub bytes: u64,
+    pub fetched_bytes: u64,
     /// Time of the newest record that the target acknowledged, milliseconds since 1970.
     pub(crate) newest_ms: Option<i64>,
     /// When its copy began here.
-    pub(crate) since: Instant,
-    pub(crate) sampled: Option<Box<SampledCounts>>,
+    pub since: Instant,
+    pub sampled: Option<Box<SampledCounts>>,
 }
 
 /// What MirrorMaker 2 shows of a partition.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct SampledCounts {
-    pub(crate) records: Samples,
-    pub(crate) bytes: Samples,
+pub struct SampledCounts {
+    pub records: Samples,
+    pub bytes: Samples,
     /// Milliseconds from a record's time until it was sent to the target.
-    pub(crate) record_age: Samples,
+    pub record_age: Samples,
     /// The same until it was acknowledged.
-    pub(crate) latency: Samples,
+    pub latency: Samples,
 }
 
 /// A batch on its way to the target, milliseconds since 1970.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct SentBatch {
+pub struct SentBatch {
     /// Time of its newest record; negative without one.
     pub(crate) newest_ms: i64,
     pub(crate) sent_ms: i64,
@@ -100,7 +100,7 @@ impl FlowTraffic {
     }
 
     /// The counts of a partition whose copy begins.
-    pub(crate) fn begin(&self, topic: &str, partition: i32) -> Arc<PartitionTraffic> {
+    pub fn begin(&self, topic: &str, partition: i32) -> Arc<PartitionTraffic> {
         let mut topics = self.lock();
         let partitions = topics.entry(topic.to_owned()).or_default();
         let traffic =
@@ -110,7 +110,7 @@ impl FlowTraffic {
     }
 
     /// Of all partitions, by topic. Topics of which nothing is copied here any more are forgotten.
-    pub(crate) fn counts(&self) -> BTreeMap<String, BTreeMap<i32, Counts>> {
+    pub fn counts(&self) -> BTreeMap<String, BTreeMap<i32, Counts>> {
         let mut topics = self.lock();
         topics.retain(|_, partitions| partitions.values().any(|traffic| Arc::strong_count(traffic) > 1));
         let counts = topics.iter().map(|(topic, partitions)| {
@@ -141,12 +141,12 @@ impl PartitionTraffic {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn fetched(&self, bytes: usize) {
+    pub fn fetched(&self, bytes: usize) {
         self.lock().fetched_bytes += bytes as u64;
     }
 
     /// Records are at the target for good.
-    pub(crate) fn copied(&self, records: u64, bytes: u64, now_ms: i64) {
+    pub fn copied(&self, records: u64, bytes: u64, now_ms: i64) {
         let mut counts = self.lock();
         counts.records += records;
         counts.bytes += bytes;
@@ -157,7 +157,7 @@ impl PartitionTraffic {
     }
 
     /// The target acknowledged a batch.
-    pub(crate) fn acknowledged(&self, batch: SentBatch, now_ms: i64) {
+    pub fn acknowledged(&self, batch: SentBatch, now_ms: i64) {
         let mut counts = self.lock();
         counts.newest_ms = counts.newest_ms.max(Some(batch.newest_ms));
         if let Some(sampled) = &mut counts.sampled {
@@ -169,7 +169,7 @@ impl PartitionTraffic {
 
 impl DaemonStatus {
     /// Where to count what a flow copies; unknown flows are counted for nobody.
-    pub(crate) fn traffic(&self, flow: &str) -> Arc<FlowTraffic> {
+    pub fn traffic(&self, flow: &str) -> Arc<FlowTraffic> {
         let known = self.lock().get(flow).map(|flow| Arc::clone(&flow.traffic));
         known.unwrap_or_else(|| Arc::new(FlowTraffic::new(false)))
     }

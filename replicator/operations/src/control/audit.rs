@@ -24,7 +24,7 @@ const QUERIES: [&str; 3] = ["/offsets:translate", "/readiness:evaluate", "/confi
 type Entries = BTreeMap<String, String>;
 
 #[derive(Clone)]
-pub(crate) struct AuditLog {
+pub struct AuditLog {
     calls: Audit,
     instance: String,
     known: Arc<Mutex<Known>>,
@@ -41,12 +41,12 @@ struct Known {
 }
 
 impl AuditLog {
-    pub(crate) fn new(calls: Audit, instance: String) -> Self {
+    pub fn new(calls: Audit, instance: String) -> Self {
         Self { calls, instance, known: Arc::default() }
     }
 
     /// Entries of all daemons, the newest last. No cluster is waited for.
-    pub(crate) fn entries(&self) -> Vec<Value> {
+    pub fn entries(&self) -> Vec<Value> {
         let known = self.known();
         let mut entries = Vec::from_iter(newest(known.stored.values().chain([&known.own])));
         entries.sort_by_key(|(name, _)| name.split_once('/').map(|(_, time)| time));

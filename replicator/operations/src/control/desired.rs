@@ -7,11 +7,11 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use strait_replicator_core::state_record::Setting;
+use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
+use strait_replicator_flow::flow::assignment::PartitionName;
+use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
 use super::documents::DOCUMENT;
-use crate::configuration::{Configuration, Flow, Problem};
-use crate::flow::assignment::PartitionName;
-use crate::flow::{FlowSettings, Request, RequestKind, Requests};
 
 /// Says that a flow was created or deleted.
 pub(super) const EXISTENCE: &str = "flow";
@@ -44,11 +44,11 @@ pub(super) enum Asked {
 
 /// A flow as it is to run.
 #[derive(Clone, Debug)]
-pub(crate) struct DesiredFlow {
-    pub(crate) flow: Flow,
-    pub(crate) is_of_file: bool,
+pub struct DesiredFlow {
+    pub flow: Flow,
+    pub is_of_file: bool,
     /// What was changed, by key.
-    pub(crate) changed: Settings,
+    pub changed: Settings,
     pub(super) requests: Requests,
     pub(super) restarted_at_ms: i64,
     /// What was changed and can't be used with the file as it is now.
@@ -158,7 +158,7 @@ impl DesiredFlow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::configuration::Cluster;
+    use strait_replicator_flow::configuration::Cluster;
 
     fn setting(value: &str) -> Setting {
         Setting { value: value.to_owned(), ..Setting::default() }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use strait_replicator_core::state_record::Setting;
+use strait_replicator_flow::clock::unix_ms;
 
 use super::{Control, ControlError};
-use crate::clock::unix_ms;
 
 /// Begins the names of their records.
 pub(super) const DOCUMENT: &str = "document/";
@@ -18,7 +18,7 @@ const MOST_PARTS: usize = 64;
 
 impl Control {
     /// A document as it was read last.
-    pub(crate) fn document<T: DeserializeOwned>(&self, flow: &str, name: &str) -> Option<T> {
+    pub fn document<T: DeserializeOwned>(&self, flow: &str, name: &str) -> Option<T> {
         // Not also those whose names begin so.
         serde_json::from_str(self.documents(flow, &format!("{name}#")).get(name)?).ok()
     }

@@ -6,6 +6,8 @@ use serde_json::{Map, Value};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::Setting;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::{Configuration, Flow, Problem, Start, problem};
 use tokio::time::timeout;
 use tracing::info;
 
@@ -14,31 +16,29 @@ use super::desired::{
 };
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError, PartitionChange, plan};
-use crate::clock::unix_ms;
-use crate::configuration::{Configuration, Flow, Problem, Start, problem};
 
 /// For questions to a source.
 const SOURCE_LIMIT: Duration = Duration::from_secs(5);
 
 /// Who changes something, and why.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Author {
-    pub(crate) name: String,
-    pub(crate) reason: String,
+pub struct Author {
+    pub name: String,
+    pub reason: String,
 }
 
 /// How a change is made.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct How {
-    pub(crate) author: Author,
-    pub(crate) dry_run: bool,
+pub struct How {
+    pub author: Author,
+    pub dry_run: bool,
     /// The tag that the flow's settings must still have.
-    pub(crate) tag: Option<String>,
+    pub tag: Option<String>,
 }
 
 /// What is to be done to a flow.
 #[derive(Clone, Debug)]
-pub(crate) enum Edit {
+pub enum Edit {
     Create(Map<String, Value>),
     /// Null returns a setting to that of the file.
     Change(Map<String, Value>),
@@ -58,14 +58,14 @@ pub(crate) enum Edit {
 
 /// What is to be done to partitions.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum PartitionEdit {
+pub enum PartitionEdit {
     ResetTo(ResetTo),
     /// Without a range the record at which the partition stands.
     Skip(Option<(i64, i64)>),
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum ResetTo {
+pub enum ResetTo {
     Start(Start),
     Offset(i64),
 }
@@ -89,7 +89,7 @@ impl Author {
 }
 
 /// A tag that differs when some setting of the flow differs.
-pub(crate) fn tag_of(flow: &Flow) -> String {
+pub fn tag_of(flow: &Flow) -> String {
     let values: Vec<(&str, Value)> =
         flow.values().into_iter().map(|(key, value)| (key.name(), value)).collect();
     let text = serde_json::to_string(&values).unwrap_or_default();
@@ -102,7 +102,7 @@ pub(crate) fn tag_of(flow: &Flow) -> String {
 
 impl Control {
     /// Changes a flow, and gives what that did, or would do.
-    pub(crate) async fn edit(&self, id: &str, edit: Edit, how: &How) -> Result<Change, ControlError> {
+    pub async fn edit(&self, id: &str, edit: Edit, how: &How) -> Result<Change, ControlError> {
         let target = self.target_of(id, &edit)?;
         let kept = self.kept(&target).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?;
         let failed = |source| ControlError::Target { alias: target.clone(), source };
@@ -135,7 +135,7 @@ impl Control {
     }
 
     /// Limits the rate of a topic. A misspelled name would limit nothing, so the source must have the topic.
-    pub(crate) async fn limit_topic(
+    pub async fn limit_topic(
         &self,
         id: &str,
         topic: String,
@@ -151,7 +151,7 @@ impl Control {
     }
 
     /// Asks whoever copies partitions for something, and gives what it does to them.
-    pub(crate) async fn edit_partitions(
+    pub async fn edit_partitions(
         &self,
         id: &str,
         (topic, partitions): (&str, Option<&[i32]>),

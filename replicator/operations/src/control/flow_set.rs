@@ -4,23 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_replicator_core::shares::Shard;
+use strait_replicator_flow::configuration::{Cluster, Configuration};
+use strait_replicator_flow::flow::{
+    FlowRegistry, FlowSettings, Listings, OwnerLiveness, Renewals, ShardContext, Unreadable,
+};
+use strait_replicator_flow::status::DaemonStatus;
+use strait_replicator_flow::store::Store;
 use tokio::sync::watch;
 
 use super::desired::DesiredFlow;
-use crate::configuration::{Cluster, Configuration};
-use crate::flow::{FlowRegistry, FlowSettings, Listings, OwnerLiveness, Renewals, ShardContext, Unreadable};
-use crate::status::DaemonStatus;
-use crate::store::Store;
 
 /// Parts of flows, as whoever runs them gets them.
-pub(crate) type Parts = BTreeMap<Shard, ShardContext>;
+pub type Parts = BTreeMap<Shard, ShardContext>;
 
 /// What all flows have in common.
-pub(crate) struct Common {
-    pub(crate) instance: String,
-    pub(crate) registry: FlowRegistry,
-    pub(crate) status: DaemonStatus,
-    pub(crate) store: Option<Store>,
+pub struct Common {
+    pub instance: String,
+    pub registry: FlowRegistry,
+    pub status: DaemonStatus,
+    pub store: Option<Store>,
 }
 
 /// A flow that is there.

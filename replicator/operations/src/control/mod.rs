@@ -25,23 +25,23 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use strait_replicator_flow::configuration::{Configuration, Problem};
+use strait_replicator_flow::flow::{FlowRegistry, Monitored, OwnerLiveness};
+use strait_replicator_flow::last_failure::LastFailure;
+use strait_replicator_flow::status::DaemonStatus;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use crate::configuration::{Configuration, Problem};
-use crate::flow::{FlowRegistry, Monitored, OwnerLiveness};
-use crate::last_failure::LastFailure;
-use crate::status::DaemonStatus;
-pub(crate) use audit::AuditLog;
-pub(crate) use desired::DesiredFlow;
+pub use audit::AuditLog;
+pub use desired::DesiredFlow;
 use desired::{SettingsOfFlows, desired};
-pub(crate) use edit::{Author, Edit, How, PartitionEdit, ResetTo, tag_of};
+pub use edit::{Author, Edit, How, PartitionEdit, ResetTo, tag_of};
 use flow_set::FlowSet;
-pub(crate) use flow_set::{Common, Parts};
-pub(crate) use plan::{Change, PartitionChange};
+pub use flow_set::{Common, Parts};
+pub use plan::{Change, PartitionChange};
 pub use reload::Reload;
-pub(crate) use run_all::run_all;
+pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 
 /// Between looks at what others changed.
@@ -57,7 +57,7 @@ const FOLLOWED_CHANGES: usize = 64;
 
 /// Why nothing was changed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ControlError {
+pub enum ControlError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
     #[error("flow `{0}` already exists")]
@@ -75,7 +75,7 @@ pub(crate) enum ControlError {
 }
 
 /// Problems as one line.
-pub(crate) fn told(problems: &[Problem]) -> String {
+pub fn told(problems: &[Problem]) -> String {
     let problems = problems.iter().map(|problem| {
         let Problem { key, value, allowed, .. } = problem;
         format!("{key} = {value}: expected {allowed}")
@@ -85,7 +85,7 @@ pub(crate) fn told(problems: &[Problem]) -> String {
 
 /// Changes flows, and keeps them as they are to be.
 #[derive(Clone)]
-pub(crate) struct Control(Arc<Inner>);
+pub struct Control(Arc<Inner>);
 
 struct Inner {
     known: Mutex<Known>,
@@ -106,7 +106,7 @@ struct Known {
 }
 
 impl Control {
-    pub(crate) fn new(configuration: Configuration, common: Common, reload: Option<Reload>) -> Self {
+    pub fn new(configuration: Configuration, common: Common, reload: Option<Reload>) -> Self {
         let flows = FlowSet::new(common);
         let known = Known { configuration, changes: BTreeMap::new(), flows, said: BTreeMap::new() };
         let control = Self(Arc::new(Inner {
@@ -125,12 +125,12 @@ impl Control {
     }
 
     /// Changes of flows that are made here from now on.
-    pub(crate) fn changes(&self) -> broadcast::Receiver<Change> {
+    pub fn changes(&self) -> broadcast::Receiver<Change> {
         self.0.changed.subscribe()
     }
 
     /// What the monitor watches.
-    pub(crate) fn monitored(&self) -> watch::Receiver<Arc<Monitored>> {
+    pub fn monitored(&self) -> watch::Receiver<Arc<Monitored>> {
         self.0.monitored.subscribe()
     }
 
@@ -140,7 +140,7 @@ impl Control {
     }
 
     /// Targets of flows, each with the shards to run.
-    pub(crate) fn targets(&self) -> Vec<(String, watch::Receiver<Arc<Parts>>, OwnerLiveness)> {
+    pub fn targets(&self) -> Vec<(String, watch::Receiver<Arc<Parts>>, OwnerLiveness)> {
         let known = self.known();
         let targets = known.flows.targets.iter();
         targets
@@ -148,18 +148,18 @@ impl Control {
             .collect()
     }
 
-    pub(crate) fn configuration(&self) -> Configuration {
+    pub fn configuration(&self) -> Configuration {
         self.known().configuration.clone()
     }
 
     /// A flow as it is to run.
-    pub(crate) fn flow(&self, id: &str) -> Option<DesiredFlow> {
+    pub fn flow(&self, id: &str) -> Option<DesiredFlow> {
         let known = self.known();
         desired(&known.configuration, &known.changes).remove(id)
     }
 
     /// All flows as they are to run.
-    pub(crate) fn flows(&self) -> BTreeMap<String, DesiredFlow> {
+    pub fn flows(&self) -> BTreeMap<String, DesiredFlow> {
         let known = self.known();
         desired(&known.configuration, &known.changes)
     }
@@ -229,7 +229,7 @@ impl Control {
     }
 
     /// Aliases of all clusters.
-    pub(crate) fn clusters(&self) -> Vec<String> {
+    pub fn clusters(&self) -> Vec<String> {
         self.known().configuration.clusters.keys().cloned().collect()
     }
 
@@ -239,7 +239,7 @@ impl Control {
     }
 
     /// Follows what others change at a cluster and stores the audit log there, until the configuration no longer has it.
-    pub(crate) async fn follow(self, alias: String, audit: AuditLog) {
+    pub async fn follow(self, alias: String, audit: AuditLog) {
         let (mut read_failure, mut audit_failure) = (LastFailure::default(), LastFailure::default());
         let mut calls = audit.calls();
         while let Some(kept) = self.kept(&alias) {
@@ -284,7 +284,7 @@ impl Control {
     }
 
     /// Stores the last entries of the audit log before the process ends.
-    pub(crate) async fn flush_audit(&self, audit: &AuditLog) {
+    pub async fn flush_audit(&self, audit: &AuditLog) {
         let flush = async |alias: String| {
             let Some(kept) = self.kept(&alias) else { return };
             drop(

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 use strait_client::Metadata;
+use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
-
-use crate::configuration::Flow;
 
 /// What became of a flow.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema, PartialEq, Eq)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ChangeKind {
+pub enum ChangeKind {
     Created,
     Changed,
     Deleted,
@@ -31,52 +30,52 @@ pub(crate) enum Applied {
 
 /// A setting that has another value.
 #[derive(Clone, Debug, Serialize, ToSchema, PartialEq)]
-pub(crate) struct ChangedSetting {
-    pub(crate) key: &'static str,
+pub struct ChangedSetting {
+    pub key: &'static str,
     /// Null for a flow that is created.
-    pub(crate) from: Value,
+    pub from: Value,
     /// Null for a flow that is deleted.
-    pub(crate) to: Value,
+    pub to: Value,
 }
 
 /// A topic on both sides.
 #[derive(Clone, Debug, Serialize, ToSchema, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct TopicNames {
-    pub(crate) topic: String,
-    pub(crate) remote_topic: String,
+pub struct TopicNames {
+    pub topic: String,
+    pub remote_topic: String,
 }
 
 /// Topics that are copied from now on, or no longer.
 #[derive(Clone, Debug, Default, Serialize, ToSchema, PartialEq, Eq)]
-pub(crate) struct Topics {
+pub struct Topics {
     pub(crate) added: Vec<TopicNames>,
-    pub(crate) removed: Vec<TopicNames>,
+    pub removed: Vec<TopicNames>,
 }
 
 /// A change of a flow.
 #[derive(Clone, Debug, Serialize, ToSchema, PartialEq)]
-pub(crate) struct Change {
-    pub(crate) flow: String,
-    pub(crate) dry_run: bool,
-    pub(crate) kind: ChangeKind,
+pub struct Change {
+    pub flow: String,
+    pub dry_run: bool,
+    pub kind: ChangeKind,
     pub(crate) applied: Applied,
-    pub(crate) settings: Vec<ChangedSetting>,
+    pub settings: Vec<ChangedSetting>,
     /// Null where the source can't be asked.
-    pub(crate) topics: Option<Topics>,
+    pub topics: Option<Topics>,
 }
 
 /// What a request does to a partition.
 #[derive(Clone, Debug, Serialize, ToSchema, PartialEq, Eq)]
-pub(crate) struct PartitionChange {
-    pub(crate) topic: String,
-    pub(crate) partition: i32,
+pub struct PartitionChange {
+    pub topic: String,
+    pub partition: i32,
     /// Next to copy before; null while it is not known.
     pub(crate) from_offset: Option<i64>,
     pub(crate) to_offset: i64,
     /// Offsets that are copied once more.
     pub(crate) copied_again: i64,
     /// Offsets that are not copied.
-    pub(crate) skipped: i64,
+    pub skipped: i64,
 }
 
 impl Change {

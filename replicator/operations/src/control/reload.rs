@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use strait_replicator_flow::configuration::{Configuration, Flow};
 use tracing::{error, info, warn};
 
 use super::desired::desired;
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
-use crate::configuration::{Configuration, Flow};
 
 /// Reads the configuration again: from its file, or from a text that takes its place. The error is what is wrong with it.
 pub type Reload = Arc<dyn Fn(Option<String>) -> Result<Configuration, String> + Send + Sync>;
@@ -28,7 +28,7 @@ fn needing_new_start(before: &Configuration, after: &Configuration) -> Vec<&'sta
 impl Control {
     /// Reads the file again, or `text` in its place, and makes the flows what it says. Gives what changed, and keys that
     /// only count after a new start.
-    pub(crate) async fn reload(
+    pub async fn reload(
         &self,
         text: Option<String>,
         dry_run: bool,
@@ -78,7 +78,7 @@ impl Control {
     }
 
     /// As `reload`, for a signal: the log tells what is wrong.
-    pub(crate) async fn reload_and_log(&self) {
+    pub async fn reload_and_log(&self) {
         if let Err(error) = self.reload(None, false).await {
             error!(%error, "the configuration was not reloaded, all flows continue as before");
         }

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use strait_replicator_flow::flow::Ended;
+use strait_replicator_flow::status::DaemonStatus;
 use tokio::sync::watch;
 
 use super::flow_set::Parts;
-use crate::flow::Ended;
 use crate::running_shards::RunningShards;
-use crate::status::DaemonStatus;
 
 /// Between looks at shards that ended.
 const TICK: Duration = Duration::from_millis(250);
 
 /// Runs them until `shutdown` says true.
-pub(crate) async fn run_all(
+pub async fn run_all(
     mut parts: watch::Receiver<Arc<Parts>>,
     status: DaemonStatus,
     mut shutdown: watch::Receiver<bool>,

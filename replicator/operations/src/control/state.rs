@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use strait_client::{ClientError, Cluster};
 use strait_replicator_core::state_record::{Key, Setting, Value};
+use strait_replicator_flow::configuration;
+use strait_replicator_flow::flow::Unreadable;
+use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
+use strait_replicator_flow::store::Store;
 use tokio::time::timeout;
 
 use super::desired::SettingsOfFlows;
-use crate::configuration;
-use crate::flow::Unreadable;
-use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
-use crate::store::Store;
 
 /// For all that one look or one change needs of the cluster.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -20,7 +20,7 @@ pub(super) const AUDIT: &str = "audit";
 
 /// Why settings can't be read or written.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SettingsError {
+pub enum SettingsError {
     #[error(transparent)]
     Client(#[from] ClientError),
     #[error(transparent)]

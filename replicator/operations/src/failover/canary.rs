@@ -9,14 +9,14 @@ use strait_client::{
     Cluster, CommittedOffset, ListOffsetsAt, NewTopic, Producer, ProducerConfig, ProducerRecord,
 };
 use strait_replicator_core::rename::canary_topic;
+use strait_replicator_flow::clock::{elapsed_ms, unix_ms};
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::create_topic::{Wishes, create_missing_topic};
+use strait_replicator_flow::partition_reader::PartitionReader;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::FailoverContext;
 use super::records::first_at;
-use crate::clock::{elapsed_ms, unix_ms};
-use crate::configuration::Flow;
-use crate::create_topic::{Wishes, create_missing_topic};
-use crate::partition_reader::PartitionReader;
 
 /// The topic and the group of canaries that stay on their side.
 const LOCAL: &str = "__strait_drill";

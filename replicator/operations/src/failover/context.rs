@@ -4,29 +4,29 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 use strait_client::{ClientError, Cluster};
+use strait_replicator_flow::flow::FlowRegistry;
+use strait_replicator_flow::status::DaemonStatus;
 use tokio::time::timeout;
 
 use crate::control::{Author, Control, ControlError, Edit, How};
-use crate::flow::FlowRegistry;
-use crate::status::DaemonStatus;
 
 /// For a connection to a cluster.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
 /// What all of it runs on. `control` has the flows as they are to run, changes them, and keeps documents at their targets.
 #[derive(Clone)]
-pub(crate) struct FailoverContext {
-    pub(crate) control: Control,
-    pub(crate) status: DaemonStatus,
+pub struct FailoverContext {
+    pub control: Control,
+    pub status: DaemonStatus,
     /// The flows that run here.
-    pub(crate) flows: FlowRegistry,
+    pub flows: FlowRegistry,
     /// The name of this daemon.
-    pub(crate) instance: String,
+    pub instance: String,
 }
 
 /// Why a cluster can't be used.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ConnectError {
+pub enum ConnectError {
     #[error("cluster {0} is not in the configuration")]
     Unknown(String),
     #[error("cluster {alias}: {source}")]
@@ -51,7 +51,7 @@ impl FailoverContext {
     }
 
     /// Connects to a cluster by its alias; whoever asks keeps the connection.
-    pub(crate) async fn connect(&self, alias: &str) -> Result<Cluster, ConnectError> {
+    pub async fn connect(&self, alias: &str) -> Result<Cluster, ConnectError> {
         let configuration = self.control.configuration();
         let cluster = configuration.clusters.get(alias);
         let cluster = cluster.ok_or_else(|| ConnectError::Unknown(alias.to_owned()))?;

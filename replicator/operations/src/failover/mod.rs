@@ -6,39 +6,38 @@ mod canary;
 // What all of it has in common.
 mod context;
 // Drills.
-pub(crate) mod drills;
+pub mod drills;
 // Operations, step by step.
-pub(crate) mod operations;
+pub mod operations;
 // Readiness of each flow, all the time.
-pub(crate) mod readiness;
+pub mod readiness;
 // Single records of both sides.
 mod records;
 // Reports of operations and drills.
 mod reports;
 // Both sides compared record by record.
-pub(crate) mod verification;
+pub mod verification;
 
+use strait_replicator_flow::flow::Ended;
 use tokio::sync::watch;
 
-pub(crate) use context::FailoverContext;
+pub use context::FailoverContext;
 use drills::Drills;
 use operations::FailoverOperations;
 use readiness::Evaluations;
 use verification::Verifications;
 
-use crate::flow::Ended;
-
 /// What REST asks and orders.
 #[derive(Clone)]
-pub(crate) struct Failover {
-    pub(crate) readiness: Evaluations,
-    pub(crate) operations: FailoverOperations,
-    pub(crate) verifications: Verifications,
-    pub(crate) drills: Drills,
+pub struct Failover {
+    pub readiness: Evaluations,
+    pub operations: FailoverOperations,
+    pub verifications: Verifications,
+    pub drills: Drills,
 }
 
 impl Failover {
-    pub(crate) fn new(context: &FailoverContext) -> Self {
+    pub fn new(context: &FailoverContext) -> Self {
         let readiness = Evaluations::new(context.clone());
         let verifications = Verifications::new(context.clone());
         let operations = FailoverOperations::new(context.clone(), readiness.clone(), verifications.clone());
@@ -48,7 +47,7 @@ impl Failover {
     }
 
     /// Runs until `shutdown` says true.
-    pub(crate) async fn run(self, mut shutdown: watch::Receiver<bool>) -> Ended {
+    pub async fn run(self, mut shutdown: watch::Receiver<bool>) -> Ended {
         let all = async {
             tokio::join!(
                 self.readiness.run(),

@@ -1,8 +1,7 @@
 //! Single records of both sides.
 
+use strait_replicator_flow::partition_reader::{PartitionError, PartitionReader};
 use strait_wire::batch::Record;
-
-use crate::partition_reader::{PartitionError, PartitionReader};
 
 /// Batches that are looked through for a record: markers and aborted ones have none.
 const MOST_BATCHES: usize = 20;

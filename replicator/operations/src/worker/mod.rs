@@ -15,18 +15,18 @@ use bytes::Bytes;
 use strait_client::{ClientError, Cluster, ErrorCode, Membership, MembershipConfig};
 use strait_replicator_core::shares::{Member, Shard, assign, decode_parts, encode_parts};
 use strait_replicator_core::state_record::StateRecordError;
+use strait_replicator_flow::configuration;
+use strait_replicator_flow::flow::{Ended, OwnerLiveness, ShardContext};
+use strait_replicator_flow::last_failure::LastFailure;
+use strait_replicator_flow::state_topic::StateError;
+use strait_replicator_flow::status::{DaemonStatus, WorkerStatus};
+use strait_replicator_flow::store::Store;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{debug, error, info, warn};
 
-use super::configuration;
-use super::flow::{Ended, OwnerLiveness, ShardContext};
-use super::last_failure::LastFailure;
-use super::running_shards::RunningShards;
-use super::state_topic::StateError;
-use super::status::{DaemonStatus, WorkerStatus};
-use super::store::Store;
-pub(crate) use registry::{WorkerHandle, WorkerRegistry};
+use crate::running_shards::RunningShards;
+pub use registry::{WorkerHandle, WorkerRegistry};
 
 /// Kafka's shortest by default (`group.min.session.timeout.ms`).
 const SESSION_TIMEOUT: Duration = Duration::from_secs(6);
@@ -44,21 +44,21 @@ pub(crate) const PROTOCOL_TYPE: &str = "strait";
 const PROTOCOL: &str = "sticky";
 
 /// What a worker runs on.
-pub(crate) struct WorkerContext {
-    pub(crate) group: String,
-    pub(crate) instance: String,
+pub struct WorkerContext {
+    pub group: String,
+    pub instance: String,
     /// Of its HTTP server.
-    pub(crate) address: String,
+    pub address: String,
     /// The target's alias.
-    pub(crate) alias: String,
-    pub(crate) target: configuration::Cluster,
+    pub alias: String,
+    pub target: configuration::Cluster,
     /// All shards of its flows to this target.
-    pub(crate) parts: watch::Receiver<Arc<BTreeMap<Shard, ShardContext>>>,
-    pub(crate) replication_factor: i16,
-    pub(crate) liveness: OwnerLiveness,
-    pub(crate) registry: WorkerRegistry,
-    pub(crate) status: DaemonStatus,
-    pub(crate) store: Option<Store>,
+    pub parts: watch::Receiver<Arc<BTreeMap<Shard, ShardContext>>>,
+    pub replication_factor: i16,
+    pub liveness: OwnerLiveness,
+    pub registry: WorkerRegistry,
+    pub status: DaemonStatus,
+    pub store: Option<Store>,
 }
 
 /// Why a round of the group failed, or membership ended.
@@ -82,7 +82,7 @@ impl GroupError {
 }
 
 /// Takes part until `shutdown` says true, or another worker has the same identity.
-pub(crate) async fn run(parts: WorkerContext, mut shutdown: watch::Receiver<bool>) -> Ended {
+pub async fn run(parts: WorkerContext, mut shutdown: watch::Receiver<bool>) -> Ended {
     let (asked, is_draining) = watch::channel(false);
     parts.status.add_worker(&parts.alias, WorkerStatus::new(&parts.group));
     let mut worker = Worker {

@@ -4,26 +4,25 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use strait_client::Cluster;
-
-use crate::state_topic::StateTopic;
+use strait_replicator_flow::state_topic::StateTopic;
 
 /// The cluster that a group is at, and its state topic.
 #[derive(Clone)]
-pub(crate) struct WorkerHandle {
-    pub(crate) cluster: Cluster,
-    pub(crate) state: StateTopic,
+pub struct WorkerHandle {
+    pub cluster: Cluster,
+    pub state: StateTopic,
 }
 
 /// Handles by the targets' aliases, from when a target was reached first.
 #[derive(Clone, Default)]
-pub(crate) struct WorkerRegistry(Arc<Mutex<BTreeMap<String, WorkerHandle>>>);
+pub struct WorkerRegistry(Arc<Mutex<BTreeMap<String, WorkerHandle>>>);
 
 impl WorkerRegistry {
     pub(super) fn insert(&self, target: &str, handle: WorkerHandle) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(target.to_owned(), handle);
     }
 
-    pub(crate) fn get(&self, target: &str) -> Option<WorkerHandle> {
+    pub fn get(&self, target: &str) -> Option<WorkerHandle> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).get(target).cloned()
     }
 }

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use strait_client::Cluster;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::registry::WorkerHandle;
 use super::{GroupError, WorkerContext};
-use crate::state_topic::{Isolation, StateTopic, StateView};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 

@@ -1,5 +1,5 @@
 //! A flow as an instance of the daemon runs it. Rules are those of `strait-replicator-core`; steps with I/O are modelled after
-//! `replicator/daemon/src/flow`, each file after the one that it names.
+//! `replicator/flow/src/flow`, each file after the one that it names.
 
 // The copy task.
 mod copy;

@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 use strait_replicator_core::copy::StateName;
-
-use crate::status::{ClusterStatus, FlowStatus};
+use strait_replicator_flow::status::{ClusterStatus, FlowStatus};
 
 /// Connectors of MirrorMaker 2 that a flow stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,7 +146,7 @@ impl Connector {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::status::DaemonStatus;
+    use strait_replicator_flow::status::DaemonStatus;
 
     #[test]
     fn a_flow_is_two_connectors() {

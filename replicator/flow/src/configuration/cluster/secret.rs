@@ -66,7 +66,7 @@ impl Secret {
     }
 
     /// Whether it can be read, where no file can have it instead.
-    pub(crate) fn check(&self, key: &str, problems: &mut Vec<Problem>) {
+    pub fn check(&self, key: &str, problems: &mut Vec<Problem>) {
         if self.is_redacted() {
             problems.push(problem(key, STARS, "the secret itself or `${env:NAME}`"));
         } else if let Err(error) = self.source_of().read() {

@@ -31,7 +31,7 @@ impl Flow {
         }
     }
 
-    pub(crate) fn timestamps_of(&self, topic: &str) -> Timestamps {
+    pub fn timestamps_of(&self, topic: &str) -> Timestamps {
         self.of_topic(topic, |settings| settings.timestamps).unwrap_or(self.timestamps)
     }
 
@@ -41,7 +41,7 @@ impl Flow {
     }
 
     /// The table that limits the rate of a topic, by its number.
-    pub(crate) fn rate_limit_of(&self, topic: &str) -> Option<usize> {
+    pub fn rate_limit_of(&self, topic: &str) -> Option<usize> {
         let numbered = self.topic_settings.iter().enumerate();
         let mut limited =
             numbered.filter(|(_, settings)| settings.rate_limit_bytes.is_some_and(|limit| limit > 0));
@@ -50,7 +50,7 @@ impl Flow {
 
     /// `topic_settings` with a rate limit for one topic, in a table that names it alone; 0 removes the limit. Other tables keep
     /// their order.
-    pub(crate) fn with_topic_limit(&self, topic: &str, bytes: u64) -> Result<Vec<TopicSettings>, Problem> {
+    pub fn with_topic_limit(&self, topic: &str, bytes: u64) -> Result<Vec<TopicSettings>, Problem> {
         let topics = TopicPatterns::only(topic).ok_or_else(|| problem("topic", topic, "a topic name"))?;
         let mut tables = self.topic_settings.clone();
         let is_own = |table: &TopicSettings| table.topics.names_only(topic);

@@ -14,7 +14,7 @@ use crate::state_topic::Isolation;
 const TOPIC: i8 = 2;
 
 /// All rules about topics of a cluster, but for kinds that Kafka does not have yet.
-pub(crate) async fn topic_acls(cluster: &Cluster) -> Result<BTreeSet<TopicAcl>, ClientError> {
+pub async fn topic_acls(cluster: &Cluster) -> Result<BTreeSet<TopicAcl>, ClientError> {
     Ok(cluster.describe_topic_acls().await?.into_iter().filter_map(topic_acl).collect())
 }
 
@@ -30,7 +30,7 @@ fn topic_acl(acl: Acl) -> Option<TopicAcl> {
 }
 
 /// The rule as a request has it.
-pub(crate) fn as_request(acl: &TopicAcl) -> Acl {
+pub fn as_request(acl: &TopicAcl) -> Acl {
     Acl {
         resource_type: TOPIC,
         resource_name: acl.topics.name.clone(),

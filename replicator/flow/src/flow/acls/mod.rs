@@ -23,7 +23,7 @@ use crate::configuration::Flow;
 use crate::state_topic::{StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
 
-pub(crate) use clusters::{as_request as acl_as_request, topic_acls};
+pub use clusters::{as_request as acl_as_request, topic_acls};
 
 /// Rules that the flow made at the target, as the state topic has them.
 pub(super) type MadeAcls = BTreeMap<TopicAcl, AclOrigin>;

@@ -93,7 +93,7 @@ use partition::CopiedPartition;
 use produce::TargetSide;
 pub(super) use publishing::stored;
 use requests::RequestDone;
-pub(crate) use target_end::records_beyond;
+pub use target_end::records_beyond;
 pub(super) use transaction::state::{TransactionError, coordinator, initialize};
 
 use open_transactions::OpenTransaction;

@@ -14,7 +14,7 @@ use tracing::{debug, error, warn};
 
 use super::{CopyTask, Event};
 use crate::status::Subject;
-pub(crate) use beyond_position::records_beyond;
+pub use beyond_position::records_beyond;
 use reader::{EndError, EndReader, EndRequest};
 
 /// Partitions in one look.

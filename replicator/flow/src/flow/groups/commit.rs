@@ -15,7 +15,7 @@ use super::{GroupTask, SyncError};
 use crate::status::{Outcomes, TranslatedGroup};
 
 /// States of a group without members.
-pub(crate) const IDLE_STATES: [&str; 2] = ["Empty", "Dead"];
+pub const IDLE_STATES: [&str; 2] = ["Empty", "Dead"];
 
 impl GroupTask {
     /// What is to become of groups, as they are at the target now.

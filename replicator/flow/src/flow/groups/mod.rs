@@ -40,8 +40,8 @@ use crate::state_topic::StateError;
 use crate::status::{DaemonStatus, ErrorKind as _, GroupSnapshot};
 
 use crate::flow::mm2::checkpoints::Publisher;
-pub(crate) use commit::IDLE_STATES;
-pub(crate) use questions::{GroupOffsets, GroupQuestion, Groups, Side};
+pub use commit::IDLE_STATES;
+pub use questions::{GroupOffsets, GroupQuestion, Groups, Side};
 use sync_round::{AtTarget, SyncRound};
 
 /// What the task is made with.

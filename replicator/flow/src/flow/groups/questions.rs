@@ -6,7 +6,7 @@ use crate::status::GroupStatus;
 
 /// Which groups.
 #[derive(Clone, Debug)]
-pub(crate) enum Groups {
+pub enum Groups {
     All,
     Named(Vec<String>),
 }
@@ -22,29 +22,29 @@ impl Groups {
 
 /// A side of the flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Side {
+pub enum Side {
     Source,
     Target,
 }
 
 /// What a group committed at one side; maybe nothing.
 #[derive(Clone, Debug)]
-pub(crate) struct GroupOffsets {
-    pub(crate) group: String,
-    pub(crate) offsets: Vec<CommittedAt>,
+pub struct GroupOffsets {
+    pub group: String,
+    pub offsets: Vec<CommittedAt>,
 }
 
 /// An offset that a group committed.
 #[derive(Clone, Debug)]
-pub(crate) struct CommittedAt {
+pub struct CommittedAt {
     /// By its name at that side.
-    pub(crate) topic: String,
-    pub(crate) partition: i32,
-    pub(crate) offset: i64,
+    pub topic: String,
+    pub partition: i32,
+    pub offset: i64,
 }
 
 /// A question, and where its answer or the reason for none goes.
-pub(crate) enum GroupQuestion {
+pub enum GroupQuestion {
     /// Groups of the source: where they stand, and what would be committed at the target, or is.
     Sync { groups: Groups, dry_run: bool, answer: oneshot::Sender<Result<Vec<GroupStatus>, String>> },
     /// What groups had committed when the source answered last is committed at the target, by the newest offset map. The source is

@@ -5,4 +5,4 @@ pub(in crate::flow) mod checkpoints;
 // Heartbeats of flows.
 pub(in crate::flow) mod heartbeats;
 // Resuming where MirrorMaker 2 stopped.
-pub(crate) mod take_over;
+pub mod take_over;

@@ -35,22 +35,22 @@ const LOOKS_BEFORE_STORED: u32 = 3;
 
 /// What is watched.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Monitored {
-    pub(crate) clusters: BTreeMap<String, configuration::Cluster>,
-    pub(crate) flows: Vec<Flow>,
+pub struct Monitored {
+    pub clusters: BTreeMap<String, configuration::Cluster>,
+    pub flows: Vec<Flow>,
 }
 
 /// What the monitor runs on.
-pub(crate) struct MonitorContext {
-    pub(crate) monitored: watch::Receiver<Arc<Monitored>>,
+pub struct MonitorContext {
+    pub monitored: watch::Receiver<Arc<Monitored>>,
     /// Other workers run what is not run here.
-    pub(crate) is_shared: bool,
-    pub(crate) status: DaemonStatus,
-    pub(crate) store: Option<Store>,
+    pub is_shared: bool,
+    pub status: DaemonStatus,
+    pub store: Option<Store>,
 }
 
 /// Watches until `shutdown` says true. Other flows or clusters are watched from when they are known.
-pub(crate) async fn monitor(mut parts: MonitorContext, mut shutdown: watch::Receiver<bool>) -> Ended {
+pub async fn monitor(mut parts: MonitorContext, mut shutdown: watch::Receiver<bool>) -> Ended {
     loop {
         let monitored = parts.monitored.borrow_and_update().clone();
         let mut newer = parts.monitored.clone();

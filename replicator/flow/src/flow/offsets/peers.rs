@@ -37,16 +37,16 @@ pub(in crate::flow) struct PeerOffsets {
 
 /// A partition as it was copied until now.
 #[derive(Clone, Debug)]
-pub(crate) struct CopiedPartition {
-    pub(crate) name: PartitionName,
+pub struct CopiedPartition {
+    pub name: PartitionName,
     /// The source topic that it is of.
-    pub(crate) source_topic_id: Uuid,
+    pub source_topic_id: Uuid,
     /// Offsets from here on can be translated. What is before was copied by others or before positions were lost, or is forgotten.
-    pub(crate) begin: Bound,
+    pub begin: Bound,
     /// Everything below is copied.
-    pub(crate) end: Bound,
+    pub end: Bound,
     /// First and last source offsets that were not copied, as the ledger has them.
-    pub(crate) losses: Vec<(i64, i64)>,
+    pub losses: Vec<(i64, i64)>,
 }
 
 /// What the target's topics say, as of the last look.

@@ -14,7 +14,7 @@ use crate::flow::assignment::PartitionName;
 
 /// Which way offsets are translated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Direction {
+pub enum Direction {
     ToTarget,
     /// The way back.
     ToSource,

@@ -46,7 +46,7 @@ struct Cache {
 
 /// Asks a copy task.
 #[derive(Clone)]
-pub(crate) struct Translator {
+pub struct Translator {
     questions: mpsc::Sender<Question>,
     chunks: ChunkTopic,
     cache: Arc<Mutex<Cache>>,
@@ -74,7 +74,7 @@ impl std::fmt::Debug for Translator {
 /// The copy task is gone.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("the flow is not running")]
-pub(crate) struct NotRunningError;
+pub struct NotRunningError;
 
 impl Translator {
     pub(in crate::flow) fn new(
@@ -92,7 +92,7 @@ impl Translator {
     }
 
     /// One answer for each offset of a partition, in order.
-    pub(crate) async fn translate(
+    pub async fn translate(
         &self,
         direction: Direction,
         offsets: ByPartition<Vec<i64>>,

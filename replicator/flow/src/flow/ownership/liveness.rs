@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 /// Shared by a worker and its shards.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct OwnerLiveness(Arc<Mutex<BTreeMap<String, Seen>>>);
+pub struct OwnerLiveness(Arc<Mutex<BTreeMap<String, Seen>>>);
 
 #[derive(Debug)]
 struct Seen {
@@ -24,7 +24,7 @@ struct Seen {
 
 impl OwnerLiveness {
     /// Takes in what the state topic says; `looked_at` is when it was asked. All looks are with one view of it.
-    pub(crate) fn look(&self, state: &State, looked_at: Instant) {
+    pub fn look(&self, state: &State, looked_at: Instant) {
         let mut seen = self.seen();
         for (shard, renewals) in state.all_lease_renewals() {
             let Some(owner) = state.owner(shard) else { continue };
@@ -38,7 +38,7 @@ impl OwnerLiveness {
     }
 
     /// How long this owner of a shard has not renewed its lease, as far as was looked.
-    pub(crate) fn silence(&self, shard: &str, owner: &Owner) -> Duration {
+    pub fn silence(&self, shard: &str, owner: &Owner) -> Duration {
         let seen = self.seen();
         let known = seen.get(shard).filter(|known| known.owner == *owner);
         known.map_or(Duration::ZERO, |known| known.looked_at.duration_since(known.renewed_at))

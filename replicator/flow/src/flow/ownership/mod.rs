@@ -70,7 +70,7 @@ struct Claim {
 
 /// Renews the leases of all shards of a flow that run here: one of them reads the state topic and writes for all.
 #[derive(Clone, Default)]
-pub(crate) struct Renewals(Arc<Mutex<Renewed>>);
+pub struct Renewals(Arc<Mutex<Renewed>>);
 
 /// What the last renewal knew.
 #[derive(Default)]

@@ -24,7 +24,7 @@ const ORIGINS_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The newest listing of a flow, for all of its shares.
 #[derive(Clone, Default)]
-pub(crate) struct Listings(Arc<Mutex<Lister>>);
+pub struct Listings(Arc<Mutex<Lister>>);
 
 /// What was read, and decided by it.
 #[derive(Clone)]

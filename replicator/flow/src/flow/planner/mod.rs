@@ -55,8 +55,8 @@ use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, Topic
 use creation::RefusedTopic;
 use earlier_copies::Held;
 use listing::Listing;
-pub(crate) use listing::Listings;
-pub(crate) use positions::position_of;
+pub use listing::Listings;
+pub use positions::position_of;
 
 /// Between two looks at the clusters that were asked for, and while something is on its way.
 const SOONEST: Duration = Duration::from_millis(100);

@@ -240,7 +240,7 @@ fn start_at(order: i64) -> ListOffsetsAt {
 }
 
 /// A stored position, with origins by number.
-pub(crate) fn position_of(stored: &StoredPosition, origins: &[String]) -> Position {
+pub fn position_of(stored: &StoredPosition, origins: &[String]) -> Position {
     let sequences = stored.sequences.iter().filter_map(|(cluster_id, sequence)| {
         let origin = origins.iter().position(|origin| origin == cluster_id)?;
         Some((Origin(u16::try_from(origin).ok()?), Sequence::new(*sequence)?))

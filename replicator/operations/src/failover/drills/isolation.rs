@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 use strait_failover::drill::{AfterIsolation, Measurement};
 use strait_failover::readiness::{Check, Level, Readiness};
 use strait_failover::report::Drill;
+use strait_replicator_flow::clock::{elapsed_ms, unix_ms};
+use strait_replicator_flow::configuration::Flow;
 use tokio::time::{Instant, sleep};
 
 use super::Drills;
 use super::step::{Found, add, told};
-use crate::clock::{elapsed_ms, unix_ms};
-use crate::configuration::Flow;
 use crate::control::{Author, ControlError};
 use crate::failover::canary::FlowCanary;
 use crate::failover::operations::Leg;

@@ -14,6 +14,9 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use strait_failover::drill::{AfterIsolation, DrillMode};
 use strait_failover::report::{Drill, DrillResult};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::last_failure::LastFailure;
 use tokio::sync::{mpsc, oneshot};
 use tracing::warn;
 
@@ -22,10 +25,7 @@ use super::operations::FailoverOperations;
 use super::readiness::Evaluations;
 use super::reports::{DRILL_REPORT, LAST_DRILL};
 use super::verification::Verifications;
-use crate::clock::unix_ms;
-use crate::configuration::Flow;
 use crate::control::{Author, ControlError};
-use crate::last_failure::LastFailure;
 
 /// Until the first drill that is due: flows begin to copy before.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
@@ -36,7 +36,7 @@ const REQUESTS_WAITING: usize = 32;
 
 /// Drills of all flows.
 #[derive(Clone)]
-pub(crate) struct Drills {
+pub struct Drills {
     context: FailoverContext,
     readiness: Evaluations,
     verifications: Verifications,
@@ -58,7 +58,7 @@ struct Request {
 
 /// Why nothing is rehearsed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum DrillError {
+pub enum DrillError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
     #[error("flow {0} is being rehearsed: one drill runs at a time")]
@@ -96,17 +96,17 @@ impl Drills {
     }
 
     /// How the last drill of a flow ended.
-    pub(crate) fn last(&self, flow: &str) -> Option<DrillResult> {
+    pub fn last(&self, flow: &str) -> Option<DrillResult> {
         self.context.control.document(flow, LAST_DRILL)
     }
 
     /// Reports of a flow's drills, the newest first.
-    pub(crate) fn reports(&self, flow: &str) -> Vec<Drill> {
+    pub fn reports(&self, flow: &str) -> Vec<Drill> {
         self.context.reports(flow, DRILL_REPORT)
     }
 
     /// Rehearses a failover, isolates the flow if a time is given, and gives the report.
-    pub(crate) async fn rehearse(
+    pub async fn rehearse(
         self,
         flow: String,
         isolation: Option<Duration>,
@@ -121,7 +121,7 @@ impl Drills {
     }
 
     /// The flow, if such a drill can begin.
-    pub(crate) fn admit(&self, id: &str, isolation: Option<Duration>) -> Result<Flow, DrillError> {
+    pub fn admit(&self, id: &str, isolation: Option<Duration>) -> Result<Flow, DrillError> {
         let flow = self.context.control.flow(id).ok_or_else(|| DrillError::NoFlow(id.to_owned()))?.flow;
         if self.context.is_isolated(id) {
             return Err(DrillError::Running(id.to_owned()));

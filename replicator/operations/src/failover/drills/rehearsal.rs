@@ -7,18 +7,18 @@ use strait_client::Cluster;
 use strait_failover::drill::Measurement;
 use strait_failover::readiness::Level;
 use strait_failover::report::Drill;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::{FlowHandle, GroupQuestion, Groups};
+use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::status::GroupPartitionStatus;
 use tokio::time::{Instant, timeout};
 
 use super::step::{Found, add, told};
-use crate::configuration::Flow;
 use crate::failover::FailoverContext;
 use crate::failover::canary::{self, CanaryError};
 use crate::failover::readiness::Evaluations;
 use crate::failover::records::{are_same, first_at};
 use crate::failover::verification::Verifications;
-use crate::flow::{FlowHandle, GroupQuestion, Groups};
-use crate::partition_reader::PartitionReader;
-use crate::status::GroupPartitionStatus;
 
 /// For each step.
 const LIMIT: Duration = Duration::from_secs(20);

@@ -3,9 +3,8 @@
 use std::fmt::Display;
 
 use strait_failover::report::{Drill, DrillStep};
+use strait_replicator_flow::clock::elapsed_ms;
 use tokio::time::Instant;
-
-use crate::clock::elapsed_ms;
 
 /// What a step found; an error is why it failed.
 pub(super) type Found = Result<String, String>;

@@ -8,13 +8,13 @@ use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_core::selection::TopicFilter;
+use strait_replicator_flow::flow::{GroupQuestion, Groups, IDLE_STATES};
+use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
 use super::outcome::{NotDone, Tried, changed, unchanged};
 use super::progress::{Offsets, named};
 use super::steps::Steps;
-use crate::flow::{GroupQuestion, Groups, IDLE_STATES};
-use crate::status::GroupStatus;
 
 /// For what is known of groups, where the source may be dead.
 const KNOWN_LIMIT: Duration = Duration::from_secs(5);

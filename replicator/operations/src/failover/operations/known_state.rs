@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use strait_client::Cluster;
 use strait_replicator_core::state_record::State;
+use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 
 use super::outcome::NotDone;
-use crate::state_topic::{Isolation, StateTopic, StateView};
 
 #[derive(Clone, Default)]
 pub(super) struct KnownState {

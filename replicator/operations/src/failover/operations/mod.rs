@@ -45,6 +45,7 @@ use futures_util::stream::FuturesUnordered;
 use serde::Serialize;
 use strait_failover::operation::{Operation, OperationState, Side};
 use strait_failover::report::Report;
+use strait_replicator_flow::configuration::Flow;
 use tokio::sync::Notify;
 use utoipa::ToSchema;
 
@@ -52,10 +53,9 @@ use super::FailoverContext;
 use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
-use crate::configuration::Flow;
 use lease::Candidates;
 pub(super) use progress::Leg;
-pub(crate) use request::{Asked, OperationError, Plan};
+pub use request::{Asked, OperationError, Plan};
 use runner::Runner;
 use steps::Steps;
 
@@ -66,7 +66,7 @@ const INTERVAL: Duration = Duration::from_millis(250);
 
 /// Operations of all flows.
 #[derive(Clone)]
-pub(crate) struct FailoverOperations {
+pub struct FailoverOperations {
     context: FailoverContext,
     readiness: Evaluations,
     verifications: Verifications,
@@ -77,16 +77,16 @@ pub(crate) struct FailoverOperations {
 
 /// Where clients of a flow are to work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub(crate) struct ActiveSide {
+pub struct ActiveSide {
     /// `source` or `target`; null while neither takes writes.
-    pub(crate) side: Option<&'static str>,
+    pub side: Option<&'static str>,
     /// Where consumer groups are to read: they follow once their offsets are there.
-    pub(crate) groups_side: &'static str,
+    pub groups_side: &'static str,
     /// The alias of the side's cluster.
-    pub(crate) cluster: Option<String>,
-    pub(crate) bootstrap: Vec<String>,
+    pub cluster: Option<String>,
+    pub bootstrap: Vec<String>,
     /// Milliseconds since 1970; 0 without an operation.
-    pub(crate) since_ms: i64,
+    pub since_ms: i64,
 }
 
 impl FailoverOperations {
@@ -99,7 +99,7 @@ impl FailoverOperations {
     }
 
     /// The newest operation of a flow.
-    pub(crate) fn latest(&self, flow: &str) -> Option<Operation> {
+    pub fn latest(&self, flow: &str) -> Option<Operation> {
         self.context.control.document(flow, OPERATION)
     }
 
@@ -114,18 +114,18 @@ impl FailoverOperations {
     }
 
     /// The newest operation of some flow, by its id.
-    pub(crate) fn find(&self, id: &str) -> Option<Operation> {
+    pub fn find(&self, id: &str) -> Option<Operation> {
         let applied = self.context.control.applied_flows();
         applied.flows.iter().filter_map(|flow| self.latest(&flow.id())).find(|operation| operation.id == id)
     }
 
     /// Reports of a flow's operations, the newest first.
-    pub(crate) fn reports(&self, flow: &str) -> Vec<Report> {
+    pub fn reports(&self, flow: &str) -> Vec<Report> {
         self.context.reports(flow, REPORT)
     }
 
     /// Where clients are to work.
-    pub(crate) fn active(&self, flow: &str) -> Option<ActiveSide> {
+    pub fn active(&self, flow: &str) -> Option<ActiveSide> {
         let configuration = self.context.control.configuration();
         let known = self.context.control.flow(flow)?.flow;
         let latest = self.latest(flow);

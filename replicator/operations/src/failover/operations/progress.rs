@@ -7,13 +7,13 @@ use strait_replicator_core::copy::Identity;
 use strait_replicator_core::rename::{ReplicationPolicy, is_canary_topic};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::{position_of, records_beyond, selected_topics};
+use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
-use crate::configuration::Flow;
 use crate::failover::FailoverContext;
-use crate::flow::{position_of, records_beyond, selected_topics};
-use crate::state_topic::Isolation::{Committed, OutsideTransactions};
 
 /// Offsets by topic and partition of the source.
 pub(super) type Offsets = BTreeMap<(String, i32), i64>;

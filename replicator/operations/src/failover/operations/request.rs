@@ -4,11 +4,11 @@ use serde::Serialize;
 use strait_failover::operation::{AbortError, Operation, OperationKind, OperationState, Options, Side, Step};
 use strait_failover::readiness::{Check, Level, Readiness};
 use strait_replicator_core::rename::is_canary_topic;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
 
 use super::{FailoverOperations, OPERATION};
-use crate::clock::unix_ms;
-use crate::configuration::Flow;
 use crate::control::{Author, ControlError, How};
 
 /// Asks that a running operation is aborted.
@@ -16,39 +16,39 @@ pub(super) const ABORT: &str = "operation-abort";
 
 /// An operation that somebody asks for.
 #[derive(Clone, Debug)]
-pub(crate) struct Asked {
-    pub(crate) kind: OperationKind,
-    pub(crate) options: Options,
-    pub(crate) is_drill: bool,
-    pub(crate) author: Author,
+pub struct Asked {
+    pub kind: OperationKind,
+    pub options: Options,
+    pub is_drill: bool,
+    pub author: Author,
 }
 
 /// What an operation would do.
 #[derive(Clone, Debug, Serialize, ToSchema)]
-pub(crate) struct Plan {
-    pub(crate) kind: OperationKind,
+pub struct Plan {
+    pub kind: OperationKind,
     /// What is done, in this order.
-    pub(crate) steps: Vec<Step>,
+    pub steps: Vec<Step>,
     /// Up to here it can be aborted.
     pub(crate) can_abort_before: Option<Step>,
     /// Why it would not be begun.
-    pub(crate) refused: Option<String>,
+    pub refused: Option<String>,
     /// Names of topics on both sides. Clients have to use those of the side that they work at.
-    pub(crate) topics: Vec<TopicNames>,
-    pub(crate) readiness: Option<Readiness>,
+    pub topics: Vec<TopicNames>,
+    pub readiness: Option<Readiness>,
 }
 
 /// A topic on both sides.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 #[schema(as = NamesOfTopic)]
-pub(crate) struct TopicNames {
-    pub(crate) source: String,
-    pub(crate) target: String,
+pub struct TopicNames {
+    pub source: String,
+    pub target: String,
 }
 
 /// Why nothing was begun, approved or aborted.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum OperationError {
+pub enum OperationError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
     #[error("{kind} of flow {flow} runs since {since_ms}: one operation runs at a time", kind = .kind.as_str())]
@@ -89,7 +89,7 @@ fn check(options: &Options) -> Result<(), OperationError> {
 
 impl FailoverOperations {
     /// Begins an operation.
-    pub(crate) async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
+    pub async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
         let known = self.flow(flow)?;
         self.context.control.read_documents(flow).await?;
         // What was found while the flow was paused may be over.
@@ -118,7 +118,7 @@ impl FailoverOperations {
     }
 
     /// What an operation would do.
-    pub(crate) fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
+    pub fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
         let known = self.flow(flow)?;
         check(&asked.options)?;
         let steps = match asked.is_drill {
@@ -141,7 +141,7 @@ impl FailoverOperations {
     }
 
     /// Lets an operation begin that somebody else asked for.
-    pub(crate) async fn approve(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
+    pub async fn approve(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
         let author = &how.author;
         self.flow(flow)?;
         self.context.control.read_documents(flow).await?;
@@ -162,7 +162,7 @@ impl FailoverOperations {
     }
 
     /// Asks whoever carries an operation out to take back what was done.
-    pub(crate) async fn abort(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
+    pub async fn abort(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
         let author = &how.author;
         self.flow(flow)?;
         self.context.control.read_documents(flow).await?;

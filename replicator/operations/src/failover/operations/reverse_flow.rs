@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
-
-use crate::configuration::Flow;
+use strait_replicator_flow::configuration::Flow;
 
 /// Settings of a flow that copies back what this one copies.
 pub(super) fn reverse_settings(flow: &Flow) -> Map<String, Value> {

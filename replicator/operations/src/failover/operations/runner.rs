@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use strait_failover::operation::{Next, Operation, Step};
 use strait_failover::report::Findings;
+use strait_replicator_flow::clock::unix_ms;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
@@ -13,7 +14,6 @@ use super::outcome::{Done, NotDone};
 use super::request::ABORT;
 use super::steps::Steps;
 use super::{FailoverContext, OPERATION, findings};
-use crate::clock::unix_ms;
 use crate::control::ControlError;
 
 /// Between attempts of a step.

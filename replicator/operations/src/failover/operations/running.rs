@@ -8,14 +8,14 @@ use strait_failover::operation::{Direction, Operation, OperationKind};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value as StateValue};
+use strait_replicator_flow::configuration::{Flow, Rename};
+use strait_replicator_flow::state_topic::{Isolation, StateTopic};
 use tokio::time::Instant;
 
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::reverse_flow::reverse_settings;
 use super::steps::Steps;
-use crate::configuration::{Flow, Rename};
 use crate::control::Edit;
-use crate::state_topic::{Isolation, StateTopic};
 
 /// An instance that did not renew its lease for so long does not write.
 const SILENT_AFTER: Duration = Duration::from_secs(9);

@@ -6,19 +6,19 @@ use std::sync::PoisonError;
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, Side};
 use strait_replicator_core::state_record::Key;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::OwnerLiveness;
+use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::Mutex;
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
 use super::progress::{Leg, application_topics, is_of_applications, selection_of};
 use super::reverse_flow::reverse_settings;
-use crate::configuration::Flow;
 use crate::control::{Author, Edit, How};
 use crate::failover::FailoverContext;
 use crate::failover::readiness::Evaluations;
 use crate::failover::verification::Verifications;
-use crate::flow::OwnerLiveness;
-use crate::state_topic::Isolation;
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {

@@ -11,16 +11,16 @@ use strait_failover::operation::{Direction, Operation, OperationKind, OperationS
 use strait_failover::report::{Findings, GroupMove, Report, UnsentPartition};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::create_topic::create_missing_topic;
+use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::state_topic::StateTopic;
 use strait_wire::batch::Record;
 
 use super::REPORT;
 use super::outcome::{NotDone, Tried, changed, unchanged};
 use super::progress::{Leg, Offsets};
 use super::steps::Steps;
-use crate::clock::unix_ms;
-use crate::create_topic::create_missing_topic;
-use crate::partition_reader::PartitionReader;
-use crate::state_topic::StateTopic;
 
 /// Partitions that are read at the same time.
 const READ_AT_ONCE: usize = 8;

@@ -13,14 +13,14 @@ use strait_replicator_core::acl_plan::{
     AclOrigin, AclRules, Operation, PatternType, Permission, TopicAcl, TopicPattern,
 };
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_flow::configuration::{Configuration, Flow};
+use strait_replicator_flow::flow::{acl_as_request, topic_acls};
+use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 use super::outcome::{Done, NotDone, Tried, changed};
 use super::progress::Leg;
 use super::steps::Steps;
-use crate::configuration::{Configuration, Flow};
 use crate::failover::FailoverContext;
-use crate::flow::{acl_as_request, topic_acls};
-use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 /// WRITE permissions of the source that ACL sync withholds at the target, as they were when the source answered last.
 const WITHHELD: &str = "withheld-write-permissions";

@@ -3,10 +3,9 @@
 use futures_util::future::join_all;
 use strait_client::{Cluster, ErrorCode};
 use strait_failover::readiness::facts::{Disk, Known};
+use strait_replicator_flow::clock::unix_ms;
 use strait_wire::message::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
 use strait_wire::message::describe_quorum::{DescribeQuorumRequest, PartitionData, TopicData};
-
-use crate::clock::unix_ms;
 
 /// Kafka's log of its metadata, whose leader is the active controller.
 const METADATA_TOPIC: &str = "__cluster_metadata";

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use strait_client::Cluster;
 use strait_failover::readiness::facts::Known;
+use strait_replicator_flow::configuration;
 use tokio::time::timeout;
 
 use super::lock;
-use crate::configuration;
 use crate::failover::FailoverContext;
 
 /// For one question, with all that it needs.

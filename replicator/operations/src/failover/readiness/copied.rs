@@ -7,14 +7,16 @@ use strait_failover::readiness::facts::{
     CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SyncState, SyncedFacts,
 };
 use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::configuration::{Delivery, Flow};
+use strait_replicator_flow::status::{
+    AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo,
+};
 use tokio::time::Instant;
 
 use super::history::KeptHistory;
 use super::lock;
 use super::topics::Copied;
 use super::writers::RemotePartition;
-use crate::configuration::{Delivery, Flow};
-use crate::status::{AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo};
 
 /// Between two measurements of a rate.
 const RATE_SECONDS: f64 = 5.0;

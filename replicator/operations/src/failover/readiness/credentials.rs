@@ -9,14 +9,14 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
 use strait_client::{Cluster, SaslConfig, SecretSource, Security};
 use strait_failover::readiness::facts::{Credential, Known};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration;
 use tokio::time::Instant;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
 use super::clusters::Clusters;
 use super::lock;
-use crate::clock::unix_ms;
-use crate::configuration;
 use crate::failover::FailoverContext;
 
 /// Key stores are slow to open.

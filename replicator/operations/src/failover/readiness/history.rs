@@ -5,10 +5,10 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use strait_failover::readiness::{Readiness, RpoHistory, RpoHour, RpoSample};
+use strait_replicator_flow::clock::unix_ms;
 use tracing::debug;
 
 use super::lock;
-use crate::clock::unix_ms;
 use crate::failover::FailoverContext;
 
 /// Begins the names of the documents; the hour since 1970 follows.

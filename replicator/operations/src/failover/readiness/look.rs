@@ -4,12 +4,12 @@ use std::sync::Mutex;
 
 use strait_failover::readiness::facts::{ClusterFacts, Facts, Known, Outage, SourceTopic};
 use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::clock::unix_ms;
 
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
 use super::history::KeptHistory;
 use super::writers::{Writers, since_failback};
 use super::{Evaluations, brokers, history, reverse, topics};
-use crate::clock::unix_ms;
 use crate::failover::reports::LAST_DRILL;
 
 /// What is kept from one look to the next.

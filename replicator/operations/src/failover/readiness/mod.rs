@@ -25,10 +25,10 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_failover::readiness::{Readiness, RpoSample};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
 
 use super::FailoverContext;
-use crate::clock::unix_ms;
-use crate::configuration::Flow;
 use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;
@@ -45,7 +45,7 @@ const SECOND_LOOK: Duration = Duration::from_secs(3);
 
 /// What was found last, by flow.
 #[derive(Clone)]
-pub(crate) struct Evaluations {
+pub struct Evaluations {
     context: FailoverContext,
     clusters: Clusters,
     credentials: CheckedCredentials,
@@ -63,7 +63,7 @@ struct Evaluated {
 
 /// Why a flow is not evaluated.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum EvaluateError {
+pub enum EvaluateError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
 }
@@ -79,19 +79,19 @@ impl Evaluations {
     }
 
     /// What was found last; nothing before the first look.
-    pub(crate) fn latest(&self, flow: &str) -> Option<Readiness> {
+    pub fn latest(&self, flow: &str) -> Option<Readiness> {
         let known = lock(&self.flows).get(flow).cloned()?;
         lock(&known.latest).clone()
     }
 
     /// The same of all flows.
-    pub(crate) fn all(&self) -> Vec<Readiness> {
+    pub fn all(&self) -> Vec<Readiness> {
         let known: Vec<Arc<Evaluated>> = lock(&self.flows).values().cloned().collect();
         known.iter().filter_map(|flow| lock(&flow.latest).clone()).collect()
     }
 
     /// Looks again. Clusters that do not answer are waited for some seconds, and then are not known.
-    pub(crate) async fn evaluate(&self, flow: &str) -> Result<Readiness, EvaluateError> {
+    pub async fn evaluate(&self, flow: &str) -> Result<Readiness, EvaluateError> {
         let known = self.of_flow(flow).ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
         let readiness = self.look(flow, &known).await;
         let readiness = readiness.ok_or_else(|| EvaluateError::NoFlow(flow.to_owned()))?;
@@ -100,7 +100,7 @@ impl Evaluations {
     }
 
     /// What a failover would have lost in each minute of the last day, the oldest first.
-    pub(crate) fn rpo_history(&self, flow: &str) -> Vec<RpoSample> {
+    pub fn rpo_history(&self, flow: &str) -> Vec<RpoSample> {
         let known = lock(&self.flows).get(flow).cloned();
         known.map(|known| lock(&known.history).samples(unix_ms())).unwrap_or_default()
     }

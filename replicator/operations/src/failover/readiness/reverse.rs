@@ -2,13 +2,13 @@
 
 use strait_client::{Cluster, ErrorCode, NewTopic};
 use strait_failover::readiness::facts::{Known, ReverseFlow};
+use strait_replicator_flow::configuration::{Flow, Rename};
+use strait_replicator_flow::flow::Monitored;
+use strait_replicator_flow::topic_names::CURRENT;
 use strait_wire::message::describe_cluster::DescribeClusterRequest;
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::clusters::Clusters;
-use crate::configuration::{Flow, Rename};
-use crate::flow::Monitored;
-use crate::topic_names::CURRENT;
 
 /// Bits of authorized operations: Kafka's codes of `AclOperation`.
 const WRITE: i32 = 1 << 4;

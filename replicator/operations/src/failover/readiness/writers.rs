@@ -11,12 +11,12 @@ use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::readiness::facts::{Known, OtherWriter};
 use strait_failover::report::Report;
 use strait_replicator_core::state_record::Value;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 
-use crate::clock::unix_ms;
 use crate::failover::FailoverContext;
 use crate::failover::reports::REPORT;
-use crate::partition_reader::PartitionReader;
-use crate::state_topic::{Isolation, StateTopic, StateView};
 
 /// Partitions in one look; all are looked at in turn.
 const MOST_PARTITIONS: usize = 2_000;

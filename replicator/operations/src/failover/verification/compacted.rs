@@ -4,11 +4,11 @@ use strait_client::ListOffsetsAt;
 use strait_failover::verification::{
     Compacted, KeySlice, LastValues, OffsetPair, PartitionVerification, Tally,
 };
+use strait_replicator_flow::flow::CopiedPartition;
 
 use super::VerifyError;
 use super::log::Log;
 use super::work::{Logs, Work};
-use crate::flow::CopiedPartition;
 
 /// How often a partition is read at most, each time for other keys.
 const MOST_PASSES: u64 = 64;

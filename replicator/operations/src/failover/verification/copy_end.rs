@@ -6,6 +6,8 @@ use std::time::Duration;
 use strait_failover::verification::{
     OffsetPair, PartitionProgress, PartitionVerification, Scope, VerificationResult,
 };
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::flow::{CopiedPartition, Direction};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -14,9 +16,7 @@ use super::run::for_each;
 use super::sides::Sides;
 use super::work::Work;
 use super::{Verifications, VerifyError};
-use crate::clock::unix_ms;
 use crate::failover::FailoverContext;
-use crate::flow::{CopiedPartition, Direction};
 
 /// Partitions that are compared concurrently.
 const AT_ONCE: usize = 16;

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use strait_client::ClientError;
 use strait_failover::verification::ScopeError;
+use strait_replicator_flow::state_topic::StateError;
 
 use super::log::LogError;
 use crate::control::ControlError;
 use crate::failover::context::ConnectError;
-use crate::state_topic::StateError;
 
 /// Why a verification can't begin or continue.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum VerifyError {
+pub enum VerifyError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
     #[error("there is no verification `{0}`")]

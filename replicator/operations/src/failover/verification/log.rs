@@ -7,14 +7,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use strait_client::{Cluster, ListOffsetsAt};
 use strait_replicator_core::rewrite::{AbortedTransactions, Poison};
+use strait_replicator_flow::partition_reader::{Leader, PartitionError, PartitionReader};
 use strait_wire::batch::{
     BatchError, ClosedBatch, Compression, DecompressionLimit, Entry, Record, closed_batches, reencode,
 };
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
 use tokio::task::JoinHandle;
-
-use crate::partition_reader::{Leader, PartitionError, PartitionReader};
 
 /// Of one fetch. Two are in memory for each side.
 const FETCH_BYTES: i32 = 1 << 20;
@@ -25,7 +24,7 @@ const FETCH_LIMIT: Duration = Duration::from_secs(30);
 
 /// Why a log can't be read further.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum LogError {
+pub enum LogError {
     #[error(transparent)]
     Partition(#[from] PartitionError),
     /// Retention deleted what comes next.

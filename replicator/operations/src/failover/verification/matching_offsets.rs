@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use strait_client::ListOffsetsAt;
 use strait_failover::verification::{Mark, Rules, Search, marks};
+use strait_replicator_flow::flow::{CopiedPartition, Direction, StoredCopy};
 
 use super::log::{Log, LogError};
-use crate::flow::{CopiedPartition, Direction, StoredCopy};
 
 /// Records of one side that are looked for at the other.
 const WANTED: usize = 256;

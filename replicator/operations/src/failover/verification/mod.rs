@@ -29,14 +29,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationState};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tracing::{error, warn};
 
 use super::FailoverContext;
-use crate::clock::unix_ms;
-use crate::configuration::Flow;
-pub(crate) use error::VerifyError;
+pub use error::VerifyError;
 use kept::{Kept, Order};
 use run::{Running, Shown, run};
 
@@ -52,7 +52,7 @@ type Job = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// Verifications of all flows.
 #[derive(Clone)]
-pub(crate) struct Verifications {
+pub struct Verifications {
     context: FailoverContext,
     /// Those that run here, by flow and id.
     running: Arc<Mutex<BTreeMap<(String, String), Running>>>,
@@ -89,7 +89,7 @@ impl Verifications {
                 tokio::spawn(job);
             }
         };
-        crate::thread::spawn("verification".to_owned(), &self.context.status, work).map(drop)
+        strait_replicator_flow::thread::spawn("verification".to_owned(), &self.context.status, work).map(drop)
     }
 
     /// `unchanged` has since when each verification of others looks as it does.
@@ -125,12 +125,7 @@ impl Verifications {
     }
 
     /// Starts a verification.
-    pub(crate) async fn start(
-        &self,
-        flow: &str,
-        scope: Scope,
-        author: String,
-    ) -> Result<Verification, VerifyError> {
+    pub async fn start(&self, flow: &str, scope: Scope, author: String) -> Result<Verification, VerifyError> {
         scope.check()?;
         let kept = self.known(flow)?;
         let others = self.list(flow)?;
@@ -146,14 +141,14 @@ impl Verifications {
     }
 
     /// All verifications of a flow, the newest first.
-    pub(crate) fn list(&self, flow: &str) -> Result<Vec<Verification>, VerifyError> {
+    pub fn list(&self, flow: &str) -> Result<Vec<Verification>, VerifyError> {
         let kept = self.known(flow)?;
         let orders = kept.orders().into_iter().rev();
         Ok(orders.map(|(id, order)| self.of_order(&kept, &id, &order)).collect())
     }
 
     /// One of them, with its partitions.
-    pub(crate) fn get(
+    pub fn get(
         &self,
         flow: &str,
         id: &str,
@@ -172,7 +167,7 @@ impl Verifications {
     }
 
     /// Pauses a verification, or resumes it where it was.
-    pub(crate) async fn set_paused(
+    pub async fn set_paused(
         &self,
         flow: &str,
         id: &str,

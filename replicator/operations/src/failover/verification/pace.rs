@@ -4,9 +4,8 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use strait_replicator_flow::status::DaemonStatus;
 use tokio::time::{Instant, sleep_until};
-
-use crate::status::DaemonStatus;
 
 /// Between looks at the flow.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);

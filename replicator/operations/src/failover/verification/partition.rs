@@ -6,13 +6,13 @@ use strait_client::ListOffsetsAt;
 use strait_failover::verification::{
     Comparison, Difference, DifferenceKind, End, Need, OffsetPair, PartitionProgress, PartitionVerification,
 };
+use strait_replicator_flow::flow::{CopiedPartition, Direction};
 use tokio::time::Instant;
 
 use super::log::{Log, LogError, Reading};
 use super::matching_offsets::MatchingOffsets;
 use super::work::{Logs, Opened, Work};
 use super::{VerifyError, compacted};
-use crate::flow::{CopiedPartition, Direction};
 
 /// Between looks at how far it is.
 const SHOW_INTERVAL: Duration = Duration::from_secs(1);

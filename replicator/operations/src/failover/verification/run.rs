@@ -8,6 +8,8 @@ use futures_util::future::try_join_all;
 use strait_failover::verification::{
     PartitionProgress, PartitionVerification, Scope, Verification, VerificationState,
 };
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::flow::CopiedPartition;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
@@ -16,10 +18,8 @@ use super::kept::Kept;
 use super::pace::Pace;
 use super::sides::Sides;
 use super::work::Work;
-use crate::clock::unix_ms;
 use crate::control::ControlError;
 use crate::failover::FailoverContext;
-use crate::flow::CopiedPartition;
 
 /// Between writes of how far it is.
 const KEEP_INTERVAL: Duration = Duration::from_secs(5);

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use strait_client::{Cluster, TopicConfig};
 use strait_failover::verification::{Known, Rules, Scope};
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
+use strait_replicator_flow::configuration::{Flow, Isolation, Timestamps};
+use strait_replicator_flow::flow::{CopiedPartition, OtherProducers, StoredCopy};
 
 use super::VerifyError;
-use crate::configuration::{Flow, Isolation, Timestamps};
 use crate::failover::FailoverContext;
-use crate::flow::{CopiedPartition, OtherProducers, StoredCopy};
 
 /// Connections of a verification's own, so that no fetch of the copy waits behind one of it.
 pub(super) struct Sides {

@@ -1,12 +1,12 @@
 //! What partitions of a verification are compared with, and the logs of one of them.
 
 use strait_failover::verification::{PartitionVerification, Rules, Scope};
+use strait_replicator_flow::flow::CopiedPartition;
 
 use super::VerifyError;
 use super::log::Log;
 use super::pace::Pace;
 use super::sides::Sides;
-use crate::flow::CopiedPartition;
 
 /// What all partitions have in common.
 pub(super) struct Work<'a> {

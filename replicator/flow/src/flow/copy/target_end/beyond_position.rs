@@ -8,7 +8,7 @@ use crate::flow::assignment::End;
 use crate::partition_reader::PartitionReader;
 
 /// How many records `producer` has written to a remote partition after `position`, which has that producer's sequence.
-pub(crate) async fn records_beyond(
+pub async fn records_beyond(
     target: &Cluster,
     (topic, partition): (String, i32),
     producer: Identity,

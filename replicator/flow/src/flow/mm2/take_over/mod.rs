@@ -51,7 +51,7 @@ impl From<PartitionError> for TakeOverError {
 
 impl TakeOverError {
     /// The cluster does not allow what we asked for.
-    pub(crate) fn is_unauthorized(&self) -> bool {
+    pub fn is_unauthorized(&self) -> bool {
         match self {
             Self::Client(error) => error.is_unauthorized(),
             Self::Partition { is_unauthorized, .. } => *is_unauthorized,

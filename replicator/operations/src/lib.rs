@@ -1,0 +1,13 @@
+//! Everything that acts on flows from outside: changes at run time, the division of work among daemons, and failover.
+//!
+//! This crate is a layer of the daemon and may change in any version. Programs should use `strait-replicator`, which
+//! re-exports the stable names.
+
+// Changes of flows while they run.
+pub mod control;
+// Readiness, failover, verification and drills.
+pub mod failover;
+// The threads on which flows run.
+mod running_shards;
+// Divides flows among several daemons.
+pub mod worker;
