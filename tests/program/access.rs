@@ -10,9 +10,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-mod support {
-    pub(crate) mod server;
-}
+use crate::support;
 
 const LIMIT: Duration = Duration::from_secs(20);
 /// Secrets of callers in ascending order of their roles, and a password of a cluster.

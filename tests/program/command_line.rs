@@ -5,11 +5,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
-use support::server::{Asked, serve};
-
-mod support {
-    pub(crate) mod server;
-}
+use crate::support::server::{Asked, serve};
 
 const FAILED: Option<i32> = Some(1);
 const WRONG_INPUT: Option<i32> = Some(2);
@@ -57,7 +53,7 @@ fn a_reader_that_goes_away_ends_a_command_quietly() {
     let (address, _questions) = replicator();
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("strait.toml");
-    std::fs::write(&file, include_str!("../docs/strait.toml")).expect("written");
+    std::fs::write(&file, include_str!("../../docs/strait.toml")).expect("written");
     let file = file.to_str().expect("UTF-8");
     for arguments in [
         &["config", "template"][..],

@@ -49,7 +49,7 @@ fn assert_accepted(text: &str, variables: &[(&str, &str)]) {
 #[test]
 fn a_good_file_is_accepted() {
     assert_accepted(GOOD, &[]);
-    assert_accepted(include_str!("../docs/strait.toml"), &[]);
+    assert_accepted(include_str!("../../docs/strait.toml"), &[]);
     let yaml =
         "clusters: {a: {bootstrap: ['a:1']}, b: {bootstrap: ['b:1']}}\nflows: [{source: a, target: b}]\n";
     assert_eq!(validate_as("strait.yaml", yaml, &[]).0, Some(0));

@@ -6,12 +6,8 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::Receiver;
 
+use crate::support::server::{Asked, serve};
 use serde_json::{Value, json};
-use support::server::{Asked, serve};
-
-mod support {
-    pub(crate) mod server;
-}
 
 fn strait(settings: &Path, address: &str, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));

@@ -3,11 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use support::demo::wait_running;
-
-mod support {
-    pub(crate) mod demo;
-}
+use crate::support::demo::wait_running;
 
 fn demo(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));

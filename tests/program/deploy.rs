@@ -8,9 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-mod support {
-    pub(crate) mod files;
-}
+use crate::support;
 
 const STRAIT: &str = env!("CARGO_BIN_EXE_strait");
 const UNITS: [&str; 2] = ["deploy/systemd/strait.service", "deploy/systemd/strait-broker.service"];

@@ -5,9 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-mod support {
-    pub(crate) mod files;
-}
+use crate::support;
 
 /// Names of metrics, without the endings that Prometheus gives histograms.
 fn metric_names(text: &str) -> BTreeSet<String> {
@@ -38,15 +36,15 @@ fn texts(folders: &[&str]) -> String {
 #[test]
 fn every_metric_is_in_code_and_documentation_and_what_is_drawn_is_there() {
     let code = texts(&["replicator/daemon/src/metrics", "broker/node/src/process/metrics"])
-        + include_str!("../replicator/daemon/src/metrics.rs")
-        + include_str!("../broker/node/src/process/metrics.rs")
-        + include_str!("../broker/node/src/backup/metrics.rs")
-        + include_str!("../http/src/process.rs");
+        + include_str!("../../replicator/daemon/src/metrics.rs")
+        + include_str!("../../broker/node/src/process/metrics.rs")
+        + include_str!("../../broker/node/src/backup/metrics.rs")
+        + include_str!("../../http/src/process.rs");
     // Names that code puts together.
     let changes = ["client_quotas", "scram_users"]
         .map(|what| format!("strait_{what}_state strait_{what}_changed_total"));
     let code = metric_names(&(code + " " + &changes.join(" ")));
-    let documented = metric_names(include_str!("../docs/metrics.md"));
+    let documented = metric_names(include_str!("../../docs/metrics.md"));
     assert_eq!(code, documented);
     let drawn = metric_names(&texts(&["grafana/dashboards"]));
     assert!(drawn.is_subset(&documented), "{:?}", drawn.difference(&documented));
@@ -111,7 +109,7 @@ fn functions(folder: &str) -> BTreeSet<String> {
 fn tests_that_stand_for_those_of_mirror_maker_2_are_there() {
     let functions: BTreeSet<String> =
         ["kafka", "replicator", "src", "tests"].into_iter().flat_map(functions).collect();
-    let text = include_str!("../docs/dev/mirror-maker-2-tests.md");
+    let text = include_str!("../../docs/dev/mirror-maker-2-tests.md");
     let rows = text.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| MirrorMaker"));
     for row in rows {
         let ours = row.split(" | ").nth(1).expect("two columns");
@@ -146,7 +144,7 @@ fn the_architecture_names_files_that_are_there() {
         let places = ROOTS.iter().filter_map(|(start, place)| Some((place, path.strip_prefix(start)?)));
         places.into_iter().any(|(place, rest)| root.join(place).join(rest).exists())
     };
-    let text = include_str!("../ARCHITECTURE.md");
+    let text = include_str!("../../ARCHITECTURE.md");
     let quoted = text.split('`').skip(1).step_by(2);
     let paths: Vec<&str> = quoted.filter(|word| word.contains('/') && word.ends_with(".rs")).collect();
     let missing: Vec<&&str> = paths.iter().filter(|path| !is_there(path)).collect();

@@ -4,11 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-use support::demo::wait_running;
-
-mod support {
-    pub(crate) mod demo;
-}
+use crate::support::demo::wait_running;
 
 const STRAIT: &str = env!("CARGO_BIN_EXE_strait");
 
@@ -21,12 +17,12 @@ const PLACES: &[(&str, &str)] = &[
 ];
 /// These run until they are stopped.
 const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
-/// The demo has no workers, and is itself tested by `tests/demo.rs`; contexts by `tests/control_commands.rs`, clients that are
-/// moved by `tests/cluster/tests/clients.rs`.
+/// The demo has no workers, and is itself tested by `demo.rs`; contexts by `control_commands.rs`, clients that are
+/// moved by `tests/cluster/tests/replicator/clients.rs`.
 const ELSEWHERE: &[&str] = &[
     "strait worker drain",
     "strait demo",
-    // These need Kafka's controllers: `tests/cluster/tests/joined`.
+    // These need Kafka's controllers: `tests/cluster/tests/broker/joined`.
     "strait broker --join",
     "strait metadata",
     "strait cluster",

@@ -82,7 +82,7 @@ fn assert_refused(line: &str, parts: &[&str]) {
 
 #[test]
 fn the_sample_file() {
-    let said = import("sample.properties", include_str!("mm2/sample.toml"));
+    let said = import("sample.properties", include_str!("../mm2/sample.toml"));
     assert_has(
         &said,
         &[
@@ -95,7 +95,7 @@ fn the_sample_file() {
 
 #[test]
 fn two_way_flows_with_keys_at_every_level() {
-    let said = import("two-way.properties", include_str!("mm2/two-way.toml"));
+    let said = import("two-way.properties", include_str!("../mm2/two-way.toml"));
     assert_has(
         &said,
         &[
@@ -112,7 +112,7 @@ fn two_way_flows_with_keys_at_every_level() {
 
 #[test]
 fn stores_and_secrets() {
-    let said = import("secured.properties", include_str!("mm2/secured.toml"));
+    let said = import("secured.properties", include_str!("../mm2/secured.toml"));
     assert_has(
         &said,
         &[
@@ -152,12 +152,12 @@ fn the_codec_of_the_producer_is_used() {
 
 #[test]
 fn patterns_of_java() {
-    import("look-ahead.properties", include_str!("mm2/look-ahead.toml"));
+    import("look-ahead.properties", include_str!("../mm2/look-ahead.toml"));
 }
 
 #[test]
 fn connectors_in_json() {
-    let said = import("connector.json", include_str!("mm2/connector.toml"));
+    let said = import("connector.json", include_str!("../mm2/connector.toml"));
     assert_has(&said, &["producer.override.linger.ms: it tunes", "tasks.max"]);
     let one =
         r#"{"connector.class": "MirrorSourceConnector", "source.cluster.alias": "a", "transforms": "x"}"#;
@@ -170,7 +170,7 @@ fn connectors_in_json() {
 
 #[test]
 fn resources_of_strimzi() {
-    let said = import("strimzi.yaml", include_str!("mm2/strimzi.toml"));
+    let said = import("strimzi.yaml", include_str!("../mm2/strimzi.toml"));
     assert_has(
         &said,
         &[
@@ -179,7 +179,7 @@ fn resources_of_strimzi() {
             "spec.mirrors[0].sourceConnector.tasksMax: a flow needs no tasks",
         ],
     );
-    import("strimzi-v1.yaml", include_str!("mm2/strimzi-v1.toml"));
+    import("strimzi-v1.yaml", include_str!("../mm2/strimzi-v1.toml"));
 }
 
 #[test]
@@ -318,7 +318,7 @@ fn topics_names_and_groups_are_those_of_mirror_maker_2() {
     let topics =
         ["orders", "Orders", "payments", "Payments", "stock.eu", "abc-events", "heartbeats", "b.orders"];
     let groups = ["billing", "Billing", "shop", "Shop", "connect-sink"];
-    for line in include_str!("mm2/names-4.3.1.tsv").lines() {
+    for line in include_str!("../mm2/names-4.3.1.tsv").lines() {
         let fields: Vec<&str> = line.split('\t').collect();
         let [settings, names, internal, translated] = fields[..] else { panic!("{line}") };
         let settings = settings.replace("\\n", "\n");
@@ -584,9 +584,9 @@ fn encodings(text: &str) -> [Vec<u8>; 3] {
 #[test]
 fn files_are_read_in_the_encodings_that_windows_writes() {
     let samples = [
-        ("m.PROPERTIES", include_str!("mm2/sample.properties"), include_str!("mm2/sample.toml")),
-        ("c.Json", include_str!("mm2/connector.json"), include_str!("mm2/connector.toml")),
-        ("s.YML", include_str!("mm2/strimzi-v1.yaml"), include_str!("mm2/strimzi-v1.toml")),
+        ("m.PROPERTIES", include_str!("../mm2/sample.properties"), include_str!("../mm2/sample.toml")),
+        ("c.Json", include_str!("../mm2/connector.json"), include_str!("../mm2/connector.toml")),
+        ("s.YML", include_str!("../mm2/strimzi-v1.yaml"), include_str!("../mm2/strimzi-v1.toml")),
     ];
     for (name, text, expected) in samples {
         for bytes in encodings(&text.replace('\n', "\r\n")) {

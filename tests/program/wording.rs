@@ -3,9 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-mod support {
-    pub(crate) mod files;
-}
+use crate::support;
 
 /// What must not stand in code, comments, messages, help texts and pages, whatever its letter case and however its lines are broken.
 const BANNED: &[(&str, &str)] = &[
@@ -40,7 +38,7 @@ const BANNED: &[(&str, &str)] = &[
 
 /// What others wrote or a program made, and this file.
 const OTHERS: &[&str] =
-    &["target", ".git", "Cargo.lock", "tests/golden", "tests/released", "tests/wording.rs"];
+    &["target", ".git", "Cargo.lock", "tests/golden", "tests/released", "tests/program/wording.rs"];
 
 struct Finding {
     line: usize,

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use strait_broker_log::store::faulty::FaultyStore;
 use strait_broker_log::{DataFolder, LogConfig, PartitionLog, PartitionOffset};
 
-use crate::bug::Bug;
-use crate::controller::Controller;
-use crate::hosted::{Hosted, Shared};
-use crate::invariants::{Checked, check_log, ensure};
-use crate::log::Log;
+use crate::replicas::bug::Bug;
+use crate::replicas::controller::Controller;
+use crate::replicas::hosted::{Hosted, Shared};
+use crate::replicas::invariants::{Checked, check_log, ensure};
+use crate::replicas::log::Log;
 
 const PARTITION: (&str, i32) = ("topic", 0);
 

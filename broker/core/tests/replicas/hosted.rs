@@ -9,11 +9,11 @@ use strait_broker_core::replica::{
 use strait_wire::batch::BatchHeader;
 use strait_wire::error_code::ErrorCode;
 
-use crate::bug::Bug;
-use crate::controller::Controller;
-use crate::invariants::{Checked, History, check_log, ensure};
-use crate::log::{Log, batch};
-use crate::network::{Body, CONTROLLER, Message, Network};
+use crate::replicas::bug::Bug;
+use crate::replicas::controller::Controller;
+use crate::replicas::invariants::{Checked, History, check_log, ensure};
+use crate::replicas::log::{Log, batch};
+use crate::replicas::network::{Body, CONTROLLER, Message, Network};
 
 const MAX_LAG_MS: i64 = 120;
 const REQUEST_TIMEOUT_MS: i64 = 80;

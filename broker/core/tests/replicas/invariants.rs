@@ -6,8 +6,8 @@ use strait_broker_core::replica::{Replica, ReplicaLog};
 use strait_broker_log::LogError;
 use strait_wire::batch::BatchHeader;
 
-use crate::controller::Controller;
-use crate::log::Log;
+use crate::replicas::controller::Controller;
+use crate::replicas::log::Log;
 
 /// Why a step did not complete.
 #[derive(Debug, thiserror::Error)]

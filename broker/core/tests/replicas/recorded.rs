@@ -3,7 +3,7 @@
 use strait_broker_core::replica::{Assignment, IsrProposal};
 use strait_wire::error_code::ErrorCode;
 
-use crate::controller::{Controller, Election};
+use crate::replicas::controller::{Controller, Election};
 
 const RECORDED: &str = include_str!("../golden/controller-4.3.1.txt");
 const BROKERS: i32 = 5;

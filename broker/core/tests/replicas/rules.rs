@@ -11,8 +11,8 @@ use strait_broker_log::store::faulty::FaultyStore;
 use strait_broker_log::{DataFolder, LogConfig};
 use strait_wire::error_code::ErrorCode;
 
-use crate::controller::Controller;
-use crate::log::{Log, batch};
+use crate::replicas::controller::Controller;
+use crate::replicas::log::{Log, batch};
 
 const MAX_LAG_MS: i64 = 100;
 

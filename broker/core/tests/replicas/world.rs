@@ -7,12 +7,12 @@ use strait_broker_log::LogConfig;
 use strait_broker_log::store::faulty::Random;
 use strait_wire::error_code::ErrorCode;
 
-use crate::broker::Broker;
-use crate::bug::Bug;
-use crate::controller::{Controller, Election};
-use crate::hosted::{Hosted, Shared};
-use crate::invariants::{Checked, Failure, History, check_log, ensure};
-use crate::network::{Body, CONTROLLER, Message, Network};
+use crate::replicas::broker::Broker;
+use crate::replicas::bug::Bug;
+use crate::replicas::controller::{Controller, Election};
+use crate::replicas::hosted::{Hosted, Shared};
+use crate::replicas::invariants::{Checked, Failure, History, check_log, ensure};
+use crate::replicas::network::{Body, CONTROLLER, Message, Network};
 
 const TICK_MS: i64 = 10;
 const SESSION_MS: i64 = 100;

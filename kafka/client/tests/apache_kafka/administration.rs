@@ -8,8 +8,8 @@ use strait_cluster_tests::kafka::{CURRENT, Kafka, ZOOKEEPER_2_8};
 use strait_cluster_tests::world::World;
 use strait_wire::error_code::ErrorCode;
 
-use crate::principals::{quotas_are_changed, users_are_changed};
-use crate::{block_on, config_of, create};
+use crate::apache_kafka::principals::{quotas_are_changed, users_are_changed};
+use crate::apache_kafka::{block_on, config_of, create};
 
 #[test]
 fn settings_of_topics_and_clients_are_read_and_changed() {

@@ -15,7 +15,7 @@ use strait_cluster_tests::world::World;
 use strait_wire::message::metadata::MetadataRequest;
 use tokio::time::Instant;
 
-use crate::block_on;
+use crate::apache_kafka::block_on;
 
 fn value(secret: &str) -> SecretSource {
     SecretSource::Value(Secret::new(secret.to_owned()))

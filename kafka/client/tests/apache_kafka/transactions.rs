@@ -14,7 +14,7 @@ use strait_wire::error_code::{ErrorClass, ErrorCode};
 use strait_wire::message::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use strait_wire::record_data::RecordData;
 
-use crate::{block_on, config_of, create};
+use crate::apache_kafka::{block_on, config_of, create};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

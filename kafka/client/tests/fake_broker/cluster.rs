@@ -2,7 +2,7 @@
 
 use strait_client::{ClientError, Cluster};
 
-use crate::broker::{Broker, HONEST, Script};
+use crate::fake_broker::broker::{Broker, HONEST, Script};
 
 /// Accepts the connection, and closes it with the first request.
 const DIES: Script = Script::Bytes(Vec::new());

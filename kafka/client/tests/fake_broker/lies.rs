@@ -6,7 +6,7 @@ use strait_client::{ClientConfig, Connection, ConnectionError};
 use strait_wire::codec::Request;
 use strait_wire::message::metadata::MetadataRequest;
 
-use crate::broker::{Broker, HONEST, Script};
+use crate::fake_broker::broker::{Broker, HONEST, Script};
 
 /// The first connection fails with a typed error and is closed, the second works.
 async fn first_fails(script: Script) -> ConnectionError {

@@ -6,7 +6,7 @@ use strait_client::{ClientConfig, Connection, ConnectionError};
 use strait_wire::message::metadata::MetadataRequest;
 use tokio::time::Instant;
 
-use crate::broker::{Broker, HONEST, Script};
+use crate::fake_broker::broker::{Broker, HONEST, Script};
 
 async fn open(scripts: &[Script]) -> (Connection, ClientConfig) {
     let (_broker, config) = Broker::in_memory(scripts);

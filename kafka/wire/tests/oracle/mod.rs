@@ -1,8 +1,5 @@
 //! Second opinions: random messages by the schema, and the crate kafka-protocol, which is used in tests only.
 
-#[path = "../generate/mod.rs"]
-mod generate;
-
 // Requests and responses.
 mod messages;
 // Headers of requests and responses.

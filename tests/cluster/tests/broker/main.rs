@@ -47,3 +47,8 @@ mod principals;
 mod answers;
 // Kafka's own tools.
 mod tools;
+// As a member of an Apache Kafka cluster.
+mod joined;
+// Strait's own client and its commands, on this broker and on Apache Kafka.
+mod command_line;
+mod strait_client;

@@ -8,9 +8,9 @@ use strait_cluster_tests::mixed::{FIRST_CONTROLLER_ID, Layout, MixedCluster, sta
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{admin, settings};
 
-use crate::command::Commands;
-use crate::load::{member, numbers, transactional_copy};
-use crate::{STRAIT, partitions};
+use crate::joined::command::Commands;
+use crate::joined::load::{member, numbers, transactional_copy};
+use crate::joined::{STRAIT, partitions};
 
 const PARTITIONS: i32 = 6;
 const TOPICS: [&str; 2] = ["orders", "copy"];

@@ -10,8 +10,8 @@ use strait_cluster_tests::settings;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
 
-use crate::load::{numbers, transactional_copy};
-use crate::{STRAIT, partitions, three_brokers};
+use crate::joined::load::{numbers, transactional_copy};
+use crate::joined::{STRAIT, partitions, three_brokers};
 
 const PARTITIONS: i32 = 6;
 const INTERVAL: Duration = Duration::from_secs(10);

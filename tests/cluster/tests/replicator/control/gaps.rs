@@ -8,7 +8,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::topic;
 
-use crate::SOON;
+use crate::control::SOON;
 
 const INTERVAL: Duration = Duration::from_millis(10);
 

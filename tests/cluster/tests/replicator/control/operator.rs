@@ -9,8 +9,8 @@ use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::{binary, wait};
 
-use crate::SOON;
-use crate::gaps::Gaps;
+use crate::control::SOON;
+use crate::control::gaps::Gaps;
 
 /// The same as a command, and as `METHOD PATH [BODY]` with a path below `/v1/`. `%` stands for the name of the interface.
 pub(crate) type Call<'a> = (&'a str, &'a str);

@@ -12,9 +12,9 @@ use strait_cluster_tests::kafka::{Kafka, OURS};
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{admin, groups, settings, topic};
 
-use crate::gaps::Gaps;
-use crate::operator::{Call, Operator, has};
-use crate::{SOON, stream, wait_topic};
+use crate::control::gaps::Gaps;
+use crate::control::operator::{Call, Operator, has};
+use crate::control::{SOON, stream, wait_topic};
 
 /// A topic under load that did not grow for this long is not being copied.
 const STALLED: Duration = Duration::from_millis(300);

@@ -14,7 +14,7 @@ use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
 
-use crate::Sites;
+use crate::distance::Sites;
 
 const ROUND_TRIP: Duration = Duration::from_millis(30);
 

@@ -11,7 +11,7 @@ use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{ports, settings};
 
-use crate::Sites;
+use crate::distance::Sites;
 
 const RATE: u32 = 2_000;
 /// Of the cut, and of the time without records behind the firewall.

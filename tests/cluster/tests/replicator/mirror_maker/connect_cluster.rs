@@ -13,7 +13,7 @@ use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{binary, topic};
 
-use crate::LIMIT;
+use crate::mirror_maker::LIMIT;
 
 const POSITIONS: &str = "connect-offsets";
 const CONNECTOR: &str = "east->west.MirrorSourceConnector";

@@ -14,7 +14,7 @@ use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{reader, topic};
 
-use crate::LIMIT;
+use crate::mirror_maker::LIMIT;
 
 /// Plain records, transactions of which the last is aborted, and none until MirrorMaker 2 runs.
 const TOPICS: [&str; 3] = ["orders", "payments", "quiet"];

@@ -17,7 +17,7 @@ use strait_cluster_tests::world;
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{golden, groups, topic};
 
-use crate::LIMIT;
+use crate::mirror_maker::LIMIT;
 
 const NAMES: [&str; 3] = ["a", "b", "c"];
 /// Of each partition.

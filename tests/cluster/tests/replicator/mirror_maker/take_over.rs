@@ -16,7 +16,7 @@ use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::{ports, settings, topic};
 
-use crate::LIMIT;
+use crate::mirror_maker::LIMIT;
 
 const PARTITIONS: i32 = 4;
 const RATE: u64 = 2_000;

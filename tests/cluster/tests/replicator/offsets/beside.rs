@@ -9,8 +9,8 @@ use strait_cluster_tests::groups;
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::wait::{self, Attempt};
 
-use crate::next_record::{POINTS, index_of, place_of};
-use crate::sources::{self, Records, TOPICS};
+use crate::offsets::next_record::{POINTS, index_of, place_of};
+use crate::offsets::sources::{self, Records, TOPICS};
 
 const LIMIT: Duration = Duration::from_secs(900);
 const LINES: &str = "sync.group.offsets.enabled = true

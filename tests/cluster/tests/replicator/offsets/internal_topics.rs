@@ -17,9 +17,9 @@ use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{admin, numbered, topic};
 use tokio::runtime::Runtime;
 
-use crate::next_record::index_of;
-use crate::sources::{self, Records};
-use crate::translated::translate;
+use crate::offsets::next_record::index_of;
+use crate::offsets::sources::{self, Records};
+use crate::offsets::translated::translate;
 
 const TOPIC: &str = "payments";
 const REMOTE: &str = "east.payments";

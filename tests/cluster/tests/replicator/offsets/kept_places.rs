@@ -19,7 +19,7 @@ use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::{groups, settings, topic};
 
-use crate::{many, places_beside};
+use crate::offsets::{many, places_beside};
 
 pub(crate) const TOPIC: &str = "ticks";
 pub(crate) const REMOTE: &str = "east.ticks";

@@ -15,8 +15,8 @@ use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{groups, settings, topic};
 
-use crate::beside;
-use crate::sources::{self, Amount, Records, TOPICS};
+use crate::offsets::beside;
+use crate::offsets::sources::{self, Amount, Records, TOPICS};
 
 const LIMIT: Duration = Duration::from_secs(300);
 /// Of a thousand records, so many were read.

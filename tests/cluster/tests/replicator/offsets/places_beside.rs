@@ -10,7 +10,9 @@ use strait_cluster_tests::numbered::fill;
 use strait_cluster_tests::topic;
 use strait_cluster_tests::wait::{self, Attempt};
 
-use crate::kept_places::{LIMIT, Member, READING, REMOTE, STEP, TOPIC, begin, commit_reading, place, watch};
+use crate::offsets::kept_places::{
+    LIMIT, Member, READING, REMOTE, STEP, TOPIC, begin, commit_reading, place, watch,
+};
 
 const PACE: Duration = Duration::from_millis(500);
 /// Many times the interval of its syncs.

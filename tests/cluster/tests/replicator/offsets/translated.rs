@@ -15,8 +15,8 @@ use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{binary, groups, topic};
 
-use crate::many;
-use crate::sources::{self, Records};
+use crate::offsets::many;
+use crate::offsets::sources::{self, Records};
 
 const TOPIC: &str = "payments";
 const REMOTE: &str = "east.payments";

@@ -5,7 +5,7 @@ mod scenario;
 use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::cases::Cases;
 
-use crate::scenario::{KEYLESS, OVERSIZE, Scenario};
+use crate::refused::scenario::{KEYLESS, OVERSIZE, Scenario};
 
 #[test]
 fn one_refused_partition_holds_up_no_other() {

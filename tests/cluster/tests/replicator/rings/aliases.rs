@@ -10,7 +10,7 @@ use strait_cluster_tests::strait::{Flow, Plan, Strait};
 use strait_cluster_tests::topic;
 use strait_cluster_tests::wait::{self, Attempt};
 
-use crate::LIMIT;
+use crate::rings::LIMIT;
 
 const RECORDS: i64 = 20;
 

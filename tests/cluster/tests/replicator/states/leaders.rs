@@ -8,7 +8,7 @@ use strait_cluster_tests::numbered::fill;
 use strait_cluster_tests::strait::{Flow, Strait};
 use strait_cluster_tests::wait::Attempt;
 
-use crate::flow::SOON;
+use crate::states::flow::SOON;
 
 /// The way back, in which the broker that goes has the remote topic.
 const BACK: &str = "west--east";

@@ -4,7 +4,9 @@ use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::numbered::{expected, fill};
 use strait_cluster_tests::{admin, topic};
 
-use crate::flow::{SOON, assert_losses, assert_target, copied_hundred, stop, wait_position, wait_state};
+use crate::states::flow::{
+    SOON, assert_losses, assert_target, copied_hundred, stop, wait_position, wait_state,
+};
 
 pub(crate) fn while_running(bridge: &Bridge, name: &str, records: i64) {
     let mut strait = copied_hundred(bridge, name, "");

@@ -4,7 +4,7 @@ use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::numbered::{expected, fill};
 use strait_cluster_tests::{admin, topic};
 
-use crate::flow::{SOON, assert_losses, assert_target, copied_hundred, wait_state};
+use crate::states::flow::{SOON, assert_losses, assert_target, copied_hundred, wait_state};
 
 pub(crate) fn deleted_stops_the_partition(bridge: &Bridge) {
     let name = "dropped";

@@ -4,7 +4,7 @@ use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill};
 
-use crate::flow::{assert_target, copied_hundred, wait_position};
+use crate::states::flow::{assert_target, copied_hundred, wait_position};
 
 const ROUNDS: i64 = 2;
 

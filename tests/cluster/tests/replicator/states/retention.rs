@@ -5,7 +5,9 @@ use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::numbered::{expected, fill};
 use strait_cluster_tests::strait::Strait;
 
-use crate::flow::{SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_state};
+use crate::states::flow::{
+    SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_state,
+};
 
 pub(crate) fn resumes_behind_the_gap(bridge: &Bridge) {
     let name = "overtaken";

@@ -7,7 +7,7 @@ use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::numbered::fill;
 use strait_cluster_tests::writer::Writer;
 
-use crate::flow::{SOON, assert_names, copied_hundred, wait_state};
+use crate::states::flow::{SOON, assert_names, copied_hundred, wait_state};
 
 const NAMED: Duration = Duration::from_secs(10);
 

@@ -4,7 +4,9 @@ use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill};
 
-use crate::flow::{SOON, assert_names, assert_target, copied_hundred, stop, wait_position, wait_state};
+use crate::states::flow::{
+    SOON, assert_names, assert_target, copied_hundred, stop, wait_position, wait_state,
+};
 
 pub(crate) fn at_the_source(bridge: &Bridge) {
     let name = "shortened";

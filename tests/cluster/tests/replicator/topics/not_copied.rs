@@ -15,7 +15,7 @@ pub(crate) fn a_topic_whose_name_is_taken(bridge: &Bridge, strait: &mut Strait) 
     topic::create(&bridge.west, "east_pay.ments", 1, &[]).expect("a topic");
     for name in ["pay.ments", "west.orders"] {
         topic::create(&bridge.east, name, 1, &[]).expect("a topic");
-        crate::send(bridge, name, 1);
+        crate::topics::send(bridge, name, 1);
     }
     let refused = wait_state(strait, "pay.ments", "refused");
     assert!(refused["reason"].to_string().contains("INVALID_TOPIC_EXCEPTION"), "{refused}");
@@ -23,7 +23,7 @@ pub(crate) fn a_topic_whose_name_is_taken(bridge: &Bridge, strait: &mut Strait) 
     // What the copy tasks report meanwhile hides nothing.
     for name in ["roomy", "beside"] {
         topic::create(&bridge.east, name, 1, &["retention.ms=4444444"]).expect("a topic");
-        crate::send(bridge, name, 1);
+        crate::topics::send(bridge, name, 1);
         bridge.assert_copied(strait, name);
         let error = strait.flow(FLOW).expect("the flow")["last_error"].to_string();
         assert!(error.contains("pay.ments"), "{error}");
@@ -42,7 +42,7 @@ pub(crate) fn a_topic_whose_name_is_taken(bridge: &Bridge, strait: &mut Strait) 
 /// What somebody set at the target so that it takes the records is not undone.
 pub(crate) fn a_setting_of_the_target(bridge: &Bridge, strait: &mut Strait) {
     topic::create(&bridge.east, "limited", 1, &["retention.ms=4444444"]).expect("a topic");
-    crate::send(bridge, "limited", 1);
+    crate::topics::send(bridge, "limited", 1);
     bridge.assert_copied(strait, "limited");
     let wanted = [("retention.ms", "4444444"), ("max.message.bytes", "3000000")];
     admin::configure(&bridge.west, "east.limited", &wanted).expect("configured");

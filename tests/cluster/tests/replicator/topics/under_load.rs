@@ -20,7 +20,7 @@ use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{admin, settings, topic};
 
-use crate::PATIENCE;
+use crate::topics::PATIENCE;
 
 /// Between two records.
 const PACE: Duration = Duration::from_millis(10);

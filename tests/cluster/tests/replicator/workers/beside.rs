@@ -8,7 +8,7 @@ use strait_cluster_tests::kafka::{CURRENT, Kafka};
 use strait_cluster_tests::mirror_maker::MirrorMaker;
 use strait_cluster_tests::{beside, ports, wait};
 
-use crate::{REMOTE, SHARES, TOPIC, moving};
+use crate::workers::{REMOTE, SHARES, TOPIC, moving};
 
 /// MirrorMaker 2 waits five minutes for a node that is gone.
 const LIMIT: Duration = Duration::from_secs(900);

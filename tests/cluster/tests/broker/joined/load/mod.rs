@@ -16,7 +16,7 @@ use std::thread::{self, JoinHandle};
 use anyhow::{Result, anyhow, bail};
 use strait_cluster_tests::wait::{self, Attempt};
 
-use crate::PATIENCE;
+use crate::joined::PATIENCE;
 
 /// Between an application and its test.
 #[derive(Default)]

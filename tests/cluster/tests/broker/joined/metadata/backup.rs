@@ -10,7 +10,7 @@ use strait_cluster_tests::mixed::MixedCluster;
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::{admin, numbered, topic, world};
 
-use crate::command::Commands;
+use crate::joined::command::Commands;
 
 pub(super) const PATIENCE: Duration = Duration::from_secs(120);
 

@@ -11,7 +11,7 @@ use strait_wire::batch::{BatchBuilder, ClosedBatch, Compression, Entry, Stamp, c
 use strait_wire::ids::Uuid;
 use strait_wire::metadata_record::{FeatureLevelRecord, MetadataRecord, RemoveTopicRecord};
 
-use crate::command::Commands;
+use crate::joined::command::Commands;
 
 const SNAPSHOT: &str = "snapshot.checkpoint";
 const LOG: &str = "metadata.log";

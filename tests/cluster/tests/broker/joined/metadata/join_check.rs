@@ -7,7 +7,7 @@ use strait_cluster_tests::admin;
 use strait_cluster_tests::mixed::MixedCluster;
 
 use super::{AUTHORIZER, security};
-use crate::command::Commands;
+use crate::joined::command::Commands;
 
 struct Applicant<'a> {
     commands: &'a Commands,

@@ -12,7 +12,7 @@ use strait_cluster_tests::mixed::{Layout, MixedCluster};
 use strait_cluster_tests::settings;
 use strait_cluster_tests::world::World;
 
-use crate::command::{Commands, login};
+use crate::joined::command::{Commands, login};
 
 const AUTHORIZER: &str = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 

@@ -8,7 +8,7 @@ use strait_cluster_tests::mixed::{FIRST_CONTROLLER_ID, MixedCluster, start_all};
 use strait_cluster_tests::{admin, numbered};
 
 use super::backup::{describe, wait_until_in_sync};
-use crate::command::Commands;
+use crate::joined::command::Commands;
 
 pub(super) fn after_loss_of_all_controllers(cluster: &MixedCluster, commands: &Commands) -> Result<()> {
     let described =

@@ -20,8 +20,8 @@ use strait_wire::message::incremental_alter_configs::{
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 
 use super::{Run, STRAIT};
-use crate::load::numbers;
-use crate::partitions::{self, call, eventually};
+use crate::joined::load::numbers;
+use crate::joined::partitions::{self, call, eventually};
 
 /// Keys of the requests of which Kafka serves versions that Strait does not, as docs/cluster.md lists them.
 const FEWER_VERSIONS: [RangeInclusive<i16>; 4] = [

@@ -14,9 +14,9 @@ use strait_wire::message::list_groups::ListGroupsRequest;
 
 use super::workload::Workload;
 use super::{PATIENCE, Run, STRAIT};
-use crate::load::numbers;
-use crate::load::transactional_copy::{Transactional, producer};
-use crate::partitions::{self, INTERNAL, call, eventually};
+use crate::joined::load::numbers;
+use crate::joined::load::transactional_copy::{Transactional, producer};
+use crate::joined::partitions::{self, INTERNAL, call, eventually};
 
 /// Each reads the other's records: no member loses its partitions, and no transaction fails.
 pub(super) fn move_under_load(run: &mut Run) -> Result<()> {

@@ -21,7 +21,7 @@ use strait_cluster_tests::settings;
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
 
-use crate::{PATIENCE, STRAIT, is_chosen, partitions, three_brokers};
+use crate::joined::{PATIENCE, STRAIT, is_chosen, partitions, three_brokers};
 use workload::Workload;
 
 /// A cluster and what its scenarios share.

@@ -11,8 +11,8 @@ use strait_cluster_tests::{admin, settings};
 
 use super::workload::{PARTITIONS, Workload};
 use super::{Run, STRAIT};
-use crate::load::{numbers, streams};
-use crate::partitions::{self, INTERNAL};
+use crate::joined::load::{numbers, streams};
+use crate::joined::partitions::{self, INTERNAL};
 
 /// A broker that leads all partitions is killed, Strait and Kafka in turn.
 pub(super) fn kills(run: &mut Run) -> Result<()> {

@@ -9,8 +9,8 @@ use strait_wire::message::describe_client_quotas::DescribeClientQuotasRequest;
 use strait_wire::message::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
 
 use super::{STRAIT, rounds};
-use crate::load::numbers;
-use crate::partitions::{self, call, eventually};
+use crate::joined::load::numbers;
+use crate::joined::partitions::{self, call, eventually};
 
 /// Mechanisms between brokers, each with its login module and that module's further options.
 const MECHANISMS: [(&str, &str, &str); 2] = [

@@ -4,10 +4,10 @@ use anyhow::Result;
 use strait_cluster_tests::mixed::MixedCluster;
 
 use super::{Run, STRAIT};
-use crate::load::numbers::{self, History};
-use crate::load::transactional_copy::{self, Counts};
-use crate::load::{Application, member};
-use crate::partitions::{self, INTERNAL};
+use crate::joined::load::numbers::{self, History};
+use crate::joined::load::transactional_copy::{self, Counts};
+use crate::joined::load::{Application, member};
+use crate::joined::partitions::{self, INTERNAL};
 
 pub(super) const PARTITIONS: i32 = 6;
 

@@ -10,8 +10,6 @@ mod racks;
 mod sites;
 // What they use.
 mod topic;
-#[path = "../../broker/wire.rs"]
-mod wire;
 mod writers;
 
 use std::time::Instant;

@@ -29,7 +29,7 @@ use strait_wire::message::produce::{
 use strait_wire::record_data::RecordData;
 
 use super::OTHER_KAFKA;
-use super::wire::Wire;
+use crate::wire::Wire;
 
 pub(super) const PATIENCE: Duration = Duration::from_secs(90);
 pub(super) const PRODUCE_VERSION: i16 = 11;

@@ -12,7 +12,7 @@ use strait_cluster_tests::usage::Usage;
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{admin, settings};
 
-use crate::{STRAIT, is_chosen, partitions};
+use crate::joined::{STRAIT, is_chosen, partitions};
 use producer::Load;
 
 const KAFKA: i32 = 4;

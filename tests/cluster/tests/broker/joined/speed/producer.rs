@@ -11,7 +11,7 @@ use rdkafka::producer::{BaseRecord, DeliveryResult, Producer, ProducerContext, T
 use strait_cluster_tests::topic;
 
 use super::PARTITIONS;
-use crate::PATIENCE;
+use crate::joined::PATIENCE;
 
 const PAUSE: Duration = Duration::from_millis(1);
 
