@@ -24,7 +24,7 @@ pub(crate) type Checked<T = ()> = Result<T, Failure>;
 macro_rules! ensure {
     ($holds:expr, $($text:tt)*) => {
         if !$holds {
-            return Err($crate::invariants::Failure::Violation(format!($($text)*)));
+            return Err($crate::replicas::invariants::Failure::Violation(format!($($text)*)));
         }
     };
 }
