@@ -1,4 +1,4 @@
-// Writes what MirrorMaker 2 makes of settings, for the test in tests/import.rs:
+// Writes what MirrorMaker 2 makes of settings, for the test in tests/program/import.rs:
 //   javac -cp "$STRAIT_KAFKA_LIBS/libs-4.3.1/*" -d /tmp/names tests/mm2/Names.java
 //   java -cp "/tmp/names:$STRAIT_KAFKA_LIBS/libs-4.3.1/*" org.apache.kafka.connect.mirror.Names > tests/mm2/names-4.3.1.tsv
 // A line for each file: its settings, remote names of the topics that are copied (or `fails`), names of internal topics,

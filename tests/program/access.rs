@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::support;
 
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(120);
 /// Secrets of callers in ascending order of their roles, and a password of a cluster.
 const SECRETS: [&str; 4] = ["canary-viewer", "canary-operator", "canary-admin", "canary-password"];
 const TOKENS: &str = "vera viewer canary-viewer\r\noscar Operator canary-operator\r\n\

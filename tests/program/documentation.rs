@@ -88,7 +88,7 @@ fn the_page_of_commands_is_what_they_print() {
     let written = fs::read_to_string(&path).unwrap_or_default();
     assert!(
         written == page,
-        "docs/cli.md is old: STRAIT_WRITE_DOCS=1 cargo test --test documentation writes it"
+        "docs/cli.md is old: STRAIT_WRITE_DOCS=1 tests/run only documentation:: writes it"
     );
 }
 

@@ -1,9 +1,9 @@
 //! The schemas of internal records are those in the jars of Kafka 4.3.1, field by field.
-#![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "a test reads Kafka's jars")]
+#![expect(clippy::disallowed_types, reason = "a test reads Kafka's jars")]
 
 use std::fs::File;
-use std::io::{Read, Write};
-use std::path::PathBuf;
+use std::io::Read;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 use strait_broker_core::internal_record::{consumer_group, group_metadata, offset_commit, transaction_log};
@@ -43,15 +43,10 @@ fn ours() -> Vec<(&'static str, &'static Struct)> {
     ]
 }
 
-fn libs() -> Option<PathBuf> {
-    let libs = std::env::var_os("STRAIT_KAFKA_LIBS").map(PathBuf::from);
-    if libs.is_none() {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "STRAIT_KAFKA_LIBS is not set");
-        // Not by eprintln, which the test harness keeps to itself.
-        let left_out = b"*** LEFT OUT: schemas of internal records: STRAIT_KAFKA_LIBS is not set\n";
-        std::io::stderr().write_all(left_out).expect("stderr");
-    }
-    libs
+/// The folder of the jars that `tests/run` fetches.
+fn libs() -> PathBuf {
+    std::env::var_os("STRAIT_KAFKA_LIBS")
+        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/peers"), PathBuf::from)
 }
 
 fn definition(jar: PathBuf, name: &str) -> Json {
@@ -138,7 +133,7 @@ fn compare(path: &str, ours: &[Field], kafka: &[Json], message: Range, commons: 
 
 #[test]
 fn internal_records_are_those_of_kafka_4_3_1() {
-    let Some(libs) = libs() else { return };
+    let libs = libs();
     for (jar, ours) in ours() {
         let kafka = definition(libs.join("libs-4.3.1").join(jar), ours.name);
         let message = kafka_range(&kafka["validVersions"]);

@@ -8,6 +8,8 @@ use rdkafka::admin::{
     AdminClient, AdminOptions, AlterConfig, NewPartitions, NewTopic, ResourceSpecifier, TopicReplication,
 };
 use rdkafka::client::DefaultClientContext;
+use rdkafka::groups::GroupInfo;
+use rdkafka::metadata::MetadataTopic;
 use rdkafka::{Offset, TopicPartitionList};
 use tokio::runtime::Runtime;
 
@@ -16,6 +18,7 @@ use crate::wait::Attempt;
 use crate::{topic, wait};
 
 const PATIENCE: Duration = Duration::from_secs(60);
+const COORDINATOR_TOPICS: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
 struct Admin {
     client: AdminClient<DefaultClientContext>,
@@ -28,7 +31,7 @@ impl Admin {
         Ok(Self {
             client: topic::client(&kafka.address()).create()?,
             runtime: tokio::runtime::Builder::new_current_thread().build()?,
-            options: AdminOptions::new().operation_timeout(Some(Duration::from_secs(10))),
+            options: AdminOptions::new().operation_timeout(Some(Duration::from_secs(50))),
         })
     }
 }
@@ -68,6 +71,28 @@ pub fn delete(kafka: &Kafka, topic: &str) -> Result<()> {
             false => Attempt::Done(()),
             true => Attempt::NotYet("it is there".to_owned()),
         })
+    })
+}
+
+/// Deletes all groups, and all topics other than those of Kafka's coordinators.
+pub(crate) fn delete_everything(kafka: &Kafka) -> Result<()> {
+    let admin = Admin::of(kafka)?;
+    let listed = admin.client.inner().fetch_group_list(None, PATIENCE)?;
+    let groups: Vec<&str> = listed.groups().iter().map(GroupInfo::name).collect();
+    if !groups.is_empty() {
+        for outcome in admin.runtime.block_on(admin.client.delete_groups(&groups, &admin.options))? {
+            outcome.map_err(|(name, code)| anyhow!("deleting the group {name}: {code}"))?;
+        }
+    }
+    wait::until("all topics are gone", PATIENCE, || {
+        let metadata = admin.client.inner().fetch_metadata(None, PATIENCE)?;
+        let names = metadata.topics().iter().map(MetadataTopic::name);
+        let topics: Vec<&str> = names.filter(|name| !COORDINATOR_TOPICS.contains(name)).collect();
+        if topics.is_empty() {
+            return Ok(Attempt::Done(()));
+        }
+        admin.runtime.block_on(admin.client.delete_topics(&topics, &admin.options))?;
+        Ok(Attempt::NotYet(topics.join(", ")))
     })
 }
 

@@ -1,22 +1,17 @@
 //! Which executable is tested.
 
-use std::fs::File;
+use std::env;
 use std::path::PathBuf;
 
-use crate::world;
-
-/// The executable under test: `STRAIT_BIN`, or the one built beside this test, or the newest of release and debug.
+/// The executable under test: `STRAIT_BIN`, or the one that was built with the same profile as this test.
+///
+/// Cargo does not rebuild it for a test of another package, so run single tests with `tests/run only`, which does.
 pub fn path() -> PathBuf {
-    if let Some(path) = std::env::var_os("STRAIT_BIN") {
+    if let Some(path) = env::var_os("STRAIT_BIN") {
         return path.into();
     }
-    let beside = std::env::current_exe().ok().and_then(|test| Some(test.parent()?.parent()?.join("strait")));
-    let target = world::repository().join("target");
-    let candidates = beside
-        .into_iter()
-        .chain(["release", "ci", "debug"].map(|profile| target.join(profile).join("strait")));
-    candidates
-        .into_iter()
-        .find(|path| File::open(path).is_ok())
-        .expect("no strait to test: build it with `cargo build --release`, or set STRAIT_BIN")
+    let test = env::current_exe().expect("the path of this test");
+    let beside = test.ancestors().nth(2).expect("the folder of the profile").join("strait");
+    assert!(beside.exists(), "{} is missing: run this test with `tests/run only`", beside.display());
+    beside
 }

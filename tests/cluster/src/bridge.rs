@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::copied::Pair;
 use crate::digest::Timestamps;
 use crate::kafka::{self, Kafka};
+use crate::shared::SharedKafka;
 use crate::strait::{Plan, Strait};
 use crate::world::World;
 
@@ -18,24 +19,30 @@ const LIMIT: Duration = Duration::from_secs(60);
 /// The clusters. Cases run one after the other, each with topics and a Strait of its own.
 pub struct Bridge {
     /// The source.
-    pub east: Kafka,
+    pub east: SharedKafka,
     /// The target.
-    pub west: Kafka,
+    pub west: SharedKafka,
     world: World,
 }
 
 impl Bridge {
+    /// Takes two [`SharedKafka`] brokers, for a test that neither kills nor reconfigures them.
+    pub fn shared() -> Self {
+        let east = SharedKafka::take(kafka::source()).expect("the source");
+        let west = SharedKafka::take(kafka::target()).expect("the target");
+        Self { east, west, world: World::enter() }
+    }
+
     /// Starts both, the source with more broker properties.
-    pub fn enter(test: &str, east_properties: &[&str]) -> Option<Self> {
-        Self::enter_with(test, east_properties, &[])
+    pub fn enter(east_properties: &[&str]) -> Self {
+        Self::enter_with(east_properties, &[])
     }
 
     /// Starts both, each with more broker properties.
-    pub fn enter_with(test: &str, east_properties: &[&str], west_properties: &[&str]) -> Option<Self> {
-        let world = World::enter(test)?;
-        let east = Kafka::start_with(kafka::source(), east_properties).expect("the source");
-        let west = Kafka::start_with(kafka::target(), west_properties).expect("the target");
-        Some(Self { east, west, world })
+    pub fn enter_with(east_properties: &[&str], west_properties: &[&str]) -> Self {
+        let east = Kafka::start_with(kafka::source(), east_properties).expect("the source").into();
+        let west = Kafka::start_with(kafka::target(), west_properties).expect("the target").into();
+        Self { east, west, world: World::enter() }
     }
 
     /// A plan with one flow of topics that match.

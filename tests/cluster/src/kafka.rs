@@ -209,7 +209,7 @@ impl Kafka {
     /// The id of the cluster.
     pub fn cluster_id(&self) -> Result<String> {
         let consumer: BaseConsumer = topic::client(&self.address()).create()?;
-        consumer.client().fetch_cluster_id(Duration::from_secs(10)).context("a cluster without id")
+        consumer.client().fetch_cluster_id(wait::HANG).context("a cluster without id")
     }
 
     /// What it runs.
@@ -297,6 +297,13 @@ impl Kafka {
             bail!("{class}: {}", String::from_utf8_lossy(&output.stderr));
         }
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+
+    /// A command that waits for the end of its standard input and then removes this broker.
+    pub(crate) fn wipe_at_end_of_input(&self) -> Command {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"cat; exec "$0" wipe "$1""#]).arg(world::peers().get_program()).arg(&self.name);
+        command
     }
 
     fn script(&self, arguments: &[&str]) -> Result<()> {

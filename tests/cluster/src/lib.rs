@@ -22,6 +22,7 @@ pub mod plan;
 pub mod proxy;
 pub mod rest;
 pub mod secured;
+pub mod shared;
 pub mod strait;
 pub mod tools;
 pub mod usage;

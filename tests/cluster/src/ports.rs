@@ -1,22 +1,41 @@
-//! Free loopback ports below the range that the kernel gives to outgoing connections, so that a killed broker finds its own again.
+//! Free loopback ports below the range that the kernel gives to outgoing connections, so that a killed broker finds its own
+//! port again. Test processes that run at the same time reserve blocks of ports by locking a file.
 
+use std::env;
+use std::fs::{self, File};
 use std::net::TcpListener;
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::ops::Range;
+use std::sync::{Mutex, PoisonError};
 
-const LOWEST: u16 = 20_000;
-const SPAN: u16 = 12_000;
+const PORTS: Range<u16> = 20_000..32_000;
+const BLOCK: u16 = 100;
 
-static NEXT: AtomicU16 = AtomicU16::new(0);
+struct Reserved {
+    /// The locks last until the process ends.
+    locks: Vec<File>,
+    unused: Range<u16>,
+}
 
-/// A port nothing listens on, given out once per process.
+static RESERVED: Mutex<Reserved> = Mutex::new(Reserved { locks: Vec::new(), unused: 0..0 });
+
+/// A port on which nothing listens, and which no other running test has been given.
 pub fn free() -> u16 {
-    let start = u16::try_from(std::process::id() % u32::from(SPAN)).expect("the span fits");
-    for _ in 0..SPAN {
-        let step = NEXT.fetch_add(1, Ordering::Relaxed);
-        let port = LOWEST + (start.wrapping_mul(1_009) % SPAN + step) % SPAN;
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() {
+    let mut reserved = RESERVED.lock().unwrap_or_else(PoisonError::into_inner);
+    loop {
+        if let Some(port) = reserved.unused.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()) {
             return port;
         }
+        let (first, lock) = reserve_block().unwrap_or_else(|| panic!("all ports in {PORTS:?} are taken"));
+        reserved.locks.push(lock);
+        reserved.unused = first..first + BLOCK;
     }
-    panic!("no free port between {LOWEST} and {}", LOWEST + SPAN);
+}
+
+fn reserve_block() -> Option<(u16, File)> {
+    let folder = env::temp_dir().join(format!("strait-ports-{}", env::var("USER").unwrap_or_default()));
+    fs::create_dir_all(&folder).expect("a folder for the locks of ports");
+    PORTS.step_by(BLOCK.into()).find_map(|first| {
+        let lock = File::create(folder.join(first.to_string())).ok()?;
+        lock.try_lock().ok().map(|()| (first, lock))
+    })
 }

@@ -20,9 +20,7 @@ impl Random {
     pub fn announced(test: &str) -> Self {
         let fresh = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(1, |age| age.as_secs());
         let seed = settings::number("STRAIT_SEED", fresh);
-        eprintln!(
-            "seed {seed}: replay with STRAIT_SEED={seed} cargo test -p strait-cluster-tests --test {test}"
-        );
+        eprintln!("seed {seed}: replay with STRAIT_SEED={seed} tests/run only {test}");
         Self::new(seed)
     }
 

@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use crate::strait::Strait;
-use crate::wait::Attempt;
+use crate::wait::{self, Attempt};
 
 /// A range of the source that was not copied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl Strait {
     }
 
     fn call(&self, method: &str, path: &str, body: Option<&str>) -> Result<String> {
-        let limit = Some(Duration::from_secs(15));
+        let limit = Some(wait::enforced(Duration::from_secs(15)));
         let mut stream = TcpStream::connect(("127.0.0.1", self.port()))?;
         stream.set_read_timeout(limit)?;
         stream.set_write_timeout(limit)?;

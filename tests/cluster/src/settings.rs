@@ -11,7 +11,7 @@ pub fn number(name: &str, default: u64) -> u64 {
     }
 }
 
-/// Whether this runs where leaving a test out is a failure.
-pub fn is_ci() -> bool {
-    std::env::var("CI").is_ok_and(|value| value == "true" || value == "1")
+/// Whether `tests/run long` runs this test. That tier has the machine to itself, so it also enforces limits on time.
+pub fn is_long() -> bool {
+    std::env::var("STRAIT_TIER").is_ok_and(|tier| tier == "long")
 }

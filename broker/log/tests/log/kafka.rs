@@ -1,7 +1,6 @@
 //! Apache Kafka's own tools and files: DumpLogSegments reads ours, and we open what a stopped Kafka left.
 //! Needs STRAIT_KAFKA_LIBS, the folder that tests/peers/kafka puts its jars in.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -13,15 +12,10 @@ use super::cleaning::{DAY_MS, compacted};
 use super::support::{Folder, NOW_MS, append, compressed, offsets, records};
 use super::transactions::filled;
 
-fn libraries(left_out: &str) -> Option<PathBuf> {
-    if let Some(libraries) = std::env::var_os("STRAIT_KAFKA_LIBS") {
-        return Some(libraries.into());
-    }
-    assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "STRAIT_KAFKA_LIBS is not set");
-    // Not by eprintln, which the test harness keeps to itself.
-    let line = format!("*** LEFT OUT: {left_out}: STRAIT_KAFKA_LIBS is not set\n");
-    std::io::stderr().write_all(line.as_bytes()).expect("stderr");
-    None
+/// The folder of the jars that `tests/run` fetches.
+fn libraries() -> PathBuf {
+    std::env::var_os("STRAIT_KAFKA_LIBS")
+        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/peers"), PathBuf::from)
 }
 
 /// Releases whose tools read our files, with the class of DumpLogSegments.
@@ -71,7 +65,7 @@ fn dump_with((release, class): (&str, &str), libraries: &Path, files: &[PathBuf]
 
 #[test]
 fn kafka_dumps_our_files() {
-    let Some(libraries) = libraries("DumpLogSegments on our files") else { return };
+    let libraries = libraries();
     let mut folder = Folder::new();
     folder.config.index_interval_bytes = 300;
     let mut log = folder.open();
@@ -122,7 +116,7 @@ fn kafka_dumps_our_files() {
 
 #[test]
 fn kafka_dumps_what_we_compacted() {
-    let Some(libraries) = libraries("DumpLogSegments on compacted files") else { return };
+    let libraries = libraries();
     let folder = Folder::new();
     let mut log = compacted(&folder);
     log.close().expect("closed");
@@ -149,7 +143,7 @@ fn open(data: &DataFolder, topic: &str) -> (PartitionLog, Vec<ProducerSnapshotEn
 
 #[test]
 fn the_folder_of_a_stopped_kafka_opens() {
-    let Some(libraries) = libraries("the folder of a stopped Kafka") else { return };
+    let libraries = libraries();
     let state = TempDir::new().expect("a temporary folder");
     let run = |arguments: &[&str]| kafka(&libraries, state.path(), arguments);
     let (port, side) = (free_port(), free_port());

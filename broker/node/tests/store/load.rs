@@ -12,7 +12,7 @@ use strait_client::{
 pub(crate) const PARTITIONS: i32 = 2;
 /// Records of one transaction in each partition.
 const RECORDS: usize = 2;
-const PATIENCE: Duration = Duration::from_secs(30);
+const PATIENCE: Duration = Duration::from_secs(120);
 /// A reader that gets nothing for this long is at the end. A batch that a power loss damaged keeps its offsets, so a log
 /// may end with offsets without records, and the reader's position stays before them.
 const QUIET: Duration = Duration::from_secs(10);

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use strait_client::{Acl, BrokerError, ClientError, Cluster, EpochEnd, TopicConfig, TopicConfigChange};
 use strait_cluster_tests::kafka::{CURRENT, Kafka, ZOOKEEPER_2_8};
-use strait_cluster_tests::world::World;
 use strait_wire::error_code::ErrorCode;
 
 use crate::apache_kafka::principals::{quotas_are_changed, users_are_changed};
@@ -13,7 +12,6 @@ use crate::apache_kafka::{block_on, config_of, create};
 
 #[test]
 fn settings_of_topics_and_clients_are_read_and_changed() {
-    let Some(_world) = World::enter("settings_of_topics_and_clients_are_read_and_changed") else { return };
     for release in [CURRENT, ZOOKEEPER_2_8] {
         let kafka = Kafka::start(release).expect("a broker");
         block_on(async {
@@ -65,7 +63,6 @@ async fn altered_configs(cluster: &Cluster) -> Described {
 
 #[test]
 fn the_end_of_an_epoch_is_told() {
-    let Some(_world) = World::enter("the_end_of_an_epoch_is_told") else { return };
     let kafka = Kafka::start(CURRENT).expect("a broker");
     block_on(async {
         let cluster = Cluster::connect(config_of(&kafka)).await.expect("connected");
@@ -79,7 +76,6 @@ fn the_end_of_an_epoch_is_told() {
 
 #[test]
 fn records_and_topics_are_deleted() {
-    let Some(_world) = World::enter("records_and_topics_are_deleted") else { return };
     for release in [CURRENT, ZOOKEEPER_2_8] {
         let kafka = Kafka::start(release).expect("a broker");
         block_on(async {
@@ -99,7 +95,6 @@ fn records_and_topics_are_deleted() {
 
 #[test]
 fn rules_are_told_made_and_removed_where_there_are_any() {
-    let Some(_world) = World::enter("rules_are_told_made_and_removed_where_there_are_any") else { return };
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let everyone = "super.users=User:ANONYMOUS";
     let kafka = Kafka::start_with(CURRENT, &[authorizer, everyone]).expect("a broker");

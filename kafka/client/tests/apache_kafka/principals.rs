@@ -9,7 +9,7 @@ use strait_client::{
 };
 use strait_wire::error_code::ErrorCode;
 
-const LIMIT: Duration = Duration::from_secs(20);
+const LIMIT: Duration = Duration::from_secs(120);
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(4_096).expect("not 0");
 
 fn codes(results: Vec<Result<(), BrokerError>>) -> Vec<ErrorCode> {

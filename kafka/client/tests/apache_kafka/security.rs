@@ -50,7 +50,7 @@ async fn call(address: &str, security: Security) -> Result<(), ConnectionError> 
 /// One test for both, since a secured broker takes long to start.
 #[test]
 fn brokers_and_we_know_each_other_for_as_long_as_a_session() {
-    let Some(world) = World::enter("brokers_and_we_know_each_other_for_as_long_as_a_session") else { return };
+    let world = World::enter();
     let files = Files::make(world.folder()).expect("certificates");
     let broker = Secured::start(CURRENT, &files).expect("a broker");
     brokers_are_told_who_we_are_and_tell_who_they_are(&files, &broker);

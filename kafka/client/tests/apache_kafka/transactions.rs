@@ -8,7 +8,6 @@ use strait_client::{
     TransactionCoordinator, TransactionResult,
 };
 use strait_cluster_tests::kafka::{CURRENT, Kafka, ZOOKEEPER_2_8};
-use strait_cluster_tests::world::World;
 use strait_wire::batch::{BatchBuilder, Compression, Stamp};
 use strait_wire::error_code::{ErrorClass, ErrorCode};
 use strait_wire::message::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
@@ -73,7 +72,6 @@ async fn assert_shown(cluster: &Cluster, owner: ProducerIdentity) {
 
 #[test]
 fn transactions_are_committed_aborted_and_fenced() {
-    let Some(_world) = World::enter("transactions_are_committed_aborted_and_fenced") else { return };
     for release in [CURRENT, ZOOKEEPER_2_8] {
         let kafka = Kafka::start(release).expect("a broker");
         block_on(async {

@@ -7,8 +7,7 @@ mod compare;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use compare::{Room, compare};
 use definition::Definition;
@@ -44,25 +43,19 @@ fn of_members() -> Vec<&'static Struct> {
     [subscription, assignment].map(|structure| structure.expect("a schema")).to_vec()
 }
 
-/// Kafka's definitions of a version, or `None` where its jars are not there.
-fn definitions(version: &str) -> Option<BTreeMap<String, Definition>> {
-    let Some(libs) = std::env::var_os("STRAIT_KAFKA_LIBS") else {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "STRAIT_KAFKA_LIBS is not set");
-        // Not by eprintln, which the test harness keeps to itself.
-        let left_out =
-            format!("*** LEFT OUT: definitions of Kafka {version}: STRAIT_KAFKA_LIBS is not set\n");
-        std::io::stderr().write_all(left_out.as_bytes()).expect("stderr");
-        return None;
-    };
-    let jar = |name| PathBuf::from(&libs).join(format!("libs-{version}/kafka-{name}-{version}.jar"));
-    Some(["clients", "metadata"].into_iter().flat_map(|name| definition::read_jar(&jar(name))).collect())
+/// Kafka's definitions of a version, from the jars that `tests/run` fetches.
+fn definitions(version: &str) -> BTreeMap<String, Definition> {
+    let libs = std::env::var_os("STRAIT_KAFKA_LIBS")
+        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/peers"), PathBuf::from);
+    let jar = |name| libs.join(format!("libs-{version}/kafka-{name}-{version}.jar"));
+    ["clients", "metadata"].into_iter().flat_map(|name| definition::read_jar(&jar(name))).collect()
 }
 
 /// Messages that had another name before Kafka 4.1.
 const RENAMED: &[&str] = &["ListConfigResourcesRequest", "ListConfigResourcesResponse"];
 
 fn check(version: &str, room: Room) {
-    let Some(definitions) = definitions(version) else { return };
+    let definitions = definitions(version);
     let mut differences = Vec::new();
     for ours in structs().into_iter().chain(of_members()) {
         match definitions.get(ours.name) {
@@ -86,7 +79,7 @@ fn messages_are_those_of_kafka_3_9_2_in_the_versions_both_know() {
 
 #[test]
 fn metadata_records_are_all_those_of_kafka_4_3_1() {
-    let Some(definitions) = definitions("4.3.1") else { return };
+    let definitions = definitions("4.3.1");
     let records = definitions.iter().filter(|(name, kafka)| name.ends_with("Record") && kafka.key.is_some());
     assert_eq!(records.count(), MetadataRecord::SCHEMAS.len());
     let others = [
@@ -111,7 +104,7 @@ fn key_name(request: &str) -> Option<String> {
 
 #[test]
 fn api_keys_have_the_names_of_kafka_4_3_1() {
-    for (name, kafka) in definitions("4.3.1").unwrap_or_default() {
+    for (name, kafka) in definitions("4.3.1") {
         if let Some(name) = key_name(&name) {
             assert_eq!(ApiKey(kafka.key.expect("an API key")).name(), name);
         }

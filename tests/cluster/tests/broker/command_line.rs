@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use strait_cluster_tests::binary;
 use strait_cluster_tests::kafka::{CURRENT, Kafka, OURS};
 use strait_cluster_tests::numbered::{expected, values};
+use strait_cluster_tests::shared::SharedKafka;
+use strait_cluster_tests::wait;
 use strait_cluster_tests::world::World;
 
 const WRONG_INPUT: i32 = 2;
@@ -44,11 +46,8 @@ fn code(kafka: &Kafka, arguments: &str) -> Option<i32> {
 
 #[test]
 fn topics_records_and_groups_are_managed_from_the_command_line() {
-    let Some(_world) = World::enter("topics_records_and_groups_are_managed_from_the_command_line") else {
-        return;
-    };
     for release in [CURRENT, OURS] {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         topics(&kafka);
         records(&kafka);
         groups(&kafka);
@@ -150,7 +149,7 @@ fn groups(kafka: &Kafka) {
 
 #[test]
 fn a_clients_properties_say_who_we_are() {
-    let Some(world) = World::enter("a_clients_properties_say_who_we_are") else { return };
+    let world = World::enter();
     let kafka = Kafka::start_secured(CURRENT).expect("a broker");
     let address = kafka.address();
     let (credentials, address) = address.rsplit_once('@').expect("a name");
@@ -202,8 +201,8 @@ fn said(output: &Output) -> String {
 
 #[test]
 fn a_clients_properties_say_where_reading_begins() {
-    let Some(world) = World::enter("a_clients_properties_say_where_reading_begins") else { return };
-    let kafka = Kafka::start(OURS).expect("a broker");
+    let world = World::enter();
+    let kafka = SharedKafka::take(OURS).expect("a broker");
     done(&kafka, "topic create orders --partitions 3", "");
     done(&kafka, "produce orders", "one\ntwo\nthree\nfour\nfive\nsix\n");
     let file = world.folder().join("consumer.properties");
@@ -231,7 +230,6 @@ fn a_clients_properties_say_where_reading_begins() {
 
 #[test]
 fn a_broker_that_advertises_a_wrong_address_is_named() {
-    let Some(_world) = World::enter("a_broker_that_advertises_a_wrong_address_is_named") else { return };
     let nowhere = format!("127.0.0.1:{}", strait_cluster_tests::ports::free());
     let advertised = format!("advertised.listeners=PLAINTEXT://{nowhere}");
     let kafka = Kafka::start_with(OURS, &[&advertised]).expect("a broker");
@@ -246,6 +244,6 @@ fn a_broker_that_advertises_a_wrong_address_is_named() {
         let output = run(arguments, &kafka);
         assert_eq!(output.status.code(), Some(1), "{arguments:?}: {}", said(&output));
         assert!(said(&output).contains(&nowhere), "{arguments:?}: {}", said(&output));
-        assert!(begun.elapsed() < std::time::Duration::from_secs(20), "{arguments:?}");
+        assert!(begun.elapsed() < wait::enforced(std::time::Duration::from_secs(20)), "{arguments:?}");
     }
 }

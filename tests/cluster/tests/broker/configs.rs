@@ -9,7 +9,7 @@ const CONFIGS: &str = "kafka.admin.ConfigCommand";
 
 #[test]
 fn settings_of_the_broker_change_while_it_runs() {
-    let Some(world) = World::enter("settings_of_the_broker_change_while_it_runs") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     create(&broker.address(), "orders", 1, &[]).expect("a topic");
     write(&broker.address(), "orders", 0..10).expect("taken");
@@ -46,7 +46,7 @@ fn settings_of_the_broker_change_while_it_runs() {
 
 #[test]
 fn groups_have_settings_of_their_own() {
-    let Some(world) = World::enter("groups_have_settings_of_their_own") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     let group = ["--entity-type", "groups", "--entity-name", "readers"];
     let set = [&group[..], &["--alter", "--add-config", "consumer.session.timeout.ms=50000"]].concat();

@@ -78,7 +78,7 @@ fn read(consumer: &BaseConsumer, count: usize) -> Result<BTreeSet<String>> {
 
 #[test]
 fn consumers_of_the_new_protocol_share_a_group() {
-    let Some(world) = World::enter("consumers_of_the_new_protocol_share_a_group") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &QUICK).expect("a broker");
     let address = broker.address();
     client::create(&address, TOPIC, PARTITIONS, &[]).expect("a topic");
@@ -144,7 +144,7 @@ fn share(address: &str, members: [&BaseConsumer; 2]) -> Result<()> {
 
 #[test]
 fn consumers_change_the_protocol_while_their_group_runs() {
-    let Some(world) = World::enter("consumers_change_the_protocol_while_their_group_runs") else { return };
+    let world = World::enter();
     let properties = [&QUICK[..], &["group.initial.rebalance.delay.ms=0"]].concat();
     let broker = Broker::start(&world.folder().join("a"), &properties).expect("a broker");
     let address = broker.address();

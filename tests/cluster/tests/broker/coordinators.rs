@@ -100,7 +100,7 @@ fn committed(address: &str, group: &str) -> Result<Option<Offset>> {
 
 #[test]
 fn coordinators_follow_their_topics() {
-    let Some(world) = World::enter("coordinators_follow_their_topics") else { return };
+    let world = World::enter();
     let properties = [
         "group.initial.rebalance.delay.ms=0",
         "offsets.topic.num.partitions=3",

@@ -19,7 +19,7 @@ pub(crate) fn get(address: &str, path: &str) -> Result<String> {
 
 #[test]
 fn health_and_metrics_are_served() {
-    let Some(world) = World::enter("health_and_metrics_are_served") else { return };
+    let world = World::enter();
     let broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     client::create(&broker.address(), "orders", 4, &[]).expect("a topic");
     let http = broker.http_address();

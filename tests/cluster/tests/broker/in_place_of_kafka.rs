@@ -19,7 +19,6 @@ const RECORDS: u64 = 30_000;
 
 #[test]
 fn records_and_groups_survive_a_kill() {
-    let Some(_world) = World::enter("records_and_groups_survive_a_kill") else { return };
     let broker = Kafka::start(OURS).expect("a broker");
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
         produce_to(&broker, codec);
@@ -45,7 +44,7 @@ fn records_and_groups_survive_a_kill() {
 
 #[test]
 fn strait_copies_between_brokers_of_ours_and_kafkas() {
-    let Some(world) = World::enter("strait_copies_between_brokers_of_ours_and_kafkas") else { return };
+    let world = World::enter();
     for (name, east, west) in [("both", OURS, OURS), ("source", OURS, CURRENT), ("target", CURRENT, OURS)] {
         let folder = world.folder().join(name);
         std::fs::create_dir_all(&folder).expect("a folder");

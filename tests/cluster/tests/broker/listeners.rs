@@ -17,14 +17,14 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// The address that a client at `address` gets.
 pub(crate) fn told(address: &str) -> String {
     let consumer: BaseConsumer = topic::client(address).create().expect("a client");
-    let metadata = consumer.fetch_metadata(None, PATIENCE).expect("metadata");
+    let metadata = consumer.fetch_metadata(None, wait::HANG).expect("metadata");
     let broker = metadata.brokers().first().expect("a broker");
     format!("{}:{}", broker.host(), broker.port())
 }
 
 #[test]
 fn each_client_gets_the_address_of_its_listener() {
-    let Some(world) = World::enter("each_client_gets_the_address_of_its_listener") else { return };
+    let world = World::enter();
     let [plain, inside, named, controller] = [(); 4].map(|()| ports::free());
     let properties = [
         "process.roles=broker,controller".to_owned(),
@@ -85,7 +85,7 @@ fn wait_answer(stream: &mut TcpStream) -> bool {
 
 #[test]
 fn connections_have_limits_and_places_come_back() {
-    let Some(world) = World::enter("connections_have_limits_and_places_come_back") else { return };
+    let world = World::enter();
     let [plain, few] = [(); 2].map(|()| ports::free());
     let properties = [
         format!("listeners=PLAINTEXT://127.0.0.1:{plain},FEW://127.0.0.1:{few}"),

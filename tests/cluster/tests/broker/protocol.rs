@@ -38,7 +38,7 @@ fn exchange(address: &str, bytes: &[u8]) -> Result<Vec<u8>> {
 
 #[test]
 fn what_is_not_served_closes_the_connection() {
-    let Some(world) = World::enter("what_is_not_served_closes_the_connection") else { return };
+    let world = World::enter();
     let broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     let answer = |bytes: &[u8]| exchange(&broker.address(), bytes).expect("an answer or an end");
     for (key, version) in [(999, 0), (3, 99), (0, 2), (-1, -1)] {

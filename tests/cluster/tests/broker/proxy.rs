@@ -72,7 +72,7 @@ fn ours(address: &str) {
 
 #[test]
 fn all_clients_work_through_a_proxy() {
-    let Some(world) = World::enter("all_clients_work_through_a_proxy") else { return };
+    let world = World::enter();
     let [plain, behind, proxy, balancer] = [(); 4].map(|()| ports::free());
     let through = forward(proxy, behind);
     let at_first = forward(balancer, plain);

@@ -172,7 +172,7 @@ fn connections(address: &str) -> Result<()> {
 
 #[test]
 fn quotas_hold_clients_back() {
-    let Some(world) = World::enter("quotas_hold_clients_back") else { return };
+    let world = World::enter();
     let kafka = Kafka::start(CURRENT).expect("a real Kafka");
     let mut ours = Broker::start(&world.folder().join("ours"), &[]).expect("our broker");
     for address in [kafka.address(), ours.address()] {

@@ -22,7 +22,7 @@ const QUICK_GROUPS: &str = "group.initial.rebalance.delay.ms=0";
 
 #[test]
 fn records_are_read_again_after_a_kill() {
-    let Some(world) = World::enter("records_are_read_again_after_a_kill") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[QUICK_GROUPS]).expect("a broker");
     client::create(&broker.address(), TOPIC, 3, &[]).expect("a topic");
     client::write(&broker.address(), TOPIC, 0..RECORDS).expect("written");
@@ -46,7 +46,7 @@ fn records_are_read_again_after_a_kill() {
 /// Above what is kept in memory of a log, each of them.
 #[test]
 fn long_logs_are_sent_out_of_their_files() {
-    let Some(world) = World::enter("long_logs_are_sent_out_of_their_files") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[QUICK_GROUPS]).expect("a broker");
     client::create(&broker.address(), TOPIC, 2, &["compression.type=uncompressed"]).expect("a topic");
     client::write_wide(&broker.address(), TOPIC, 0..RECORDS, 800).expect("written");
@@ -81,7 +81,7 @@ fn sent_out_of_files(broker: &Broker) -> f64 {
 
 #[test]
 fn a_topic_is_made_by_writing_to_it() {
-    let Some(world) = World::enter("a_topic_is_made_by_writing_to_it") else { return };
+    let world = World::enter();
     let broker = Broker::start(&world.folder().join("a"), &[QUICK_GROUPS, "num.partitions=2"]);
     let broker = broker.expect("a broker");
     client::write(&broker.address(), "made", 0..100).expect("written");
@@ -114,7 +114,7 @@ fn a_topic_is_made_by_writing_to_it() {
 
 #[test]
 fn a_folder_has_one_broker() {
-    let Some(world) = World::enter("a_folder_has_one_broker") else { return };
+    let world = World::enter();
     let broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     let second = std::process::Command::new(strait_cluster_tests::binary::path())
         .args(["broker", "--listen", "127.0.0.1:0", "--data"])

@@ -15,7 +15,7 @@ const RECORDS: u64 = 5_000;
 
 #[test]
 fn a_topic_is_copied_from_one_broker_to_another() {
-    let Some(world) = World::enter("a_topic_is_copied_from_one_broker_to_another") else { return };
+    let world = World::enter();
     let quick = ["group.initial.rebalance.delay.ms=0"];
     let east = Broker::start(&world.folder().join("east"), &quick).expect("the source");
     let west = Broker::start(&world.folder().join("west"), &quick).expect("the target");

@@ -35,7 +35,7 @@ fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 #[test]
 fn folders_of_kafka_are_refused_and_stay_as_they_are() {
-    let Some(world) = World::enter("folders_of_kafka_are_refused_and_stay_as_they_are") else { return };
+    let world = World::enter();
     let config = world.folder().join("server.properties");
     fs::write(&config, "node.id=1\n").expect("written");
     let identity = "version=1\nnode.id=1\ncluster.id=a\ndirectory.id=AAAAAAAAAAAAAAAAAAAAAQ\n";
@@ -64,7 +64,7 @@ fn folders_of_kafka_are_refused_and_stay_as_they_are() {
 
 #[test]
 fn a_file_that_can_not_be_kept_stops_the_start() {
-    let Some(world) = World::enter("a_file_that_can_not_be_kept_stops_the_start") else { return };
+    let world = World::enter();
     let config = world.folder().join("server.properties");
     for (properties, said) in [
         ("create.topic.policy.class.name=com.example.Strict", "line 1: create.topic.policy.class.name"),
@@ -81,7 +81,7 @@ fn a_file_that_can_not_be_kept_stops_the_start() {
 
 #[test]
 fn what_kafkas_tool_and_its_providers_prepared_is_there() {
-    let Some(world) = World::enter("what_kafkas_tool_and_its_providers_prepared_is_there") else { return };
+    let world = World::enter();
     let folder = world.folder().join("a");
     fs::create_dir_all(folder.join("data")).expect("made");
     let formatted = world::repository().join("broker/node/tests/golden/bootstrap.checkpoint");

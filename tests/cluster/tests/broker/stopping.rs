@@ -78,7 +78,7 @@ fn wait_for_requests(broker: &Broker) {
 
 #[test]
 fn waiting_requests_are_answered_when_the_broker_stops() {
-    let Some(world) = World::enter("waiting_requests_are_answered_when_the_broker_stops") else { return };
+    let world = World::enter();
     let properties = ["group.initial.rebalance.delay.ms=60000"];
     let mut broker = Broker::start(&world.folder().join("a"), &properties).expect("a broker");
     client::create(&broker.address(), "orders", 1, &[]).expect("a topic");
@@ -94,7 +94,7 @@ fn waiting_requests_are_answered_when_the_broker_stops() {
     wait_for_requests(&broker);
     let begun = Instant::now();
     broker.stop().expect("a good end");
-    assert!(begun.elapsed() < Duration::from_secs(5), "it took {:?}", begun.elapsed());
+    assert!(begun.elapsed() < wait::enforced(Duration::from_secs(5)), "it took {:?}", begun.elapsed());
     let fetched = answer::<FetchRequest>(&mut reader, FETCH);
     assert_eq!(fetched.responses[0].partitions[0].error_code, ErrorCode::NONE.0);
     // What was sent behind it is answered too.

@@ -53,7 +53,7 @@ fn send(writer: &mut Writer, name: &str, value: &str) {
 
 #[test]
 fn only_committed_records_are_read() {
-    let Some(world) = World::enter("only_committed_records_are_read") else { return };
+    let world = World::enter();
     let mut broker =
         Broker::start(&world.folder().join("a"), &["group.initial.rebalance.delay.ms=0"]).expect("a broker");
     let address = broker.address();
@@ -93,7 +93,7 @@ fn only_committed_records_are_read() {
 
 #[test]
 fn kafkas_own_producer_writes_transactions() {
-    let Some(world) = World::enter("kafkas_own_producer_writes_transactions") else { return };
+    let world = World::enter();
     let broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     client::create(&broker.address(), "t", 1, &[]).expect("a topic");
     let class = "org.apache.kafka.tools.ProducerPerformance";

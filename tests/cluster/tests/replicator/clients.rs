@@ -1,5 +1,5 @@
 //! Applications of users that move from one cluster to another. docs/clients.md has what this shows. `STRAIT_CLIENTS=1` tries all
-//! set-ups with all clients, which takes some minutes; `STRAIT_DNS=1` a host name that is changed, which needs `unshare`.
+//! set-ups with all clients, which takes some minutes.
 
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -76,7 +76,6 @@ fn deny_writes(kafka: &Kafka) {
 /// They keep what was refused, lose nothing when a cluster dies, and go where they are told.
 #[test]
 fn applications_find_the_other_cluster() {
-    let Some(_world) = World::enter("applications_find_the_other_cluster") else { return };
     let (east, west) = (secured(), secured());
     let [at_east, at_west] = [&east, &west].map(|kafka| kafka.cluster_id().expect("an id"));
     let start = |(kind, name), role: &str| {
@@ -168,7 +167,7 @@ fn renew(applications: &mut [(Kind, String, Application)]) {
 /// Java's client follows `strait bootstrap`, or a list of both clusters: when a cluster dies, and when our broker sends it away.
 #[test]
 fn clients_follow_the_active_cluster() {
-    let Some(world) = World::enter("clients_follow_the_active_cluster") else { return };
+    let world = World::enter();
     let [east, west] = [(); 2].map(|()| Kafka::start(OURS).expect("a broker"));
     for (kafka, name) in [&east, &west].into_iter().flat_map(|kafka| TOPICS.map(|name| (kafka, name))) {
         topic::create(kafka, name, PARTITIONS, &[]).expect("a topic");
@@ -239,7 +238,11 @@ fn run_with_own_hosts(test: &str) {
     let hosts = tempfile::NamedTempFile::new().expect("a file");
     let mut command = Command::new("unshare");
     command.args(["--map-root-user", "--mount", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#]);
-    command.arg(hosts.path()).arg(env::current_exe().expect("this program")).args([test, "--nocapture"]);
+    command.arg(hosts.path()).arg(env::current_exe().expect("this program")).args([
+        test,
+        "--ignored",
+        "--nocapture",
+    ]);
     command.env(HOSTS_FILE, hosts.path()).env("JAVA_ARGS", "-Dsun.net.inetaddr.ttl=1");
     assert!(command.status().expect("unshare").success());
 }
@@ -263,9 +266,9 @@ fn follow_host(applications: &mut [(Kind, Application)], address: &str, kafka: &
 
 /// One host name is the bootstrap address, and gets the address of the other cluster.
 #[test]
+#[ignore = "needs a mount namespace and Go; `tests/run long` runs it"]
 fn clients_follow_a_host_name() {
-    const TEST: &str = "clients_follow_a_host_name";
-    let Some(_world) = World::enter(TEST).filter(|_| settings::number("STRAIT_DNS", 0) == 1) else { return };
+    const TEST: &str = "clients::clients_follow_a_host_name";
     let Some(hosts) = env::var_os(HOSTS_FILE) else { return run_with_own_hosts(TEST) };
     let (hosts, port, addresses) = (Path::new(&hosts), ports::free(), ["127.0.0.2", "127.0.0.3"]);
     point_host(hosts, addresses[0]);

@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use strait_cluster_tests::copied::Pair;
-use strait_cluster_tests::kafka::{self, Kafka};
+use strait_cluster_tests::kafka;
 use strait_cluster_tests::produce::{self, Load};
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{settings, topic};
@@ -15,11 +16,11 @@ const CODECS: [&str; 3] = ["none", "lz4", "zstd"];
 
 #[test]
 fn every_record_is_copied_as_it_was() {
-    let Some(world) = World::enter("every_record_is_copied_as_it_was") else { return };
+    let world = World::enter();
     let records = settings::number("STRAIT_COPY_RECORDS", 50_000);
     let limit = Duration::from_secs(60 + records / 5_000);
-    let east = Kafka::start(kafka::source()).expect("the source");
-    let west = Kafka::start(kafka::target()).expect("the target");
+    let east = SharedKafka::take(kafka::source()).expect("the source");
+    let west = SharedKafka::take(kafka::target()).expect("the target");
     for codec in CODECS {
         let name = format!("orders-{codec}");
         topic::create(&east, &name, PARTITIONS, &[]).expect("a topic");

@@ -23,8 +23,7 @@ const REPEATED: &str = "repeated=";
 
 #[test]
 fn each_mode_keeps_its_promise_through_kills() {
-    let test = "each_mode_keeps_its_promise_through_kills";
-    let Some(bridge) = Bridge::enter_with(test, &[], &["log.cleaner.enable=false"]) else { return };
+    let bridge = Bridge::enter_with(&[], &["log.cleaner.enable=false"]);
     let mut random = Random::announced("delivery");
     let mut cases = Cases::begin();
     cases.run("transactions", || transactions(&bridge, &mut random));

@@ -116,7 +116,7 @@ fn operate(strait: &mut Strait, verb: &str, left: &mut Vec<String>) {
 
 #[test]
 fn operations_survive_their_daemon() {
-    let Some(world) = World::enter("operations_survive_their_daemon") else { return };
+    let world = World::enter();
     let (east, west) = [kafka::source(), kafka::target()]
         .map(|release| Kafka::start_for_application(release).expect("a cluster"))
         .into();

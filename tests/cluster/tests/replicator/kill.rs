@@ -26,7 +26,7 @@ const LIMIT: Duration = Duration::from_secs(180);
 
 #[test]
 fn strait_and_brokers_are_killed() {
-    let Some(mut copy) = Copy::begin("strait_and_brokers_are_killed") else { return };
+    let mut copy = Copy::begin();
     let kills = settings::number("STRAIT_KILLS", 6);
     kill_strait(&mut copy, kills);
     copy.wait_growth();
@@ -84,7 +84,7 @@ fn kill_brokers(copy: &mut Copy, kills: u64) {
 
 #[test]
 fn the_target_is_away() {
-    let Some(world) = World::enter("the_target_is_away") else { return };
+    let world = World::enter();
     let east = Kafka::start(kafka::source()).expect("the source");
     let west = Kafka::start(kafka::target()).expect("the target");
     for (name, partitions) in [("orders", PARTITIONS), ("live", 1)] {
@@ -164,8 +164,8 @@ struct Copy {
 }
 
 impl Copy {
-    fn begin(test: &str) -> Option<Self> {
-        let world = World::enter(test)?;
+    fn begin() -> Self {
+        let world = World::enter();
         let random = Random::announced("kill");
         let east = Kafka::start(kafka::source()).expect("the source");
         let west = Kafka::start(kafka::target()).expect("the target");
@@ -175,7 +175,7 @@ impl Copy {
         let strait = Strait::start(world.folder(), &plan).expect("strait");
         let mut copy = Self { strait, stream, random, east, west, world };
         copy.wait_growth();
-        Some(copy)
+        copy
     }
 
     /// Waits until more records are at the target than are there at the call.

@@ -19,7 +19,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 
 #[test]
 fn reading_and_describing_is_enough() {
-    let Some(world) = World::enter("reading_and_describing_is_enough") else { return };
+    let world = World::enter();
     let east = Kafka::start_secured(CURRENT).expect("the source");
     let west = Kafka::start(CURRENT).expect("the target");
     for name in ["granted", "hidden"] {
@@ -60,7 +60,7 @@ const TARGET_RULES: &[(Resource<'_>, &[&str])] = &[
 
 #[test]
 fn the_target_needs_the_rules_of_the_guide() {
-    let Some(world) = World::enter("the_target_needs_the_rules_of_the_guide") else { return };
+    let world = World::enter();
     let east = Kafka::start(CURRENT).expect("the source");
     let west = Kafka::start_secured(CURRENT).expect("the target");
     topic::create(&east, "fresh", 2, &["retention.ms=7654321"]).expect("a topic");

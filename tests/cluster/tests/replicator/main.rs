@@ -11,6 +11,7 @@ mod failover;
 mod failover_killed;
 mod kill;
 mod least_privilege;
+mod main_job;
 mod memory;
 mod mirror_maker;
 mod offsets;

@@ -22,10 +22,11 @@ const LARGE: usize = 20 << 20;
 const LARGE_MESSAGES: &str = "message.max.bytes=22020096";
 
 #[test]
+#[ignore = "bounds memory; `tests/run long` runs it"]
 fn memory_is_bounded() {
     // Kafka preallocates two indexes for each partition, of 10 MiB each by default.
     let properties = [LARGE_MESSAGES, "log.index.size.max.bytes=4096"];
-    let Some(bridge) = Bridge::enter_with("memory_is_bounded", &properties, &properties) else { return };
+    let bridge = Bridge::enter_with(&properties, &properties);
     let mut cases = Cases::begin();
     cases.run("partitions with records", || partitions_with_records(&bridge));
     cases.run("a record of 20 MiB", || large_record(&bridge));

@@ -29,7 +29,7 @@ fn old_data_is_copied_once() {
     // What a cleaner removes at the target can't be seen as doubled any more.
     let west = ["producer.id.expiration.check.interval.ms=500", "log.cleaner.enable=false"];
     let east = ["log.cleaner.backoff.ms=100"];
-    let Some(bridge) = Bridge::enter_with("old_data_is_copied_once", &east, &west) else { return };
+    let bridge = Bridge::enter_with(&east, &west);
     let mut random = Random::announced("old_data");
     let mut cases = Cases::begin();
     cases.run("2 days, 30 days and both ages", || old_topics(&bridge, &mut random));

@@ -4,13 +4,11 @@ use strait_cluster_tests::digest::Contents;
 use strait_cluster_tests::kafka::{Kafka, ZOOKEEPER_2_8};
 use strait_cluster_tests::produce::{self, Load};
 use strait_cluster_tests::topic;
-use strait_cluster_tests::world::World;
 
 const RECORDS: u64 = 6_000;
 
 #[test]
 fn kafka_2_8_with_zookeeper() {
-    let Some(_world) = World::enter("kafka_2_8_with_zookeeper") else { return };
     let kafka = Kafka::start(ZOOKEEPER_2_8).expect("a broker");
     for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
         topic::create(&kafka, codec, 3, &[]).expect("a topic");

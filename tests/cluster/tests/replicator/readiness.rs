@@ -43,8 +43,8 @@ struct Clusters {
 }
 
 impl Clusters {
-    fn start(test: &str) -> Option<Self> {
-        let world = World::enter(test)?;
+    fn start() -> Self {
+        let world = World::enter();
         let all = ["allow.everyone.if.no.acl.found=true"];
         let (east, west, skewed) = thread::scope(|scope| {
             let east = scope.spawn(|| Kafka::start_secured_with(kafka::source(), &all));
@@ -66,7 +66,7 @@ impl Clusters {
         // The reverse flow ran before.
         topic::create(&clusters.east, "__strait_state", 1, &["cleanup.policy=compact"]).expect("a topic");
         groups::commit(&clusters.east, "billing", &[("orders", 0, 50)]).expect("committed");
-        Some(clusters)
+        clusters
     }
 
     fn plan(&self, password_file: &Path) -> Plan {
@@ -178,7 +178,7 @@ fn exit_code(strait: &Strait, arguments: &[&str]) -> Option<i32> {
 
 #[test]
 fn each_check_finds_its_fault() {
-    let Some(clusters) = Clusters::start("each_check_finds_its_fault") else { return };
+    let clusters = Clusters::start();
     let password_file = clusters.world.folder().join("password");
     let mut strait = Strait::start(clusters.world.folder(), &clusters.plan(&password_file)).expect("strait");
     wait_well(&mut strait);

@@ -28,12 +28,12 @@ struct Clusters {
 }
 
 impl Clusters {
-    fn start(test: &str) -> Option<Self> {
-        let world = World::enter(test)?;
+    fn start() -> Self {
+        let world = World::enter();
         let files = Files::make(world.folder()).expect("certificates");
         let east = Secured::start(CURRENT, &files).expect("the source");
         let west = Secured::start(CURRENT, &files).expect("the target");
-        Some(Self { east, west, files, world })
+        Self { east, west, files, world }
     }
 
     fn topic(&self, name: &str) {
@@ -140,7 +140,7 @@ fn wait_refused(strait: &mut Strait, said: &[&str]) {
 /// One test for both, since such clusters take longer to start than to copy.
 #[test]
 fn secured_clusters_are_copied_by_who_may() {
-    let Some(clusters) = Clusters::start("secured_clusters_are_copied_by_who_may") else { return };
+    let clusters = Clusters::start();
     topics_are_copied(&clusters);
     what_is_wrong_is_said_and_put_right_by_a_new_file(&clusters);
 }

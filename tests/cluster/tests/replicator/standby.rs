@@ -21,7 +21,7 @@ const RECORDS: u64 = 100_000;
 #[test]
 fn a_second_instance_takes_over() {
     let west = ["producer.id.expiration.check.interval.ms=500"];
-    let Some(bridge) = Bridge::enter_with("a_second_instance_takes_over", &[], &west) else { return };
+    let bridge = Bridge::enter_with(&[], &west);
     let mut cases = Cases::begin();
     cases.run("new data", || takes_over(&bridge, "new", HOUR));
     cases.run("data 30 days old", || takes_over(&bridge, "old", 30 * 24 * HOUR));
@@ -40,15 +40,16 @@ fn takes_over(bridge: &Bridge, name: &str, age: Duration) {
     };
     let mut source = Source::open_aged(load, age).expect("a producer");
     source.send(RECORDS).expect("sent");
-    // The first is stopped while it copies, with requests on their way.
+    // The first is stopped while it copies, with requests on their way. Its low rate limit keeps it from finishing before that.
     let limits = "partition_fetch_bytes = 65536".to_owned();
-    let plan = Plan { limits, ..bridge.plan(name) }.with("rate_limit_bytes = 2000000");
-    let instance = |instance: &str| {
-        bridge.start(&format!("{name}-{instance}"), &Plan { instance: instance.to_owned(), ..plan.clone() })
+    let plan = Plan { limits, ..bridge.plan(name) };
+    let instance = |instance: &str, rate: u32| {
+        let plan = Plan { instance: instance.to_owned(), ..plan.clone() };
+        bridge.start(&format!("{name}-{instance}"), &plan.with(&format!("rate_limit_bytes = {rate}")))
     };
-    let mut first = instance("first");
+    let mut first = instance("first", 100_000);
     wait_beyond(bridge, &mut first, name, 0);
-    let mut second = instance("second");
+    let mut second = instance("second", 2_000_000);
     wait_standby(&mut second, "first");
     let stopped_at = Instant::now();
     first.suspend().expect("stopped");

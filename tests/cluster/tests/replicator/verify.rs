@@ -25,7 +25,7 @@ const LONG: Duration = Duration::from_secs(3_600);
 
 #[test]
 fn both_sides_are_compared_while_records_are_copied() {
-    let Some(bridge) = Bridge::enter("both_sides_are_compared_while_records_are_copied", &[]) else { return };
+    let bridge = Bridge::shared();
     let records = settings::number("STRAIT_VERIFY_RECORDS", 40_000);
     let mut cases = Cases::begin();
     cases.run("changed by hand", || changed_by_hand(&bridge, records));

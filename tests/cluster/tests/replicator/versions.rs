@@ -16,7 +16,7 @@ const RECORDS: u64 = 20_000;
 
 #[test]
 fn every_release_copies_to_every_release() {
-    let Some(world) = World::enter("every_release_copies_to_every_release") else { return };
+    let world = World::enter();
     // One after the other: brokers that start together starve each other of CPU.
     let clusters = |side: &str| -> Vec<(String, Kafka)> {
         let start = |release: Release| (name(side, release), Kafka::start(release).expect("a broker"));

@@ -4,6 +4,7 @@ use std::thread;
 use std::time::Duration;
 
 use bytes::Bytes;
+use strait_cluster_tests::wait;
 use strait_cluster_tests::world::World;
 use strait_wire::batch::{BatchBuilder, Compression, Stamp};
 use strait_wire::error_code::ErrorCode;
@@ -47,7 +48,7 @@ fn light(address: &str, bombs: &[ProduceRequest]) {
 
 #[test]
 fn bombs_are_refused_in_bounded_memory() {
-    let Some(world) = World::enter("bombs_are_refused_in_bounded_memory") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     let address = broker.address();
     client::create(&address, SMALL_TOPIC.0, 1, &["max.message.bytes=100000"]).expect("a topic");
@@ -65,6 +66,6 @@ fn bombs_are_refused_in_bounded_memory() {
     let served = neighbour.stop().expect("a neighbour that is served");
     let peak_mib = health::end(&mut broker).expect("a broker that is well");
     println!("{} bombs, {served}, {peak_mib:.0} MiB", CLIENTS * EACH * bombs.len());
-    assert!(served.longest < SLOWEST, "{served}");
+    assert!(served.longest < wait::enforced(SLOWEST), "{served}");
     assert!(peak_mib < MOST_MIB, "{peak_mib} MiB");
 }

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use strait_cluster_tests::settings;
+use strait_cluster_tests::wait;
 use strait_cluster_tests::world::World;
 
 use super::frames::{self, TOPICS};
@@ -63,7 +64,7 @@ fn send_all(address: &str, frames: &[Vec<u8>], plan: &[(usize, Way)], seed: u64)
 
 #[test]
 fn wrong_frames_harm_no_other_client() {
-    let Some(world) = World::enter("wrong_frames_harm_no_other_client") else { return };
+    let world = World::enter();
     // All clients may do everything, so that no ACL keeps requests from their handlers.
     let properties = [
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -95,7 +96,7 @@ fn wrong_frames_harm_no_other_client() {
     println!("{} kinds of frames, {outcome:?} in {took:?}, {served}, {peak_mib:.0} MiB", frames.len());
     assert!(outcome.sent >= count as u64, "{outcome:?}");
     assert!(outcome.answered * 20 > outcome.sent && outcome.refused * 20 > outcome.sent, "{outcome:?}");
-    assert!(served.longest < SLOWEST, "{served}");
+    assert!(served.longest < wait::enforced(SLOWEST), "{served}");
     assert!(peak_mib < MOST_MIB, "{peak_mib} MiB");
     // What is on disk is read again.
     broker.restart().expect("it starts again");

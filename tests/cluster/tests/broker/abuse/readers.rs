@@ -38,8 +38,9 @@ fn fetch() -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "bounds memory; `tests/run long` runs it"]
 fn clients_that_do_not_read_hold_little_memory() {
-    let Some(world) = World::enter("clients_that_do_not_read_hold_little_memory") else { return };
+    let world = World::enter();
     let properties = ["connections.max.idle.ms=4000"];
     let mut broker = Broker::start(&world.folder().join("a"), &properties).expect("a broker");
     let address = broker.address();
@@ -79,6 +80,6 @@ fn clients_that_do_not_read_hold_little_memory() {
     let peak_mib = health::end(&mut broker).expect("a broker that is well");
     println!("{READERS} readers that do not read: {whole} got all, {served}, {peak_mib:.0} MiB");
     assert_eq!(whole, 0);
-    assert!(served.longest < SLOWEST, "{served}");
+    assert!(served.longest < wait::enforced(SLOWEST), "{served}");
     assert!(peak_mib < MOST_MIB, "{peak_mib} MiB");
 }

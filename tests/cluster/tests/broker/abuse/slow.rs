@@ -7,6 +7,7 @@ use std::time::Duration;
 use rdkafka::producer::BaseRecord;
 use strait_cluster_tests::settings;
 use strait_cluster_tests::usage::Usage;
+use strait_cluster_tests::wait;
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
 
@@ -39,8 +40,9 @@ fn is_answered(stream: &mut TcpStream) -> bool {
 }
 
 #[test]
+#[ignore = "bounds memory; `tests/run long` runs it"]
 fn idle_connections_cost_little() {
-    let Some(world) = World::enter("idle_connections_cost_little") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     let address = broker.address();
     let neighbour = Neighbour::start(&address).expect("a neighbour");
@@ -65,12 +67,12 @@ fn idle_connections_cost_little() {
     let peak_mib = health::end(&mut broker).expect("a broker that is well");
     println!("{count} idle connections: {before:.1} MiB before, {peak_mib:.1} MiB with them, {served}");
     assert!(peak_mib < before + 16.0 + EACH_MIB * count as f64, "{before} MiB, then {peak_mib} MiB");
-    assert!(served.longest < SLOWEST, "{served}");
+    assert!(served.longest < wait::enforced(SLOWEST), "{served}");
 }
 
 #[test]
 fn slow_senders_wait_for_themselves_only() {
-    let Some(world) = World::enter("slow_senders_wait_for_themselves_only") else { return };
+    let world = World::enter();
     // Memory for two of the longest requests.
     let properties = [
         "connections.max.idle.ms=2000",
@@ -108,6 +110,6 @@ fn slow_senders_wait_for_themselves_only() {
     let served = neighbour.stop().expect("a neighbour that is served");
     let peak_mib = health::end(&mut broker).expect("a broker that is well");
     println!("slow senders: {served}, {peak_mib:.1} MiB");
-    assert!(served.longest < SLOWEST, "{served}");
+    assert!(served.longest < wait::enforced(SLOWEST), "{served}");
     assert!(peak_mib < 100.0, "{peak_mib} MiB");
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use strait_cluster_tests::settings;
+use strait_cluster_tests::wait;
 use strait_cluster_tests::world::World;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
@@ -73,7 +74,7 @@ async fn all_places(broker: SocketAddr) -> Result<Vec<TcpStream>> {
 
 #[test]
 fn a_storm_of_connections_takes_its_own_places_only() {
-    let Some(world) = World::enter("a_storm_of_connections_takes_its_own_places_only") else { return };
+    let world = World::enter();
     let most = format!("max.connections.per.ip={PER_ADDRESS}");
     let properties = [most.as_str(), "max.connections.per.ip.overrides=127.0.0.1:1000"];
     let mut broker = Broker::start(&world.folder().join("a"), &properties).expect("a broker");
@@ -96,6 +97,6 @@ fn a_storm_of_connections_takes_its_own_places_only() {
     let served = neighbour.stop().expect("a neighbour that is served");
     let peak_mib = health::end(&mut broker).expect("a broker that is well");
     println!("{closed} connections too many in {took:?}: {served}, {peak_mib:.1} MiB");
-    assert!(served.longest < SLOWEST, "{served}");
+    assert!(served.longest < wait::enforced(SLOWEST), "{served}");
     assert!(peak_mib < 100.0, "{peak_mib} MiB");
 }

@@ -33,17 +33,17 @@ pub(super) struct Both {
 
 impl Both {
     /// Starts both with topics `one` and `two`; `more` are properties of both.
-    pub(super) fn start(test: &str, more: &[&str]) -> Option<Self> {
-        let world = World::enter(test)?;
+    pub(super) fn start(more: &[&str]) -> Self {
+        let world = World::enter();
         let kafka = Kafka::start_secured_with(CURRENT, more).expect("a real Kafka");
         let folder = world.folder().join("ours");
         let (ours, named_port) = in_its_place(&kafka, &folder).expect("our broker");
-        let (login, _) = kafka.address().rsplit_once('@').map(|(a, b)| (a.to_owned(), b.to_owned()))?;
+        let login = kafka.address().rsplit_once('@').expect("an address with a login").0.to_owned();
         let named = [kafka.address(), format!("{login}@127.0.0.1:{named_port}")];
         let open = [kafka.open_address(), ours.address()];
         let both = Self { _kafka: kafka, ours, named, open, _world: world };
         both.each_named(prepare).expect("topics and coordinators");
-        Some(both)
+        both
     }
 
     /// Does the same with both, by name.

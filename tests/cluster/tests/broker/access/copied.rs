@@ -63,7 +63,7 @@ fn wait_passes(strait: &mut Strait, passes: u32) {
 
 #[test]
 fn rules_follow_their_topics() {
-    let Some(world) = World::enter("rules_follow_their_topics") else { return };
+    let world = World::enter();
     let [east, west] = ["east", "west"]
         .map(|name| Broker::start(&world.folder().join(name), &PROPERTIES).expect("a broker"));
     for topic in ["orders", "orders-eu", "other"] {

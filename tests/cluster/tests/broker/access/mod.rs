@@ -111,7 +111,7 @@ fn compare(both: &Both, cases: Vec<Vec<AclCreation>>) {
 /// One test for many rules, since a real Kafka takes longer to start than to ask.
 #[test]
 fn rules_allow_and_deny_as_with_kafka() {
-    let Some(mut both) = Both::start("rules_allow_and_deny_as_with_kafka", &[]) else { return };
+    let mut both = Both::start(&[]);
     compare(&both, mixed());
     compare(&both, allowed_one_by_one());
     compare(&both, denied_one_by_one());
@@ -126,7 +126,7 @@ fn rules_allow_and_deny_as_with_kafka() {
 #[test]
 fn everybody_may_do_what_no_rule_is_about() {
     let open = ["allow.everyone.if.no.acl.found=true"];
-    let Some(both) = Both::start("everybody_may_do_what_no_rule_is_about", &open) else { return };
+    let both = Both::start(&open);
     let cases =
         [vec![], vec![rule(TOPIC, (LITERAL, "one"), 8, ALLOW)], vec![rule(GROUP, (LITERAL, "*"), 3, DENY)]];
     compare(&both, cases.into());

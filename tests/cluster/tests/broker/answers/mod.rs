@@ -53,7 +53,7 @@ fn ask_ours(properties: &[&str], scenario: Scenario) -> Result<Answers> {
 }
 
 fn record(name: &str, release: Release, properties: &[&str], scenario: Scenario) -> Result<()> {
-    let world = World::enter(name).expect("STRAIT_RECORD needs Java and Maven");
+    let world = World::enter();
     let answers = scenario(&mut Peer::kafka(release, properties)?)?;
     drop(world);
     golden::write(name, release, &answers)

@@ -99,7 +99,7 @@ fn begin(world: &World) -> Broker {
 
 #[test]
 fn a_flipped_bit_is_reported_and_costs_one_batch() {
-    let Some(world) = World::enter("a_flipped_bit_is_reported_and_costs_one_batch") else { return };
+    let world = World::enter();
     let mut broker = begin(&world);
     broker.stop().expect("a good end");
     let path = segment(&broker, "t-0");
@@ -126,7 +126,7 @@ fn a_flipped_bit_is_reported_and_costs_one_batch() {
 
 #[test]
 fn damage_after_a_sudden_end_costs_one_batch() {
-    let Some(world) = World::enter("damage_after_a_sudden_end_costs_one_batch") else { return };
+    let world = World::enter();
     let mut broker = begin(&world);
     broker.kill().expect("killed");
     let path = segment(&broker, "t-0");
@@ -153,7 +153,7 @@ fn damage_after_a_sudden_end_costs_one_batch() {
 
 #[test]
 fn a_start_that_comes_to_no_end_leaves_a_clean_folder() {
-    let Some(world) = World::enter("a_start_that_comes_to_no_end_leaves_a_clean_folder") else { return };
+    let world = World::enter();
     let mut broker = begin(&world);
     broker.stop().expect("a good end");
     let mark = broker.data().join(".kafka_cleanshutdown");
@@ -181,9 +181,7 @@ fn a_start_that_comes_to_no_end_leaves_a_clean_folder() {
 
 #[test]
 fn a_cut_segment_is_reported_and_its_offsets_are_not_used_again() {
-    let Some(world) = World::enter("a_cut_segment_is_reported_and_its_offsets_are_not_used_again") else {
-        return;
-    };
+    let world = World::enter();
     let mut broker = begin(&world);
     broker.stop().expect("a good end");
     let path = segment(&broker, "t-0");
@@ -204,7 +202,7 @@ fn a_cut_segment_is_reported_and_its_offsets_are_not_used_again() {
 
 #[test]
 fn a_partition_that_cant_be_opened_is_offline_alone() {
-    let Some(world) = World::enter("a_partition_that_cant_be_opened_is_offline_alone") else { return };
+    let world = World::enter();
     let mut broker = begin(&world);
     broker.stop().expect("a good end");
     let (path, kept) = (segment(&broker, "t-0"), world.folder().join("kept"));
@@ -228,7 +226,7 @@ fn a_partition_that_cant_be_opened_is_offline_alone() {
 
 #[test]
 fn a_damaged_metadata_log_is_not_taken_for_an_empty_one() {
-    let Some(world) = World::enter("a_damaged_metadata_log_is_not_taken_for_an_empty_one") else { return };
+    let world = World::enter();
     let mut broker = begin(&world);
     client::create(&broker.address(), "later", 1, &[]).expect("a topic");
     broker.kill().expect("killed");
@@ -269,7 +267,7 @@ fn committed(broker: &Broker, group: &str) -> Result<Option<Offset>, KafkaError>
 
 #[test]
 fn damaged_groups_are_reported_and_the_others_are_served() {
-    let Some(world) = World::enter("damaged_groups_are_reported_and_the_others_are_served") else { return };
+    let world = World::enter();
     let mut broker = begin(&world);
     commit(&broker, "first").expect("committed");
     let written = |index: &i32| {

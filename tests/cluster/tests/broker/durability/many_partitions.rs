@@ -50,8 +50,9 @@ fn timed<T>(what: &str, work: impl FnOnce() -> Result<T>) -> Duration {
 }
 
 #[test]
+#[ignore = "bounds memory; `tests/run long` runs it"]
 fn many_partitions_cost_little() {
-    let Some(world) = World::enter("many_partitions_cost_little") else { return };
+    let world = World::enter();
     let partitions =
         i32::try_from(settings::number("STRAIT_PARTITIONS", 300)).expect("a number of partitions");
     let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");

@@ -63,7 +63,7 @@ fn delete_topic(broker: &Broker, name: &str) {
 
 #[test]
 fn deleted_records_stay_deleted() {
-    let Some(world) = World::enter("deleted_records_stay_deleted") else { return };
+    let world = World::enter();
     let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
     client::create(&broker.address(), "t", 1, &[]).expect("a topic");
     write(&broker, "t", &["0", "1", "2", "3", "4"]);
@@ -86,7 +86,7 @@ fn deleted_records_stay_deleted() {
 
 #[test]
 fn old_records_go_by_size_and_by_time() {
-    let Some(world) = World::enter("old_records_go_by_size_and_by_time") else { return };
+    let world = World::enter();
     let properties = ["log.retention.check.interval.ms=100", "log.flush.offset.checkpoint.interval.ms=100"];
     let mut broker = Broker::start(&world.folder().join("a"), &properties).expect("a broker");
     let address = broker.address();
@@ -142,7 +142,7 @@ fn supersede(address: &str, stop: &std::sync::atomic::AtomicBool) -> Result<u64>
 
 #[test]
 fn compaction_keeps_the_newest_of_each_key_through_kills() {
-    let Some(world) = World::enter("compaction_keeps_the_newest_of_each_key_through_kills") else { return };
+    let world = World::enter();
     let mut random = Random::announced("broker");
     let properties = ["log.cleaner.backoff.ms=1", "log.flush.offset.checkpoint.interval.ms=200"];
     let mut broker = Broker::start(&world.folder().join("a"), &properties).expect("a broker");

@@ -3,10 +3,10 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
+use strait_cluster_tests::admin;
 use strait_cluster_tests::kafka::{Kafka, OURS};
 use strait_cluster_tests::mixed::{FIRST_CONTROLLER_ID, Layout, MixedCluster, start_all};
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{admin, settings};
 
 use crate::joined::command::Commands;
 use crate::joined::load::{member, numbers, transactional_copy};
@@ -16,9 +16,9 @@ const PARTITIONS: i32 = 6;
 const TOPICS: [&str; 2] = ["orders", "copy"];
 
 #[test]
+#[ignore = "takes several minutes; `tests/run long` runs it"]
 fn a_single_node_grows_into_a_cluster() -> Result<()> {
-    let is_wanted = settings::number("STRAIT_JOINED_ROUNDS", 0) > 0;
-    let Some(world) = World::enter("joined").filter(|_| is_wanted) else { return Ok(()) };
+    let world = World::enter();
     let mut single = Kafka::start_with(OURS, &["node.id=3"])?;
     let (address, commands) = (single.address(), Commands { folder: world.folder().to_owned() });
     TOPICS

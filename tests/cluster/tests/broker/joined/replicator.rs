@@ -18,9 +18,10 @@ const INTERVAL: Duration = Duration::from_secs(10);
 const TOPICS: [&str; 2] = ["plain", "transactions"];
 
 #[test]
+#[ignore = "takes five minutes; `tests/run long` runs it"]
 fn each_record_is_copied_once_while_leaders_move() -> Result<()> {
-    let moves = settings::number("STRAIT_JOINED_MOVES", 0);
-    let Some(world) = World::enter("joined").filter(|_| moves > 0) else { return Ok(()) };
+    let moves = settings::number("STRAIT_JOINED_MOVES", 30);
+    let world = World::enter();
     let (east, west, mut random) = (three_brokers()?, three_brokers()?, Random::announced("joined"));
     TOPICS.iter().try_for_each(|topic| partitions::create(&east, topic, PARTITIONS, &[1, 2, STRAIT]))?;
     let mut producer = numbers::start(&east.addresses(), TOPICS[0], PARTITIONS);

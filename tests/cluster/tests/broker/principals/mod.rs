@@ -244,7 +244,7 @@ fn both_ways(strait: &mut Strait, east: &Side, west: &Side, broker: &Broker) {
 
 #[test]
 fn quotas_and_users_follow() {
-    let Some(world) = World::enter("quotas_and_users_follow") else { return };
+    let world = World::enter();
     let (kafka, east) = sides::kafka().expect("a real Kafka");
     let (broker, west) = sides::ours(&world.folder().join("west")).expect("our broker");
     for (side, quotas) in [(&east, &AT_SOURCE[..]), (&west, &AT_TARGET)] {

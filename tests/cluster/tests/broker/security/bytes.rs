@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use strait_cluster_tests::secured::{Files, Listener, PLAIN_PASSWORD, SESSION_MILLIS};
+use strait_cluster_tests::wait;
 
 use super::pair::Pair;
 
@@ -36,7 +37,7 @@ struct Conversation(TcpStream);
 impl Conversation {
     fn open(address: &str) -> Result<Self> {
         let stream = TcpStream::connect(address)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(wait::enforced(PATIENCE)))?;
         Ok(Self(stream))
     }
 
@@ -222,7 +223,7 @@ pub(super) fn end_a_session_with_the_next_request(pair: &Pair) {
         assert_eq!(u64::try_from(lifetime), Ok(SESSION_MILLIS), "{address}");
         let began = Instant::now();
         while say(metadata()) != Answer::Closed {
-            assert!(began.elapsed() < PATIENCE, "{address}: the session does not end");
+            assert!(began.elapsed() < wait::enforced(PATIENCE), "{address}: the session does not end");
         }
         assert!(began.elapsed() >= Duration::from_millis(SESSION_MILLIS - 100), "{address}: it ended early");
     }

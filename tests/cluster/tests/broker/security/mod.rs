@@ -15,7 +15,7 @@ use pair::Pair;
 /// One test for all, since such a pair takes longer to start than to ask.
 #[test]
 fn credentials_are_taken_and_refused_as_by_kafka() {
-    let Some(pair) = Pair::start("credentials_are_taken_and_refused_as_by_kafka") else { return };
+    let pair = Pair::start();
     bytes::are_answered_as_by_kafka(&pair);
     bytes::end_a_session_with_the_next_request(&pair);
     clients::are_let_in_and_refused_as_by_kafka(&pair);

@@ -26,12 +26,12 @@ pub(super) struct Pair {
 }
 
 impl Pair {
-    pub(super) fn start(test: &str) -> Option<Self> {
-        let world = World::enter(test)?;
+    pub(super) fn start() -> Self {
+        let world = World::enter();
         let files = Files::make(world.folder()).expect("certificates");
         let kafka = Secured::start(CURRENT, &files).expect("a real Kafka");
         let (ours, ports) = in_its_place(&kafka, &world.folder().join("ours")).expect("our broker");
-        Some(Self { kafka, ours, files, ports, world })
+        Self { kafka, ours, files, ports, world }
     }
 
     pub(super) fn folder(&self) -> &Path {

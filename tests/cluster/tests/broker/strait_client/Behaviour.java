@@ -1,7 +1,7 @@
 // Writes what settings of Kafka's own clients do, for the test beside this file. On a new Apache Kafka 4.3.1, which is killed at the end,
 // and which advertises RELAY, a free port, for a listener that it has at BEHIND:
-//   java -Dlog4j2.level=OFF -cp "$STRAIT_KAFKA_LIBS/libs-4.3.1/*" tests/cluster/tests/client/Behaviour.java ADDRESS PROCESS RELAY BEHIND \
-//     > tests/cluster/tests/client/behaviour-4.3.1.tsv
+//   java -Dlog4j2.level=OFF -cp "$STRAIT_KAFKA_LIBS/libs-4.3.1/*" tests/cluster/tests/broker/strait_client/Behaviour.java ADDRESS PROCESS RELAY BEHIND \
+//     > tests/cluster/tests/broker/strait_client/behaviour-4.3.1.tsv
 // Lines: what was tried, and what was seen, separated by a tab.
 import java.io.DataInputStream;
 import java.io.DataOutputStream;

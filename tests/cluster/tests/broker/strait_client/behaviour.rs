@@ -9,7 +9,6 @@ use strait_client::{Cluster, Consumer, ConsumerConfig, ConsumerError, Producer, 
 use strait_client::{Delivery, ProducerError, ProducerRecord};
 use strait_cluster_tests::kafka::{Kafka, OURS};
 use strait_cluster_tests::topic;
-use strait_cluster_tests::world::World;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -44,7 +43,6 @@ pub(super) type Seen = Vec<(String, String)>;
 
 #[test]
 fn settings_do_what_they_do_in_kafkas_clients() {
-    let Some(_world) = World::enter("settings_do_what_they_do_in_kafkas_clients") else { return };
     let kafka = Kafka::start(OURS).expect("a broker");
     for (name, partitions) in [("one", 1), ("seven", 7), ("ten", 1)] {
         topic::create(&kafka, name, partitions, &[]).expect("a topic");

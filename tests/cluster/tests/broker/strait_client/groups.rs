@@ -12,8 +12,8 @@ use strait_client::{
 };
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::expected;
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::topic;
-use strait_cluster_tests::world::World;
 use tokio::runtime::Runtime;
 
 use super::{BOTH, LIMIT, consumer, producer, text};
@@ -57,10 +57,9 @@ async fn settle(members: &mut [Consumer], shares: &[usize], records: &mut Vec<Co
 
 #[test]
 fn two_consumers_share_a_group_and_one_leaves() {
-    let Some(_world) = World::enter("two_consumers_share_a_group_and_one_leaves") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         for strategy in ["range", "roundrobin", "sticky", "cooperative-sticky"] {
             topic::create(&kafka, strategy, 6, &[]).expect("a topic");
             runtime.block_on(share(&kafka, strategy));
@@ -130,10 +129,9 @@ async fn spread(producer: &Producer, topic: &str, numbers: Range<i64>) {
 
 #[test]
 fn our_consumer_and_librdkafka_share_a_group() {
-    let Some(_world) = World::enter("our_consumer_and_librdkafka_share_a_group") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         for (strategy, ours_first) in [("range", true), ("range", false), ("cooperative-sticky", true)] {
             let name = format!("{strategy}-{ours_first}");
             topic::create(&kafka, &name, 6, &[]).expect("a topic");
@@ -173,10 +171,9 @@ async fn share_with_librdkafka(kafka: &Kafka, name: &str, strategy: &str, ours_f
 
 #[test]
 fn who_does_not_poll_in_time_leaves_the_group() {
-    let Some(_world) = World::enter("who_does_not_poll_in_time_leaves_the_group") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         topic::create(&kafka, "orders", 2, &[]).expect("a topic");
         runtime.block_on(poll_late(&kafka));
         runtime.block_on(poll_late_alone(&kafka));

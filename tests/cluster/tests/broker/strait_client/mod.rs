@@ -20,8 +20,9 @@ use strait_client::{
 };
 use strait_cluster_tests::kafka::{CURRENT, Kafka, OURS, Release};
 use strait_cluster_tests::numbered::{expected, fill, values};
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::topic;
-use strait_cluster_tests::world::World;
+use strait_cluster_tests::wait;
 use tokio::runtime::Runtime;
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -72,10 +73,9 @@ async fn read(consumer: &mut Consumer, count: usize) -> Vec<ConsumerRecord> {
 
 #[test]
 fn records_of_our_producer_are_read_by_librdkafka() {
-    let Some(_world) = World::enter("records_of_our_producer_are_read_by_librdkafka") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
             topic::create(&kafka, codec, 1, &[]).expect("a topic");
             runtime.block_on(async {
@@ -90,10 +90,9 @@ fn records_of_our_producer_are_read_by_librdkafka() {
 
 #[test]
 fn records_of_librdkafka_are_read_by_our_consumer() {
-    let Some(_world) = World::enter("records_of_librdkafka_are_read_by_our_consumer") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         topic::create(&kafka, "orders", 1, &[]).expect("a topic");
         fill(&kafka, "orders", "record", 0..5_000);
         runtime.block_on(async {
@@ -130,7 +129,6 @@ fn records_of_librdkafka_are_read_by_our_consumer() {
 
 #[test]
 fn records_are_written_once_and_in_order_through_kills() {
-    let Some(_world) = World::enter("records_are_written_once_and_in_order_through_kills") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
         let kafka = Kafka::start(release).expect("a broker");
@@ -154,7 +152,6 @@ fn records_are_written_once_and_in_order_through_kills() {
 
 #[test]
 fn without_a_broker_memory_and_time_are_bounded() {
-    let Some(_world) = World::enter("without_a_broker_memory_and_time_are_bounded") else { return };
     let runtime = Runtime::new().expect("a runtime");
     let kafka = Kafka::start(OURS).expect("a broker");
     topic::create(&kafka, "orders", 1, &[]).expect("a topic");
@@ -192,7 +189,7 @@ fn without_a_broker_memory_and_time_are_bounded() {
             let error = delivery.await.expect_err("nobody is there");
             assert!(matches!(error, ProducerError::Expired { .. }), "{error}");
         }
-        assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
+        assert!(began.elapsed() < wait::enforced(Duration::from_secs(10)), "{:?}", began.elapsed());
         kafka.restart().expect("started");
         send(&producer, "orders", "after", 0..10).await;
     });

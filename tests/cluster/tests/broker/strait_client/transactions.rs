@@ -5,18 +5,17 @@ use std::time::Duration;
 use strait_client::{Offsets, ProducerRecord};
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill, values};
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::topic;
-use strait_cluster_tests::world::World;
 use tokio::runtime::Runtime;
 
 use super::{BOTH, LIMIT, consumer, producer, read, send};
 
 #[test]
 fn a_transaction_is_read_whole_or_not_at_all() {
-    let Some(_world) = World::enter("a_transaction_is_read_whole_or_not_at_all") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         topic::create(&kafka, "orders", 1, &[]).expect("a topic");
         runtime.block_on(transactions(&kafka));
         let committed = [expected("first", 0..100), expected("third", 0..10)].concat();
@@ -59,10 +58,9 @@ async fn transactions(kafka: &Kafka) {
 
 #[test]
 fn offsets_of_a_consumer_are_part_of_the_transaction() {
-    let Some(_world) = World::enter("offsets_of_a_consumer_are_part_of_the_transaction") else { return };
     let runtime = Runtime::new().expect("a runtime");
     for release in BOTH {
-        let kafka = Kafka::start(release).expect("a broker");
+        let kafka = SharedKafka::take(release).expect("a broker");
         topic::create(&kafka, "in", 1, &[]).expect("a topic");
         topic::create(&kafka, "out", 1, &[]).expect("a topic");
         fill(&kafka, "in", "record", 0..200);

@@ -125,7 +125,7 @@ fn differing(ours: &[(Step, Vec<String>)]) -> Result<Vec<String>> {
 
 #[test]
 fn kafkas_tools_print_the_same() {
-    let Some(world) = World::enter("kafkas_tools_print_the_same") else { return };
+    let world = World::enter();
     if is_recording() {
         record(world.folder()).expect("what is printed of a real Kafka");
     }

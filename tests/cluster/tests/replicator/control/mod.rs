@@ -28,7 +28,7 @@ const CHANGES_IN_A_LIFE: u64 = 10;
 
 #[test]
 fn flows_change_while_they_run() {
-    let Some(bridge) = Bridge::enter("flows_change_while_they_run", &[]) else { return };
+    let bridge = Bridge::shared();
     let mut cases = Cases::begin();
     cases.run("under load", || tasks::under_load(&bridge));
     cases.run("audit log", || audit_log(&bridge));

@@ -20,7 +20,7 @@ const ROUND_TRIP: Duration = Duration::from_millis(30);
 
 #[test]
 fn far_clusters_get_each_record_once() {
-    let Some(world) = World::enter("far_clusters_get_each_record_once") else { return };
+    let world = World::enter();
     let [(east, _east_line, source), (west, west_line, target)] =
         [kafka::source(), kafka::target()].map(|release| {
             let port = ports::free();

@@ -18,11 +18,10 @@ const RATE: u32 = 2_000;
 const FAULT: Duration = Duration::from_secs(30);
 
 #[test]
+#[ignore = "needs tests/lossy-line; `tests/run long` runs it"]
 fn a_bad_line_loses_no_record() {
-    let Some(line) = LossyLine::around() else {
-        return println!("left out: it runs within tests/lossy-line");
-    };
-    let Some(world) = World::enter("a_bad_line_loses_no_record") else { return };
+    let line = LossyLine::around().expect("run this test within tests/lossy-line");
+    let world = World::enter();
     let [(east, source), (west, target)] = [kafka::source(), kafka::target()].map(|release| {
         let port = ports::free();
         let address = format!("{}:{port}", line.host);

@@ -60,8 +60,8 @@ fn allow(kafka: &Kafka) {
 }
 
 impl Shop {
-    fn open(test: &str) -> Option<Self> {
-        let world = World::enter(test)?;
+    fn open() -> Self {
+        let world = World::enter();
         let (east, west) = [kafka::source(), kafka::target()]
             .map(|release| Kafka::start_for_application(release).expect("a cluster"))
             .into();
@@ -88,7 +88,7 @@ impl Shop {
         let consumer =
             |kind: (Kind, &str)| start(kind, Role::Consumer { group: format!("{}-group", kind.1) });
         let (producers, consumers) = (KINDS.map(producer).into(), KINDS.map(consumer).into());
-        Some(Self { _world: world, east, west, strait, producers, consumers })
+        Self { _world: world, east, west, strait, producers, consumers }
     }
 
     fn id(kafka: &Kafka) -> String {
@@ -191,7 +191,7 @@ fn unsent(report: &Value) -> u64 {
 
 #[test]
 fn a_planned_move_loses_and_repeats_nothing() {
-    let Some(mut shop) = Shop::open("a_planned_move_loses_and_repeats_nothing") else { return };
+    let mut shop = Shop::open();
     let (at_east, at_west) = (Shop::id(&shop.east), Shop::id(&shop.west));
     shop.wait_at(&at_east);
     let report = shop.operate("promote", &json!({}));
@@ -204,7 +204,7 @@ fn a_planned_move_loses_and_repeats_nothing() {
 
 #[test]
 fn what_a_dead_source_took_along_is_reported_and_returns() {
-    let Some(mut shop) = Shop::open("what_a_dead_source_took_along_is_reported_and_returns") else { return };
+    let mut shop = Shop::open();
     let (at_east, at_west) = (Shop::id(&shop.east), Shop::id(&shop.west));
     let mut written_again = 0;
     for round in 1..=settings::number("STRAIT_FAILOVERS", 1) {

@@ -199,7 +199,7 @@ fn is_level(answer: &Value) -> bool {
 
 #[test]
 fn reports_equal_an_independent_count() {
-    let Some(world) = World::enter("reports_equal_an_independent_count") else { return };
+    let world = World::enter();
     let releases =
         std::env::var_os("STRAIT_SOURCE").map_or([OURS; 2], |_| [kafka::source(), kafka::target()]);
     let [east, west] = releases.map(|release| Kafka::start(release).expect("a cluster"));
@@ -260,7 +260,7 @@ fn reports_equal_an_independent_count() {
 /// Neither what a killed daemon copied after its last stored position, nor what it committed with a position, counts as lost.
 #[test]
 fn what_a_killed_daemon_copied_is_not_unsent() -> anyhow::Result<()> {
-    let Some(world) = World::enter("what_a_killed_daemon_copied_is_not_unsent") else { return Ok(()) };
+    let world = World::enter();
     let (east, west, topics) = (Kafka::start(OURS)?, Kafka::start(OURS)?, [ORDERS, "compacted"]);
     topic::create(&east, topics[0], 1, &[])?;
     topic::create(&east, topics[1], 1, &["cleanup.policy=compact"])?;

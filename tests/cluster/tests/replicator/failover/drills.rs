@@ -28,8 +28,8 @@ struct Sites {
 }
 
 impl Sites {
-    fn start(test: &str, settings: &str) -> Option<Self> {
-        let world = World::enter(test)?;
+    fn start(settings: &str) -> Self {
+        let world = World::enter();
         let [east, west] = [(); 2]
             .map(|()| Kafka::start_with(OURS, &["log.retention.check.interval.ms=5000"]).expect("a broker"));
         topic::create(&east, ORDERS, 1, &[]).expect("a topic");
@@ -38,7 +38,7 @@ impl Sites {
             Strait::start(world.folder(), &plan.with("refresh_interval_ms = 500").with(settings))
                 .expect("strait");
         strait.wait_partition(FLOW, (ORDERS, 0), "running", LIMIT).expect("it copies");
-        Some(Self { strait, east, west, world })
+        Self { strait, east, west, world }
     }
 
     /// Runs a drill, expects an exit code, and gives the newest report.
@@ -121,10 +121,7 @@ fn assert_measured(report: &Value, names: &[&str]) {
 #[test]
 fn drills_move_clients_that_follow_the_bootstrap_address() {
     let settings = "rename = \"identity\"\ngroup_interval_ms = 500";
-    let Some(mut sites) = Sites::start("drills_move_clients_that_follow_the_bootstrap_address", settings)
-    else {
-        return;
-    };
+    let mut sites = Sites::start(settings);
     let arguments = [format!("--flow={FLOW}"), format!("--address={}", sites.strait.address())];
     let server = Bootstrap::start_with(sites.world.folder(), &arguments).expect("started");
     let mut applications = applications(Kind::Java, &server.address());
@@ -152,7 +149,7 @@ fn drills_move_clients_that_follow_the_bootstrap_address() {
 
 #[test]
 fn an_interrupted_drill_leaves_nothing_behind() {
-    let Some(mut sites) = Sites::start("an_interrupted_drill_leaves_nothing_behind", "") else { return };
+    let mut sites = Sites::start("");
     assert_eq!(sites.drill("isolate --dry-run", 0), Value::Null);
     assert_measured(&sites.drill("isolate --for 1s", 0), &["canary", "catch_up"]);
     assert!(
@@ -191,15 +188,11 @@ fn load(kafka: &Kafka, topic: &str, partitions: i32) -> Load {
 }
 
 #[test]
+#[ignore = "takes 30 minutes; `tests/run long` runs it"]
 fn scheduled_rehearsals_pass_and_no_client_notices() {
-    let minutes = settings::number("STRAIT_REHEARSED_MINUTES", 0);
-    if minutes == 0 {
-        return;
-    }
+    let minutes = settings::number("STRAIT_REHEARSED_MINUTES", 30);
     let schedule = "rename = \"identity\"\nrehearse_interval_ms = 60000";
-    let Some(mut sites) = Sites::start("scheduled_rehearsals_pass_and_no_client_notices", schedule) else {
-        return;
-    };
+    let mut sites = Sites::start(schedule);
     let bounded = ["retention.bytes=200000000", "segment.bytes=50000000", "file.delete.delay.ms=0"];
     topic::create(&sites.east, "load", 4, &bounded).expect("a topic");
     let stream = Stream::start(load(&sites.east, "load", 4), settings::number("STRAIT_FAILOVER_RATE", 2_000))

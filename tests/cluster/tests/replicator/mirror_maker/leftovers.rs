@@ -52,7 +52,7 @@ const OPEN: Leftover = Leftover { topic: "open", copied: 100, aborted: 0, stored
 
 #[test]
 fn only_what_the_target_holds_counts_as_copied() {
-    let Some(world) = World::enter("only_what_the_target_holds_counts_as_copied") else { return };
+    let world = World::enter();
     let (east, west) = (Kafka::start(OURS).expect("east"), Kafka::start(OURS).expect("west"));
     admin::create(&west, POSITIONS, 1, &["cleanup.policy=compact"]).expect("a topic");
     // Positions of all these topics do not fit into a batch.

@@ -1,6 +1,6 @@
 //! Strait after a real MirrorMaker 2 that was killed: its target is as the kill left it, at an earlier state, or recreated,
 //! or the remote topic was emptied or deleted; with its offset syncs at the source and without them; and MirrorMaker 2 wrote
-//! with and without transactions. Each committed record is at the target once. `STRAIT_LOST_TARGETS` (0; by hand 1) runs it.
+//! with and without transactions. Each committed record is at the target once.
 
 use std::fs;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ use strait_cluster_tests::mirror_maker::{MirrorMaker, ONE_BROKER};
 use strait_cluster_tests::numbered::{expected, fill, values};
 use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::wait::{self, Attempt};
-use strait_cluster_tests::{admin, settings, topic};
+use strait_cluster_tests::{admin, topic};
 
 /// A transaction of a copier that was killed is aborted after a minute.
 const LIMIT: Duration = Duration::from_secs(180);
@@ -44,14 +44,11 @@ enum Loss {
 }
 
 #[test]
+#[ignore = "starts MirrorMaker 2 many times; `tests/run long` runs it"]
 fn what_a_killed_mirror_maker_2_copied_is_there_once() {
-    if settings::number("STRAIT_LOST_TARGETS", 0) == 0 {
-        return;
-    }
     let mut cases = Cases::begin();
     for delivery in [Delivery::AtLeastOnce, Delivery::ExactlyOnce, Delivery::OpenTransaction] {
-        let name = format!("{delivery:?}");
-        let Some(bridge) = Bridge::enter(&name, &[]) else { return };
+        let bridge = Bridge::enter(&[]);
         let room = Room::fill(&bridge, delivery);
         for with_syncs in [true, false] {
             for loss in [Loss::Nothing, Loss::Restored, Loss::Rebuilt, Loss::Emptied, Loss::Deleted] {

@@ -188,7 +188,8 @@ impl Scenario {
     }
 
     fn ask(&self, clusters: &[Kafka]) -> Result<String> {
-        let program = world::repository().join("tests/cluster/tests/mirror_maker/MirrorAnswers.java");
+        let program =
+            world::repository().join("tests/cluster/tests/replicator/mirror_maker/MirrorAnswers.java");
         let aliases = ["a", "b", "c", "nowhere"].join(",");
         let names = GROUPS.map(|(group, _)| group).join(",");
         let mut arguments = vec![aliases, names, self.settings.to_owned()];

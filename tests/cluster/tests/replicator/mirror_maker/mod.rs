@@ -38,7 +38,7 @@ const RECORDS: usize = 100;
 
 #[test]
 fn files_of_mirror_maker_2_give_the_same_topics() {
-    let Some(world) = World::enter("files_of_mirror_maker_2_give_the_same_topics") else { return };
+    let world = World::enter();
     let mut cases = Cases::begin();
     cases.run("two ways with overrides", || compare(&world, "overrides", &OVERRIDES));
     if settings::number("STRAIT_MM2_FILES", 1) > 1 {
@@ -51,9 +51,7 @@ fn files_of_mirror_maker_2_give_the_same_topics() {
 
 #[test]
 fn strait_and_mirror_maker_2_resume_after_each_other() {
-    let Some(bridge) = Bridge::enter("strait_and_mirror_maker_2_resume_after_each_other", &[]) else {
-        return;
-    };
+    let bridge = Bridge::enter(&[]);
     let mut cases = Cases::begin();
     cases.run("taken over from a Connect cluster", || connect_cluster::check(&bridge));
     cases.run("handed over", || hand_over::check(&bridge));
@@ -70,7 +68,7 @@ fn strait_and_mirror_maker_2_resume_after_each_other() {
 
 #[test]
 fn mirror_client_is_told_the_same() {
-    let Some(world) = World::enter("mirror_client_is_told_the_same") else { return };
+    let world = World::enter();
     mirror_client::check(world.folder());
 }
 

@@ -33,9 +33,7 @@ const MORE: i64 = 5;
 
 #[test]
 fn what_others_do_to_internal_topics_leads_to_no_wrong_offset() {
-    let Some(world) = World::enter("what_others_do_to_internal_topics_leads_to_no_wrong_offset") else {
-        return;
-    };
+    let world = World::enter();
     let (east, west) = (Kafka::start(OURS).expect("east"), Kafka::start(OURS).expect("west"));
     topic::create(&east, TOPIC, 1, &[]).expect("a topic");
     Runtime::new().expect("a runtime").block_on(begin(&east)).expect("begun");

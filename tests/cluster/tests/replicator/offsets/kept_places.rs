@@ -44,7 +44,7 @@ const STATES: [(&str, &str, &str); 7] = [
 
 #[test]
 fn groups_keep_their_places_at_the_target() {
-    let Some(bridge) = Bridge::enter("groups_keep_their_places_at_the_target", &[]) else { return };
+    let bridge = Bridge::shared();
     topic::create(&bridge.east, TOPIC, 1, &[]).expect("a topic");
     fill(&bridge.east, TOPIC, "tick", 0..FIRST);
     let mut strait = bridge.strait("places", TOPIC, "group_interval_ms = 500");

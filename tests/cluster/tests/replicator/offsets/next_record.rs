@@ -10,6 +10,7 @@ use strait_cluster_tests::copied::Pair;
 use strait_cluster_tests::digest::Timestamps;
 use strait_cluster_tests::kafka::{CURRENT, Kafka};
 use strait_cluster_tests::random::Random;
+use strait_cluster_tests::shared::SharedKafka;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::Attempt;
 use strait_cluster_tests::world::World;
@@ -24,10 +25,10 @@ pub(crate) const POINTS: [usize; 12] = [0, 1, 20, 100, 250, 300, 500, 750, 900, 
 
 #[test]
 fn groups_resume_at_their_next_record() {
-    let Some(world) = World::enter("groups_resume_at_their_next_record") else { return };
+    let world = World::enter();
     let mut random = Random::announced("offsets");
     let east = Kafka::start_with(CURRENT, &["log.cleaner.backoff.ms=500"]).expect("a source");
-    let west = Kafka::start(CURRENT).expect("a target");
+    let west = SharedKafka::take(CURRENT).expect("a target");
     sources::make(&east).expect("topics");
     let plan = Plan::one_flow(&east.address(), &west.address(), ".*").with("group_interval_ms = 500");
     let mut strait = Strait::start(world.folder(), &plan).expect("strait");

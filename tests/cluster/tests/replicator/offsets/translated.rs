@@ -30,7 +30,7 @@ const STEP_MS: i64 = 1_000;
 
 #[test]
 fn offsets_are_translated_both_ways() {
-    let Some(bridge) = Bridge::enter("offsets_are_translated_both_ways", &[]) else { return };
+    let bridge = Bridge::shared();
     write(&bridge);
     let mut strait = bridge.strait("translated", TOPIC, "group_interval_ms = 500\nsync_groups = false");
     bridge.assert_copied(&mut strait, TOPIC);

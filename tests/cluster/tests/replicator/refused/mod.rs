@@ -9,7 +9,7 @@ use crate::refused::scenario::{KEYLESS, OVERSIZE, Scenario};
 
 #[test]
 fn one_refused_partition_holds_up_no_other() {
-    let Some(bridge) = Bridge::enter("one_refused_partition_holds_up_no_other", &[]) else { return };
+    let bridge = Bridge::shared();
     let mut cases = Cases::begin();
     for kind in [OVERSIZE, KEYLESS] {
         let name = |policy: &str| format!("{}, {policy}", kind.name);

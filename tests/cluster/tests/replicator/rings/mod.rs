@@ -22,7 +22,7 @@ const LIMIT: Duration = Duration::from_secs(30);
 
 #[test]
 fn no_record_comes_back() {
-    let Some(world) = World::enter("no_record_comes_back") else { return };
+    let world = World::enter();
     // Each writes to the next, so what is chosen as source and as target take turns.
     let releases = [kafka::source(), kafka::target(), kafka::source()];
     let clusters = releases.map(|release| Kafka::start(release).expect("a cluster"));

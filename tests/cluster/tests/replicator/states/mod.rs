@@ -15,7 +15,7 @@ use strait_cluster_tests::cases::Cases;
 
 #[test]
 fn losses_have_names_and_ranges() {
-    let Some(bridge) = Bridge::enter("losses_have_names_and_ranges", &[]) else { return };
+    let bridge = Bridge::enter(&[]);
     let mut cases = Cases::begin();
     cases.run("recreated while running, shorter", || recreated::while_running(&bridge, "shorter", 30));
     cases.run("recreated while running, longer", || recreated::while_running(&bridge, "longer", 150));

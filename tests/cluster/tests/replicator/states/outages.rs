@@ -199,7 +199,7 @@ fn shown(flow: &Value) -> String {
 
 #[test]
 fn outages_are_shown_and_pass() {
-    let Some(world) = World::enter("outages_are_shown_and_pass") else { return };
+    let world = World::enter();
     let mut place = Setup::start(world.folder()).expect("two brokers and Strait");
     place.fill(0..100);
     place.wait_level();

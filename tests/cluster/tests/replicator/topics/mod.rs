@@ -25,7 +25,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 #[test]
 fn topics_follow_the_source() {
-    let Some(bridge) = Bridge::enter("topics_follow_the_source", &[]) else { return };
+    let bridge = Bridge::shared();
     let mut strait = bridge.strait("topics", ".*", "");
     strait.wait_up().expect("strait answers");
     let mut cases = Cases::begin();

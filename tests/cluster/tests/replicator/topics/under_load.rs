@@ -46,7 +46,7 @@ pub(crate) fn a_new_topic_does_not_disturb(bridge: &Bridge, strait: &mut Strait,
     }
     let seen = Seen::of(bridge, &bridge.west, &names, "late");
     println!("Strait, {topics} topics: {seen}");
-    assert!(seen.p99_after < seen.p99_before * 2 + WORST, "{seen}");
+    assert!(seen.p99_after < wait::enforced(seen.p99_before * 2 + WORST), "{seen}");
     if beside::is_wanted() {
         let beside = Beside::start(folder, &bridge.east, "loaded-.*|later", "");
         for name in &names {

@@ -20,7 +20,7 @@ use strait_cluster_tests::digest::Timestamps;
 use strait_cluster_tests::kafka::{self, Kafka, OURS, Release};
 use strait_cluster_tests::produce::{Load, Stream};
 use strait_cluster_tests::strait::{Plan, Strait};
-use strait_cluster_tests::wait::Attempt;
+use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::{binary, settings, topic};
 
@@ -40,7 +40,7 @@ struct Team {
 
 #[test]
 fn workers_share_a_flow() {
-    let Some(world) = World::enter("workers_share_a_flow") else { return };
+    let world = World::enter();
     let team = Team {
         world,
         east: start("STRAIT_SOURCE", kafka::source),
@@ -193,7 +193,7 @@ impl Team {
         let mut moving = moving(&self.east, &self.west, REMOTE);
         asked.wait("more records in every partition", limit, |_| Ok(moving())).expect("copying");
         let taken = begun.elapsed();
-        assert!(taken < limit, "{taken:?}");
+        assert!(taken < wait::enforced(limit), "{taken:?}");
         taken
     }
 }

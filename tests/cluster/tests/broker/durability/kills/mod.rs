@@ -21,7 +21,7 @@ use super::load::Load;
 
 #[test]
 fn nothing_acknowledged_is_lost_by_kills() {
-    let Some(world) = World::enter("nothing_acknowledged_is_lost_by_kills") else { return };
+    let world = World::enter();
     let mut random = Random::announced("broker");
     let kills = settings::number("STRAIT_KILLS", 6);
     // Small segments, so that some moments find a roll or a flush under way.

@@ -39,7 +39,8 @@ pub(crate) fn start(
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
             "-cp",
         ]);
-        java.arg(class_path()?).arg(world::repository().join("tests/cluster/tests/joined/load/Count.java"));
+        java.arg(class_path()?)
+            .arg(world::repository().join("tests/cluster/tests/broker/joined/load/Count.java"));
         java.args([&bootstrap, &input, &output]).arg(state.path()).stdin(Stdio::piped());
         let mut process =
             java.stdout(log.as_file().try_clone()?).stderr(log.as_file().try_clone()?).spawn()?;

@@ -28,7 +28,7 @@ fn security(user: &str) -> String {
 
 #[test]
 fn metadata_is_backed_up_verified_restored_and_checked_for_a_join() -> Result<()> {
-    let Some(world) = World::enter("metadata") else { return Ok(()) };
+    let world = World::enter();
     // Only the controllers must allow a tiered topic.
     let broker: &[&str] = &["remote.log.storage.system.enable=false"];
     let cluster = MixedCluster::start(Layout {

@@ -19,7 +19,6 @@ use strait_cluster_tests::mixed::MixedCluster;
 use strait_cluster_tests::random::Random;
 use strait_cluster_tests::settings;
 use strait_cluster_tests::wait::{self, Attempt};
-use strait_cluster_tests::world::World;
 
 use crate::joined::{PATIENCE, STRAIT, is_chosen, partitions, three_brokers};
 use workload::Workload;
@@ -77,7 +76,6 @@ impl Run {
 
 #[test]
 fn strait_follows_leads_and_coordinates() -> Result<()> {
-    let Some(_world) = World::enter("joined") else { return Ok(()) };
     let mut run = Run::start()?;
     for (name, scenario) in SHORT.iter().chain(LONG.iter().filter(|_| rounds() > 0)) {
         if is_chosen(name) {

@@ -8,7 +8,7 @@ use strait_cluster_tests::world::World;
 use strait_wire::message::describe_client_quotas::DescribeClientQuotasRequest;
 use strait_wire::message::describe_user_scram_credentials::DescribeUserScramCredentialsRequest;
 
-use super::{STRAIT, rounds};
+use super::STRAIT;
 use crate::joined::load::numbers;
 use crate::joined::partitions::{self, call, eventually};
 
@@ -53,8 +53,9 @@ fn start(files: &Files, broker: &[&str]) -> Result<MixedCluster> {
 }
 
 #[test]
+#[ignore = "starts a cluster for each SASL mechanism; `tests/run long` runs it"]
 fn strait_joins_a_secured_cluster() -> Result<()> {
-    let Some(world) = (rounds() > 0).then(|| World::enter("joined")).flatten() else { return Ok(()) };
+    let world = World::enter();
     let files = Files::make(world.folder())?;
     MECHANISMS.into_iter().try_for_each(|mechanism| {
         let properties = broker_properties(mechanism);

@@ -47,8 +47,9 @@ const SCENARIOS: [(&str, Scenario); 11] = [
 ];
 
 #[test]
+#[ignore = "holds 1,000 elections; `tests/run long` runs it"]
 fn replicas_of_kafka_and_strait_agree() -> Result<()> {
-    let Ok(chosen) = std::env::var("STRAIT_REPLICATION") else { return Ok(()) };
+    let chosen = std::env::var("STRAIT_REPLICATION").unwrap_or_else(|_| "all".to_owned());
     let brokers: &[&[&str]] = &[&["broker.rack=1"], &["broker.rack=2"]];
     let mut cluster = MixedCluster::start(Layout { brokers, properties: PROPERTIES, ..Layout::default() })?;
     for id in [STRAIT, OTHER_STRAIT] {

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use strait_cluster_tests::mixed::{Layout, MixedCluster};
 use strait_cluster_tests::usage::Usage;
-use strait_cluster_tests::world::World;
 use strait_cluster_tests::{admin, settings};
 
 use crate::joined::{STRAIT, is_chosen, partitions};
@@ -29,12 +28,12 @@ const PROPERTIES: &[&str] = &[
 type Figures = Vec<(&'static str, f64)>;
 
 fn turns() -> usize {
-    settings::number("STRAIT_JOINED_SPEED", 0) as usize
+    settings::number("STRAIT_JOINED_SPEED", 3) as usize
 }
 
 #[test]
+#[ignore = "a benchmark; run it by hand on a release build"]
 fn strait_beside_a_kafka_broker() -> Result<()> {
-    let Some(_world) = World::enter("joined").filter(|_| turns() > 0) else { return Ok(()) };
     let mut cluster = MixedCluster::start(Layout { properties: PROPERTIES, ..Layout::default() })?;
     cluster.add_strait(STRAIT, &[])?;
     cluster.add_kafka(KAFKA, &[])?;
