@@ -18,7 +18,7 @@ fn the_documents_are_those_of_the_keys() {
         let found = std::fs::read_to_string(&path).expect("the document");
         assert!(
             found == text,
-            "docs/{name} differs from the keys. To write it: {WRITE}=1 cargo test --bin strait the_documents"
+            "docs/{name} differs from the keys. To write it: {WRITE}=1 tests/run only the_documents"
         );
     }
 }

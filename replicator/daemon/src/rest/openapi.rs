@@ -211,7 +211,7 @@ mod tests {
         let written = fs::read_to_string(&path).unwrap_or_default();
         assert!(
             written == document,
-            "docs/openapi.json is old: STRAIT_WRITE_DOCS=1 cargo test -p strait-replicator openapi writes it"
+            "docs/openapi.json is old: STRAIT_WRITE_DOCS=1 tests/run only openapi writes it"
         );
     }
 
