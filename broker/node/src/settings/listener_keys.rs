@@ -18,6 +18,9 @@ const CALLBACKS: Kind = Kind::Class(&[
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerValidatorCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
     "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler",
+    "org.apache.kafka.common.security.scram.internals.ScramServerCallbackHandler",
+    // Kafka's default for GSSAPI. Naming it does not enable that mechanism.
+    "org.apache.kafka.common.security.authenticator.SaslServerCallbackHandler",
 ]);
 
 keys! {

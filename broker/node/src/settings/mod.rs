@@ -418,4 +418,22 @@ mod tests {
         let own = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
         assert_eq!(settings.set("principal.builder.class", own), Ok(true));
     }
+
+    #[test]
+    fn the_callback_handlers_that_kafka_uses_by_default_are_accepted() {
+        let mut settings = Settings::new(PathBuf::new(), String::new());
+        for (mechanism, class) in [
+            ("plain", "plain.internals.PlainServerCallbackHandler"),
+            ("scram-sha-256", "scram.internals.ScramServerCallbackHandler"),
+            ("scram-sha-512", "scram.internals.ScramServerCallbackHandler"),
+            ("oauthbearer", "oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"),
+            ("gssapi", "authenticator.SaslServerCallbackHandler"),
+        ] {
+            let class = format!("org.apache.kafka.common.security.{class}");
+            for prefix in [String::new(), format!("listener.name.east.{mechanism}.")] {
+                let key = format!("{prefix}sasl.server.callback.handler.class");
+                assert_eq!(settings.set(&key, &class).err(), None, "{key}");
+            }
+        }
+    }
 }
