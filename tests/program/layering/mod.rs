@@ -8,7 +8,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 
 /// Each crate of ours and those of ours that it may use.
 const ARROWS: &[(&str, &[&str])] = &[
-    ("strait", &["strait-broker", "strait-replicator", "strait-bench", "strait-client"]),
+    ("strait", &["strait-broker", "strait-replicator", "strait-bench", "strait-client", "strait-http"]),
     ("strait-wire-derive", &[]),
     ("strait-wire", &["strait-wire-derive"]),
     ("strait-client", &["strait-wire"]),
@@ -53,6 +53,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-bench", &["strait-client", "strait-replicator-core", "strait-wire"]),
     // For its delay line only: what judges a copy shares no code with it.
     ("strait-cluster-tests", &["strait-bench"]),
+    ("strait-released-crates", &[]),
     ("strait-sim", &["strait-broker-core", "strait-replicator-core", "strait-failover", "strait-wire"]),
 ];
 
