@@ -31,6 +31,7 @@ mod stop;
 mod yaml;
 
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
 use tracing_subscriber::EnvFilter;
@@ -40,9 +41,15 @@ pub(crate) use failure::{Cause, Failure};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
+/// Set by `build.rs`, unless the source has no Git repository and `STRAIT_COMMIT` is not set either.
+const COMMIT: Option<&str> = option_env!("BUILD_COMMIT");
+
+static VERSION: LazyLock<String> =
+    LazyLock::new(|| format!("{} (commit {})", env!("CARGO_PKG_VERSION"), COMMIT.unwrap_or("unknown")));
+
 /// Replicates topics between Apache Kafka clusters, and runs a Kafka-compatible broker.
 #[derive(Parser)]
-#[command(name = "strait", version)]
+#[command(name = "strait", version = VERSION.as_str())]
 struct Arguments {
     /// Log level, or filters such as `strait_replicator=debug`.
     #[arg(long, global = true, env = "STRAIT_LOG_LEVEL", default_value = "info")]
@@ -111,6 +118,9 @@ enum Command {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if let Some(commit) = COMMIT {
+        strait_http::set_commit(commit);
+    }
     if let Err(reason) = start_log(&arguments) {
         output::tell(&format!("error: --log-level {}: {reason}", arguments.log_level));
         return ExitCode::from(failure::WRONG_INPUT);

@@ -14,12 +14,15 @@ mod server;
 mod health;
 // Series read at each scrape.
 mod metrics;
+// The commit that the program was built from.
+mod commit;
 // Version, CPU and memory.
 mod process;
 // Metrics pushed to an OpenTelemetry receiver.
 mod otlp;
 
 pub use access::{Access, AccessError, AccessSettings, Audit, AuditEntry, Caller, Need, Role};
+pub use commit::{commit, set_commit};
 pub use health::health;
 pub use metrics::{Families, Kind, metrics};
 pub use otlp::{OtlpError, OtlpExporter, OtlpSettings};

@@ -23,7 +23,7 @@ pub fn register(
 }
 
 fn build_info(families: &mut Families) {
-    let commit = option_env!("STRAIT_COMMIT").unwrap_or("unknown");
+    let commit = crate::commit::commit().unwrap_or("unknown");
     let labels = [("version", env!("CARGO_PKG_VERSION")), ("commit", commit)];
     families.add(
         "strait_build_info",

@@ -151,3 +151,18 @@ fn units_are_valid_and_give_few_rights() {
         }
     }
 }
+
+#[test]
+fn the_program_the_chart_and_the_changelog_have_one_version() {
+    let version = env!("CARGO_PKG_VERSION");
+    let printed = Command::new(STRAIT).arg("--version").output().expect("it runs").stdout;
+    let commit = option_env!("BUILD_COMMIT").unwrap_or("unknown");
+    assert_eq!(String::from_utf8_lossy(&printed), format!("strait {version} (commit {commit})\n"));
+
+    let chart = include_str!("../../deploy/helm/strait/Chart.yaml");
+    for key in ["version", "appVersion"] {
+        assert!(chart.lines().any(|line| line == format!("{key}: {version}")), "{key} in Chart.yaml");
+    }
+    let newest = include_str!("../../CHANGELOG.md").lines().find_map(|line| line.strip_prefix("## "));
+    assert_eq!(newest, Some(version), "the first section of CHANGELOG.md");
+}

@@ -21,7 +21,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
 /// What runs, and since when.
 #[derive(Serialize, ToSchema)]
 struct Version {
-    #[schema(example = "0.1.0")]
+    #[schema(example = "0.3.0")]
     version: &'static str,
     /// The commit that it was built from, where the build knows it.
     commit: Option<&'static str>,
@@ -32,7 +32,7 @@ struct Version {
 /// Shows the version of the daemon
 #[utoipa::path(get, path = "/version", tag = "daemon", responses((status = 200, description = "The version.", body = Version)))]
 async fn get_version(State(sources): State<Sources>) -> Json<Version> {
-    let commit = option_env!("STRAIT_COMMIT").filter(|commit| !commit.is_empty());
+    let commit = strait_http::commit();
     Json(Version { version: env!("CARGO_PKG_VERSION"), commit, started_at_ms: sources.started_at_ms })
 }
 

@@ -94,7 +94,7 @@ pub(super) async fn root(State(status): State<DaemonStatus>, request: Request, n
     let target = status.flows().into_iter().next().map(|flow| flow.target);
     let target =
         status.cluster_statuses().into_iter().find(|cluster| Some(&cluster.alias) == target.as_ref());
-    let (version, commit) = (env!("CARGO_PKG_VERSION"), option_env!("STRAIT_COMMIT").unwrap_or("unknown"));
+    let (version, commit) = (env!("CARGO_PKG_VERSION"), strait_http::commit().unwrap_or("unknown"));
     let cluster_id = target.and_then(|cluster| cluster.cluster_id);
     Json(json!({ "version": version, "commit": commit, "kafka_cluster_id": cluster_id })).into_response()
 }
