@@ -30,12 +30,20 @@ pub enum AclError {
     ClusterName { name: String },
     #[error("Principal {principal} is not of the form type:name")]
     Principal { principal: String },
+    #[error(
+        "The host {host} is a subnet, which needs metadata.version 4.4-IV1. This broker would match no client against it; use \
+         single addresses or *"
+    )]
+    Subnet { host: String },
 }
 
 impl AclError {
     /// Kafka's code.
     pub fn code(&self) -> ErrorCode {
-        ErrorCode::INVALID_REQUEST
+        match self {
+            Self::Subnet { .. } => ErrorCode::UNSUPPORTED_VERSION,
+            Self::EmptyName | Self::ClusterName { .. } | Self::Principal { .. } => ErrorCode::INVALID_REQUEST,
+        }
     }
 }
 
@@ -46,7 +54,7 @@ impl AclBinding {
     /// Whether the ACL can be created.
     ///
     /// # Errors
-    /// An empty name, a cluster of another name, a principal without type.
+    /// An empty name, a cluster of another name, a principal without type, or a subnet as the host.
     pub fn check(&self) -> Result<(), AclError> {
         if self.resource_name.is_empty() {
             return Err(AclError::EmptyName);
@@ -54,10 +62,19 @@ impl AclBinding {
         if self.resource_type == ResourceType::Cluster && self.resource_name != CLUSTER {
             return Err(AclError::ClusterName { name: self.resource_name.clone() });
         }
+        // Kafka before 4.4 stores such an ACL and never applies it, so that a DENY would only seem to protect something.
+        if self.has_subnet() {
+            return Err(AclError::Subnet { host: self.host.clone() });
+        }
         match self.principal.split_once(':') {
             Some((kind, name)) if !kind.is_empty() && !name.is_empty() => Ok(()),
             _ => Err(AclError::Principal { principal: self.principal.clone() }),
         }
+    }
+
+    /// Whether the host is written as a subnet (KIP-1276), which this broker does not match clients against.
+    pub fn has_subnet(&self) -> bool {
+        self.host.contains('/')
     }
 
     /// Whether the ACL is about the named resource.

@@ -13,6 +13,9 @@ use crate::system::threads::blocking;
 /// Kafka's number for what a client does not know.
 const UNKNOWN: i8 = 0;
 
+/// The error code and the message for an ACL that is not created.
+type Refusal = (ErrorCode, String);
+
 pub(crate) async fn handle(
     context: &RequestContext,
     request: CreateAclsRequest,
@@ -29,11 +32,11 @@ pub(crate) async fn handle(
         let results = creations.iter().map(|_| refused(error, message));
         return CreateAclsResponse { throttle_time_ms: 0, results: results.collect() }.into();
     }
-    let bindings: Vec<Result<AclBinding, String>> = creations.into_iter().map(binding).collect();
+    let bindings: Vec<Result<AclBinding, Refusal>> = creations.into_iter().map(binding).collect();
     let valid = bindings.iter().filter_map(|binding| binding.as_ref().ok().cloned()).collect();
     let created = blocking(|| context.node.controller.create_acls(valid));
     let results = bindings.into_iter().map(|binding| match (binding, &created) {
-        (Err(reason), _) => refused(ErrorCode::INVALID_REQUEST, &reason),
+        (Err((error, reason)), _) => refused(error, &reason),
         (Ok(_), Err(error)) => refused(error.code(), &error.to_string()),
         (Ok(_), Ok(())) => AclCreationResult::default(),
     });
@@ -56,14 +59,14 @@ fn refused(error: ErrorCode, message: &str) -> AclCreationResult {
 }
 
 /// The ACL, or why it is invalid.
-fn binding(creation: AclCreation) -> Result<AclBinding, String> {
-    fn known<T>(kind: Option<T>, what: &str, id: i8) -> Result<T, String> {
+fn binding(creation: AclCreation) -> Result<AclBinding, Refusal> {
+    fn known<T>(kind: Option<T>, what: &str, id: i8) -> Result<T, Refusal> {
         let name = match id {
             1 => "ANY",
             2 => "MATCH",
             _ => "UNKNOWN",
         };
-        kind.ok_or_else(|| format!("Invalid {what} {name}"))
+        kind.ok_or_else(|| (ErrorCode::INVALID_REQUEST, format!("Invalid {what} {name}")))
     }
     let AclCreation { resource_type, resource_pattern_type, operation, permission_type, .. } = creation;
     let binding = AclBinding {
@@ -75,7 +78,7 @@ fn binding(creation: AclCreation) -> Result<AclBinding, String> {
         operation: known(Operation::of_id(operation), "operation", operation)?,
         permission: known(Permission::of_id(permission_type), "permissionType", permission_type)?,
     };
-    binding.check().map(|()| binding).map_err(|error| error.to_string())
+    binding.check().map(|()| binding).map_err(|error| (error.code(), error.to_string()))
 }
 
 #[cfg(test)]
@@ -94,7 +97,11 @@ mod tests {
             permission_type: 3,
         };
         assert!(binding(creation.clone()).is_ok());
-        let text = |creation: AclCreation| binding(creation).expect_err("refused");
+        let text = |creation: AclCreation| binding(creation).expect_err("refused").1;
+        for host in ["10.0.0.0/8", "2001:db8::/32", "10.0.0.0/99"] {
+            let subnet = AclCreation { host: host.to_owned(), ..creation.clone() };
+            assert_eq!(binding(subnet).expect_err(host).0, ErrorCode::UNSUPPORTED_VERSION);
+        }
         let any = AclCreation { resource_type: 1, ..creation.clone() };
         assert_eq!(text(any), "Invalid resourceType ANY");
         let matching = AclCreation { resource_pattern_type: 2, ..creation.clone() };
