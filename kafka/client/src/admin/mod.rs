@@ -5,6 +5,8 @@ mod configs;
 mod topics;
 // Clients that are sent to another cluster.
 mod clients_moved;
+// Feature levels of the cluster.
+mod features;
 // Offsets of partitions.
 mod offsets;
 // Access control, quotas, users.

@@ -4,6 +4,10 @@ use std::fmt;
 
 /// As a literal name it matches every topic.
 pub const EVERY_TOPIC: &str = "*";
+/// The principal that matches every user.
+pub const EVERYBODY: &str = "User:*";
+/// The host that matches every client.
+pub const ANY_HOST: &str = "*";
 
 /// Which topics a name matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -80,6 +84,21 @@ impl Operation {
     pub const ALL: Self = Self(2);
     pub const READ: Self = Self(3);
     pub const WRITE: Self = Self(4);
+    const DELETE: Self = Self(6);
+    const ALTER: Self = Self(7);
+    const DESCRIBE: Self = Self(8);
+    const DESCRIBE_CONFIGS: Self = Self(10);
+    const ALTER_CONFIGS: Self = Self(11);
+
+    /// Whether an ALLOW of this operation permits the other one, with the implications of Kafka's authorizer.
+    pub fn grants(self, other: Self) -> bool {
+        let is_implied = match other {
+            Self::DESCRIBE => [Self::READ, Self::WRITE, Self::DELETE, Self::ALTER].contains(&self),
+            Self::DESCRIBE_CONFIGS => self == Self::ALTER_CONFIGS,
+            _ => false,
+        };
+        self == other || self == Self::ALL || is_implied
+    }
 }
 
 impl fmt::Display for Operation {
@@ -115,6 +134,31 @@ impl TopicPattern {
 
     pub fn prefixed(name: impl Into<String>) -> Self {
         Self { kind: PatternType::Prefixed, name: name.into() }
+    }
+
+    /// The prefix of all names that the pattern matches; `None` if it matches one name only.
+    pub fn prefix(&self) -> Option<&str> {
+        match self.kind {
+            PatternType::Literal => (self.name == EVERY_TOPIC).then_some(""),
+            PatternType::Prefixed => Some(&self.name),
+        }
+    }
+
+    pub fn matches(&self, name: &str) -> bool {
+        self.prefix().map_or(self.name == name, |prefix| name.starts_with(prefix))
+    }
+
+    /// Whether the pattern matches every name that the other one matches.
+    pub fn covers(&self, other: &Self) -> bool {
+        match other.prefix() {
+            None => self.matches(&other.name),
+            Some(others) => self.prefix().is_some_and(|prefix| others.starts_with(prefix)),
+        }
+    }
+
+    /// Whether some name matches both patterns.
+    pub fn overlaps(&self, other: &Self) -> bool {
+        self.covers(other) || other.covers(self)
     }
 }
 

@@ -4,10 +4,15 @@
 
 mod acl;
 mod renaming;
+mod restriction;
+mod subnet;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use acl::{EVERY_TOPIC, Operation, PatternType, Permission, TopicAcl, TopicPattern};
+pub use acl::{ANY_HOST, EVERY_TOPIC, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern};
+pub use restriction::Restriction;
+use restriction::Restrictions;
+pub use subnet::{Subnet, SubnetSupport};
 
 use crate::selection::FlowSelection;
 
@@ -31,6 +36,7 @@ pub struct AclSides<'a> {
     pub target: &'a BTreeSet<TopicAcl>,
     /// ACLs that the flow created at the target.
     pub made: &'a BTreeMap<TopicAcl, AclOrigin>,
+    pub subnets: SubnetSupport,
 }
 
 /// The origin of an ACL that a flow created.
@@ -66,6 +72,8 @@ pub struct AclPlan {
     pub wanted: BTreeMap<TopicAcl, TopicAcl>,
     /// ACLs of the source for copied topics that have none at the target.
     pub left_out: BTreeMap<TopicAcl, LeftOut>,
+    /// ACLs of the source that the target gets in a narrower form or not at all, because it would read them differently.
+    pub restricted: BTreeMap<TopicAcl, Restriction>,
 }
 
 impl AclPlan {
@@ -79,13 +87,22 @@ impl AclRules {
     /// Compares both sides.
     pub fn plan(&self, sides: &AclSides<'_>) -> AclPlan {
         let mut plan = AclPlan::default();
+        let restrictions = Restrictions::new(self, sides.source, sides.topics, sides.subnets);
+        // These must leave the target although the source still has them.
+        let mut replaced = BTreeSet::new();
         for acl in sides.source {
             match self.at_target(acl, sides) {
                 None => {}
                 Some(Err(reason)) => {
                     plan.left_out.insert(acl.clone(), reason);
                 }
-                Some(Ok(remote)) => {
+                Some(Ok(renamed)) => {
+                    let (remote, restriction) = restrictions.apply(acl, renamed.clone());
+                    plan.restricted.extend(restriction.map(|restriction| (acl.clone(), restriction)));
+                    if remote.as_ref() != Some(&renamed) {
+                        replaced.insert(renamed);
+                    }
+                    let Some(remote) = remote else { continue };
                     if !sides.target.contains(&remote) {
                         plan.create.entry(remote.clone()).or_insert_with(|| self.origin(acl, sides));
                     }
@@ -97,7 +114,9 @@ impl AclRules {
         let (mut remove, mut forget) = (BTreeSet::new(), BTreeSet::new());
         for (remote, origin) in sides.made {
             // An ACL whose topics are no longer selected, or have another name now, still guards what was copied.
-            if wanted.contains(remote) || origin.is_still_at(sides.source, remote) {
+            if wanted.contains(remote)
+                || !replaced.contains(remote) && origin.is_still_at(sides.source, remote)
+            {
                 continue;
             }
             let gone = if sides.target.contains(remote) { &mut remove } else { &mut forget };
@@ -107,13 +126,19 @@ impl AclRules {
     }
 
     /// ACLs that let clients write at the target as those of the source do there. The plan leaves them out: they are for a failover.
-    pub fn write_permissions(&self, source: &BTreeSet<TopicAcl>, topics: &[String]) -> BTreeSet<TopicAcl> {
+    pub fn write_permissions(
+        &self,
+        source: &BTreeSet<TopicAcl>,
+        topics: &[String],
+        subnets: SubnetSupport,
+    ) -> BTreeSet<TopicAcl> {
+        let restrictions = Restrictions::new(self, source, topics, subnets);
         let lets_write = |acl: &&TopicAcl| {
             acl.permission == Permission::Allow && [Operation::WRITE, Operation::ALL].contains(&acl.operation)
         };
         let at_target = |acl: &TopicAcl| {
             let topics = self.topics_at_target(&acl.topics, topics)?.ok()?;
-            Some(TopicAcl { topics, operation: Operation::WRITE, ..acl.clone() })
+            restrictions.apply(acl, TopicAcl { topics, operation: Operation::WRITE, ..acl.clone() }).0
         };
         source.iter().filter(lets_write).filter_map(at_target).collect()
     }

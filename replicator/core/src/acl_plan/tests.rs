@@ -72,6 +72,7 @@ struct World {
     copied_to_source: BTreeMap<TopicAcl, String>,
     target: BTreeSet<TopicAcl>,
     made: BTreeMap<TopicAcl, AclOrigin>,
+    subnets: SubnetSupport,
 }
 
 impl World {
@@ -87,6 +88,7 @@ impl World {
             copied_to_source: &self.copied_to_source,
             target: &self.target,
             made: &self.made,
+            subnets: self.subnets,
         })
     }
 
@@ -287,15 +289,96 @@ fn rules_go_round_no_ring() {
     assert_eq!(plan.create, BTreeMap::from([(source, origin)]));
 }
 
+fn from(host: &str, acl: TopicAcl) -> TopicAcl {
+    TopicAcl { host: host.to_owned(), ..acl }
+}
+
+#[test]
+fn an_allow_is_withheld_while_the_target_cannot_enforce_a_deny_that_limits_it() {
+    let (rules, read) = (rules(identity()), allow(literal("orders"), Operation::READ));
+    let mut world = World::new(&["orders"], std::slice::from_ref(&read));
+    world.settle(&rules);
+    let subnet = from("10.0.0.0/8", deny(literal("orders"), Operation::READ));
+    world.source.insert(subnet.clone());
+    assert_eq!(
+        world.plan(&rules).restricted.get(&read),
+        Some(&Restriction::Withheld { deny: subnet.clone() })
+    );
+    world.settle(&rules);
+    assert_eq!(world.target, [from("10.0.0.0", subnet)].into());
+    world.subnets.at_target = true;
+    world.settle(&rules);
+    assert_eq!((&world.target, world.plan(&rules).restricted.len()), (&world.source, 0));
+}
+
+#[test]
+fn only_allows_that_a_deny_limits_are_withheld() {
+    let subnet = |topics, operation| from("10.0.0.0/8", deny(topics, operation));
+    let (read, orders) = (Operation::READ, || literal("orders"));
+    let of = |principal: &str, acl| TopicAcl { principal: principal.to_owned(), ..acl };
+    for (allow, deny, is_withheld) in [
+        (allow(prefixed("or"), read), subnet(orders(), read), true),
+        (allow(orders(), read), subnet(literal("*"), Operation::ALL), true),
+        (allow(orders(), read), subnet(orders(), DESCRIBE), true),
+        (allow(orders(), read), of("User:*", subnet(orders(), read)), true),
+        (of("User:*", allow(orders(), read)), subnet(orders(), read), true),
+        (from("10.1.1.1", allow(orders(), read)), subnet(orders(), read), true),
+        (from("192.0.2.1", allow(orders(), read)), subnet(orders(), read), false),
+        (of("User:eve", allow(orders(), read)), subnet(orders(), read), false),
+        (allow(orders(), read), subnet(literal("other"), read), false),
+        (allow(literal("*"), read), subnet(literal("secret"), read), false),
+        (allow(orders(), Operation::ALL), subnet(orders(), Operation::WRITE), false),
+        (allow(orders(), read), from("10.0.0.1/32", deny(orders(), read)), false),
+    ] {
+        let plan = World::new(&["orders"], &[allow.clone(), deny.clone()]).plan(&rules(identity()));
+        assert_eq!(!plan.wanted.contains_key(&allow), is_withheld, "{allow:?} with {deny:?}");
+    }
+}
+
+#[test]
+fn a_deny_without_a_prefix_at_the_target_withholds_its_allows_too() {
+    let source = [allow(literal("orders"), Operation::READ), deny(prefixed("or"), Operation::READ)];
+    let plan = World::new(&["orders"], &source).plan(&rules(template("{topic}-copy")));
+    assert!(plan.create.is_empty() && plan.restricted.contains_key(&source[0]), "{plan:?}");
+}
+
+#[test]
+fn an_allow_keeps_its_subnet_only_if_both_clusters_support_subnets() {
+    let source = from("10.0.0.0/8", allow(literal("orders"), Operation::READ));
+    for (at_source, at_target, host) in [
+        (true, true, "10.0.0.0/8"),
+        (false, true, "10.0.0.0"),
+        (true, false, "10.0.0.0"),
+        (false, false, "10.0.0.0"),
+    ] {
+        let mut world = World::new(&["orders"], std::slice::from_ref(&source));
+        world.subnets = SubnetSupport { at_source, at_target };
+        world.settle(&rules(identity()));
+        assert_eq!(world.target, [from(host, source.clone())].into());
+    }
+}
+
+#[test]
+fn a_failover_grants_no_write_that_an_unenforced_deny_limits() {
+    let write = allow(literal("orders"), Operation::WRITE);
+    let source = [write.clone(), from("10.0.0.0/8", deny(literal("orders"), Operation::WRITE))].into();
+    let granted = |subnets| rules(identity()).write_permissions(&source, &["orders".to_owned()], subnets);
+    assert_eq!(granted(SubnetSupport::default()), BTreeSet::new());
+    assert_eq!(granted(SubnetSupport { at_source: true, at_target: true }), [write].into());
+}
+
 fn any_acl() -> impl Strategy<Value = TopicAcl> {
     let names = ["orders", "or", "a.orders", "a.or", "secret", "x-orders", "*", "b.t"];
     let name = proptest::sample::select(names.to_vec());
     let operation = proptest::sample::select(vec![2_i8, 3, 4, 8]);
-    (name, any::<bool>(), any::<bool>(), operation).prop_map(|(name, is_literal, is_allow, operation)| {
-        let topics = if is_literal { literal(name) } else { prefixed(name) };
-        let permission = if is_allow { Permission::Allow } else { Permission::Deny };
-        acl(topics, permission, Operation(operation))
-    })
+    let host = proptest::sample::select(vec!["*", "*", "10.0.0.0", "10.0.0.0/8"]);
+    (name, any::<bool>(), any::<bool>(), operation, host).prop_map(
+        |(name, is_literal, is_allow, operation, host)| {
+            let topics = if is_literal { literal(name) } else { prefixed(name) };
+            let permission = if is_allow { Permission::Allow } else { Permission::Deny };
+            from(host, acl(topics, permission, Operation(operation)))
+        },
+    )
 }
 
 fn any_policy() -> impl Strategy<Value = ReplicationPolicy> {

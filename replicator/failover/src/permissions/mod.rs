@@ -1,15 +1,13 @@
 //! Which ACLs keep applications from writing to topics, where others let them.
 
+// ACLs of groups and transactional ids, which applications need besides those of their topics.
+mod applications;
+
 use std::collections::BTreeSet;
 
-use strait_replicator_core::acl_plan::{
-    EVERY_TOPIC, Operation, PatternType, Permission, TopicAcl, TopicPattern,
-};
+use strait_replicator_core::acl_plan::{ANY_HOST, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
-/// The principal of everybody.
-const EVERYBODY: &str = "User:*";
-/// As the host of an ACL.
-const ANY_HOST: &str = "*";
+pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,20 +16,45 @@ pub struct Closing {
     pub deny: BTreeSet<TopicAcl>,
     /// Topics to which everybody may write: an ACL against everybody would stop our own writes too.
     pub open_to_everybody: BTreeSet<String>,
+    /// Topics that no ACL mentions. Their producers are super users or rely on `allow.everyone.if.no.acl.found`, so there is no
+    /// principal to deny.
+    pub without_acls: BTreeSet<String>,
+}
+
+impl Closing {
+    /// Finds the topics that no ACL can close, without working out the ACLs for the others.
+    pub fn of_open_topics(acls: &BTreeSet<TopicAcl>, topics: &[String]) -> Self {
+        let for_everybody = acls.iter().filter(|acl| lets_write(acl) && acl.principal == EVERYBODY);
+        let (is_open, has_acl) = (matcher(for_everybody), matcher(acls.iter()));
+        Self {
+            deny: BTreeSet::new(),
+            open_to_everybody: topics.iter().filter(|topic| is_open(topic)).cloned().collect(),
+            without_acls: topics.iter().filter(|topic| !has_acl(topic)).cloned().collect(),
+        }
+    }
+
+    /// Says which topics of a cluster still accept writes after the ACLs in `deny` were created; `None` if all are closed.
+    pub fn still_open(&self, alias: &str) -> Option<String> {
+        let (open, bare) = (&self.open_to_everybody, &self.without_acls);
+        let everybody = open
+            .first()
+            .map(|topic| format!("everybody may write to {} topics at {alias}, such as {topic}", open.len()));
+        let without_acls = bare.first().map(|topic| {
+            format!(
+                "{} topics at {alias}, such as {topic}, have no ACL that names their producers",
+                bare.len()
+            )
+        });
+        everybody.into_iter().chain(without_acls).reduce(|first, second| format!("{first}, and {second}"))
+    }
 }
 
 /// Denies WRITE to all who have it by an ACL. `own` are the principals that Strait writes with.
 pub fn close(acls: &BTreeSet<TopicAcl>, topics: &[String], own: &[String]) -> Closing {
-    let mut closing = Closing::default();
-    let lets_write = |acl: &&TopicAcl| {
-        acl.permission == Permission::Allow && [Operation::WRITE, Operation::ALL].contains(&acl.operation)
-    };
-    for acl in acls.iter().filter(lets_write).filter(|acl| !own.contains(&acl.principal)) {
-        for topic in topics.iter().filter(|topic| matches(&acl.topics, topic)) {
-            if acl.principal == EVERYBODY {
-                closing.open_to_everybody.insert(topic.clone());
-                continue;
-            }
+    let mut closing = Closing::of_open_topics(acls, topics);
+    let can_be_denied = |acl: &&TopicAcl| acl.principal != EVERYBODY && !own.contains(&acl.principal);
+    for acl in acls.iter().filter(|acl| lets_write(acl)).filter(can_be_denied) {
+        for topic in topics.iter().filter(|topic| acl.topics.matches(topic)) {
             closing.deny.insert(TopicAcl {
                 topics: TopicPattern::literal(topic),
                 principal: acl.principal.clone(),
@@ -44,10 +67,22 @@ pub fn close(acls: &BTreeSet<TopicAcl>, topics: &[String], own: &[String]) -> Cl
     closing
 }
 
-fn matches(pattern: &TopicPattern, topic: &str) -> bool {
-    match pattern.kind {
-        PatternType::Literal => pattern.name == topic || pattern.name == EVERY_TOPIC,
-        PatternType::Prefixed => topic.starts_with(&pattern.name),
+fn lets_write(acl: &TopicAcl) -> bool {
+    acl.permission == Permission::Allow && acl.operation.grants(Operation::WRITE)
+}
+
+/// Tests whether any of these ACLs is about a topic, in a time that hardly depends on their number.
+fn matcher<'a>(acls: impl Iterator<Item = &'a TopicAcl>) -> impl Fn(&str) -> bool {
+    let (mut names, mut prefixes) = (BTreeSet::new(), BTreeSet::new());
+    for acl in acls {
+        match acl.topics.prefix() {
+            Some(prefix) => prefixes.insert(prefix),
+            None => names.insert(acl.topics.name.as_str()),
+        };
+    }
+    move |topic| {
+        names.contains(topic)
+            || (0..=topic.len()).filter_map(|end| topic.get(..end)).any(|start| prefixes.contains(start))
     }
 }
 
@@ -106,5 +141,17 @@ mod tests {
         let closing = close(&BTreeSet::from([everybody]), &topics, &[]);
         assert_eq!(closing.open_to_everybody, BTreeSet::from(["orders".to_owned()]));
         assert_eq!(closing.deny, BTreeSet::new());
+    }
+
+    #[test]
+    fn a_topic_without_any_acl_cannot_be_closed() {
+        let topics = ["audit", "orders"].map(str::to_owned);
+        let still_open = |pattern| {
+            let acls = BTreeSet::from([acl(pattern, "User:shop", Operation::READ, Permission::Allow)]);
+            close(&acls, &topics, &[]).still_open("east")
+        };
+        let expected = "1 topics at east, such as audit, have no ACL that names their producers";
+        assert_eq!(still_open(TopicPattern::prefixed("or")).as_deref(), Some(expected));
+        assert_eq!(still_open(TopicPattern::literal("*")), None);
     }
 }

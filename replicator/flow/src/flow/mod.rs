@@ -43,7 +43,7 @@ mod sync_error;
 // Starts and restarts the parts of a flow.
 mod task;
 
-pub use acls::{acl_as_request, topic_acls};
+pub use acls::{acl_as_request, subnet_support, topic_acls};
 pub use copy::records_beyond;
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side};
 pub use monitor::{MonitorContext, Monitored, monitor};

@@ -65,7 +65,7 @@ pub struct AclsStatus {
 #[serde(rename_all = "snake_case")]
 pub enum AclRuleState {
     Synced,
-    /// The target refuses to make it.
+    /// The target refuses to create it, or would read it differently from the source.
     Missing,
     /// It is about copied topics, and the target is not to have it.
     LeftOut,

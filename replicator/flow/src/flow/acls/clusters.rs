@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Acl, ClientError, Cluster, Metadata};
-use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
+use strait_replicator_core::acl_plan::{
+    Operation, PatternType, Permission, Subnet, SubnetSupport, TopicAcl, TopicPattern,
+};
+use strait_replicator_core::copy::Side;
 use strait_replicator_core::state_record::{Key, Value};
 
 use super::{AclTask, SyncError};
@@ -12,10 +15,25 @@ use crate::state_topic::Isolation;
 
 /// Kafka's code for what a rule is about.
 const TOPIC: i8 = 2;
+const METADATA_VERSION: &str = "metadata.version";
 
 /// All rules about topics of a cluster, but for kinds that Kafka does not have yet.
 pub async fn topic_acls(cluster: &Cluster) -> Result<BTreeSet<TopicAcl>, ClientError> {
     Ok(cluster.describe_topic_acls().await?.into_iter().filter_map(topic_acl).collect())
+}
+
+/// Finds out which clusters support subnets as hosts. They are asked only if one of the source's ACLs names a subnet.
+pub async fn subnet_support(
+    acls: &BTreeSet<TopicAcl>,
+    source: &Cluster,
+    target: &Cluster,
+) -> Result<SubnetSupport, (Side, ClientError)> {
+    if !acls.iter().any(|acl| Subnet::parse(&acl.host).is_some()) {
+        return Ok(SubnetSupport::default());
+    }
+    let at_source = source.feature_level(METADATA_VERSION).await.map_err(|error| (Side::Source, error))?;
+    let at_target = target.feature_level(METADATA_VERSION).await.map_err(|error| (Side::Target, error))?;
+    Ok(SubnetSupport::of(at_source, at_target))
 }
 
 fn topic_acl(acl: Acl) -> Option<TopicAcl> {

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use strait_client::{BrokerError, ClientError, Cluster};
 use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, AclRules, AclSides, TopicAcl};
+use strait_replicator_core::copy::Side;
 use strait_wire::error_code::ErrorCode;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval};
@@ -23,7 +24,7 @@ use crate::configuration::Flow;
 use crate::state_topic::{StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
 
-pub use clusters::{as_request as acl_as_request, topic_acls};
+pub use clusters::{as_request as acl_as_request, subnet_support, topic_acls};
 
 /// Rules that the flow made at the target, as the state topic has them.
 pub(super) type MadeAcls = BTreeMap<TopicAcl, AclOrigin>;
@@ -107,6 +108,11 @@ impl AclTask {
         let (source, target) = (source.map_err(SyncError::Source)?, target.map_err(SyncError::Target)?);
         let metadata = metadata.map_err(SyncError::Source)?;
         let topics = self.copied_topics(&metadata);
+        let subnets = subnet_support(&source, &context.source, &context.target).await;
+        let subnets = subnets.map_err(|(side, error)| match side {
+            Side::Source => SyncError::Source(error),
+            Side::Target => SyncError::Target(error),
+        })?;
         let plan = |copied_to_source: &BTreeMap<TopicAcl, String>, made: &MadeAcls, rules: &AclRules| {
             rules.plan(&AclSides {
                 source: &source,
@@ -114,6 +120,7 @@ impl AclTask {
                 copied_to_source,
                 target: &target,
                 made,
+                subnets,
             })
         };
         let mut planned = plan(&BTreeMap::new(), &self.context.made, &self.context.rules);

@@ -18,8 +18,12 @@ impl AclTask {
     /// After a pass that came to its end.
     pub(super) fn show(&mut self, plan: &AclPlan, refused: &Refused) {
         let mut rows: Vec<AclStatus> = Vec::new();
-        for (acl, remote) in &plan.wanted {
+        for (acl, remote) in plan.wanted.iter().filter(|(acl, _)| !plan.restricted.contains_key(acl)) {
             rows.push(row(acl, remote, AclRuleState::Missing, refused.get(remote)));
+        }
+        for (acl, restriction) in &plan.restricted {
+            let reason = restriction.to_string();
+            rows.push(AclStatus { reason, ..AclStatus::new(acl, AclRuleState::Missing) });
         }
         for (acl, reason) in &plan.left_out {
             rows.push(AclStatus { reason: reason.to_string(), ..AclStatus::new(acl, AclRuleState::LeftOut) });
@@ -28,6 +32,14 @@ impl AclTask {
             rows.push(row(remote, remote, AclRuleState::Unwanted, Some(error)));
         }
         let reason = refused.values().next().map(|error| format!("target: {error}"));
+        let reason = reason.or_else(|| {
+            let (acl, restriction) = plan.restricted.first_key_value()?;
+            let (count, topics, principal) = (plan.restricted.len(), &acl.topics.name, &acl.principal);
+            Some(format!(
+                "the target would read {count} of the source's ACLs differently, such as that of {principal} on `{topics}`: \
+                 {restriction}"
+            ))
+        });
         let is_unauthorized = refused.values().any(|error| error.code.is_authorization());
         let state = match (&reason, is_unauthorized) {
             (None, _) => AclsState::Synced,

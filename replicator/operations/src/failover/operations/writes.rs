@@ -14,7 +14,7 @@ use strait_replicator_core::acl_plan::{
 };
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::configuration::{Configuration, Flow};
-use strait_replicator_flow::flow::{acl_as_request, topic_acls};
+use strait_replicator_flow::flow::{acl_as_request, subnet_support, topic_acls};
 use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 use super::outcome::{Done, NotDone, Tried, changed};
@@ -184,10 +184,7 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     guarded.create(&missing).await?;
     findings.denied_acls = guarded.made.len();
     let found = format!("{} ACLs deny writes to {} topics at {alias}", guarded.made.len(), topics.len());
-    let open = &closing.open_to_everybody;
-    let still_open = open
-        .first()
-        .map(|topic| format!("everybody may write to {} topics at {alias}, such as {topic}", open.len()));
+    let still_open = closing.still_open(alias);
     Ok(Denied { done: Done { found, has_changed: !guarded.made.is_empty() }, still_open })
 }
 
@@ -265,5 +262,7 @@ async fn withheld(leg: &Leg, flow: &Flow) -> Result<Vec<WritePermission>, NotDon
         source_cluster_id: leg.source.cluster_id().unwrap_or_default(),
         target_cluster_id: leg.target.cluster_id().unwrap_or_default(),
     };
-    Ok(rules.write_permissions(&known, &topics).iter().map(WritePermission::of).collect())
+    let subnets = subnet_support(&known, &leg.source, &leg.target).await;
+    let subnets = subnets.map_err(|(_, error)| NotDone::not_yet(error))?;
+    Ok(rules.write_permissions(&known, &topics, subnets).iter().map(WritePermission::of).collect())
 }

@@ -1,0 +1,256 @@
+//! ACLs of groups and transactional ids. A flow does not copy them, but applications cannot work at the target without them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strait_replicator_core::acl_plan::{
+    ANY_HOST, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern,
+};
+use strait_replicator_core::selection::TopicFilter;
+
+/// The prefix of the transactional ids that flows use. They differ between the clusters and do not move.
+const OWN_TRANSACTIONAL_IDS: &str = "strait-";
+
+/// The resource types besides topics that applications need.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ResourceKind {
+    Group,
+    TransactionalId,
+}
+
+impl ResourceKind {
+    /// The operation that an application needs, both on this resource and on its topics.
+    fn operation(self) -> Operation {
+        match self {
+            Self::Group => Operation::READ,
+            Self::TransactionalId => Operation::WRITE,
+        }
+    }
+}
+
+/// An ACL of groups or of transactional ids.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ApplicationAcl {
+    pub kind: ResourceKind,
+    /// Names are matched in the same way for every resource type.
+    pub pattern: TopicPattern,
+    pub principal: String,
+    pub host: String,
+    pub operation: Operation,
+    pub permission: Permission,
+}
+
+/// The ACLs of one cluster.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterAcls {
+    pub of_topics: BTreeSet<TopicAcl>,
+    pub of_applications: BTreeSet<ApplicationAcl>,
+}
+
+/// A permission that an application has at the source and lacks at the target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MissingAcl {
+    /// The ALLOW of the source.
+    pub acl: ApplicationAcl,
+    /// The target has a DENY for it that the source does not have.
+    pub is_denied: bool,
+    /// No ACL of the target mentions the resource, so `allow.everyone.if.no.acl.found` decides.
+    pub is_unguarded: bool,
+}
+
+impl MissingAcl {
+    /// Such as ``READ on group `billing` for User:app``.
+    pub fn describe(&self) -> String {
+        let ApplicationAcl { kind, pattern, principal, .. } = &self.acl;
+        let resource = match (kind, pattern.kind) {
+            (ResourceKind::Group, PatternType::Literal) => "group",
+            (ResourceKind::Group, PatternType::Prefixed) => "groups that begin with",
+            (ResourceKind::TransactionalId, PatternType::Literal) => "transactional id",
+            (ResourceKind::TransactionalId, PatternType::Prefixed) => "transactional ids that begin with",
+        };
+        format!("{} on {resource} `{}` for {principal}", kind.operation(), pattern.name)
+    }
+
+    /// The options of `kafka-acls.sh` that grant it, quoted for a shell.
+    pub fn options(&self) -> String {
+        let ApplicationAcl { kind, pattern, principal, host, .. } = &self.acl;
+        let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
+        let resource = match kind {
+            ResourceKind::Group => "--operation Read --group",
+            ResourceKind::TransactionalId => "--operation Write --transactional-id",
+        };
+        let host = if host == ANY_HOST { String::new() } else { format!(" --allow-host {}", quoted(host)) };
+        let prefixed =
+            if pattern.kind == PatternType::Prefixed { " --resource-pattern-type prefixed" } else { "" };
+        format!(
+            "--add --allow-principal {}{host} {resource} {}{prefixed}",
+            quoted(principal),
+            quoted(&pattern.name)
+        )
+    }
+}
+
+/// The applications of one flow: the principals that may read or write its topics at the source.
+#[derive(Clone, Copy, Debug)]
+pub struct Applications<'a> {
+    pub topics: &'a BTreeSet<&'a str>,
+    /// The groups that the flow syncs.
+    pub groups: &'a TopicFilter,
+    /// Strait's own principal at the source, if it is known.
+    pub own_principal: Option<&'a str>,
+}
+
+impl Applications<'_> {
+    /// The permissions for groups and transactional ids that these applications would lose by moving to the target.
+    pub fn missing_acls(&self, source: &ClusterAcls, target: &ClusterAcls) -> Vec<MissingAcl> {
+        let mut by_principal: BTreeMap<&str, Vec<&ApplicationAcl>> = BTreeMap::new();
+        for acl in &target.of_applications {
+            by_principal.entry(&acl.principal).or_default().push(acl);
+        }
+        let missing = self.needed(source).filter_map(|needed| {
+            let operation = needed.kind.operation();
+            let of_principal =
+                [needed.principal.as_str(), EVERYBODY].map(|principal| by_principal.get(principal));
+            let mut applying = of_principal.into_iter().flatten().flatten().filter(|acl| {
+                acl.kind == needed.kind
+                    && acl.operation.grants(operation)
+                    && (acl.host == ANY_HOST || acl.host == needed.host)
+            });
+            let is_denied = applying.clone().any(|acl| {
+                acl.permission == Permission::Deny
+                    && acl.pattern.overlaps(&needed.pattern)
+                    && !source.of_applications.contains(*acl)
+            });
+            let is_allowed = applying
+                .any(|acl| acl.permission == Permission::Allow && acl.pattern.covers(&needed.pattern));
+            let guards =
+                |acl: &ApplicationAcl| acl.kind == needed.kind && acl.pattern.overlaps(&needed.pattern);
+            (is_denied || !is_allowed).then(|| MissingAcl {
+                acl: needed.clone(),
+                is_denied,
+                is_unguarded: !target.of_applications.iter().any(guards),
+            })
+        });
+        missing.collect()
+    }
+
+    /// The ALLOWs of the source that consumers and transactional producers of the flow's topics depend on.
+    fn needed<'s>(&self, source: &'s ClusterAcls) -> impl Iterator<Item = &'s ApplicationAcl> {
+        let (readers, writers) = (self.users(source, Operation::READ), self.users(source, Operation::WRITE));
+        source.of_applications.iter().filter(move |acl| {
+            let (users, moves) = match acl.kind {
+                ResourceKind::Group => {
+                    (&readers, acl.pattern.prefix().is_some() || self.groups.includes(&acl.pattern.name))
+                }
+                ResourceKind::TransactionalId => {
+                    (&writers, !acl.pattern.name.starts_with(OWN_TRANSACTIONAL_IDS))
+                }
+            };
+            let uses_topics = users.contains(acl.principal.as_str())
+                || users.contains(EVERYBODY)
+                || acl.principal == EVERYBODY && !users.is_empty();
+            acl.permission == Permission::Allow
+                && acl.operation.grants(acl.kind.operation())
+                && self.own_principal != Some(acl.principal.as_str())
+                && uses_topics
+                && moves
+        })
+    }
+
+    /// The principals that may do something with at least one of the flow's topics.
+    fn users<'s>(&self, source: &'s ClusterAcls, operation: Operation) -> BTreeSet<&'s str> {
+        let has_topic = |pattern: &TopicPattern| match pattern.prefix() {
+            Some(prefix) => {
+                self.topics.range::<&str, _>(prefix..).next().is_some_and(|topic| topic.starts_with(prefix))
+            }
+            None => self.topics.contains(pattern.name.as_str()),
+        };
+        let allows = source
+            .of_topics
+            .iter()
+            .filter(|acl| acl.permission == Permission::Allow && acl.operation.grants(operation));
+        allows.filter(|acl| has_topic(&acl.topics)).map(|acl| acl.principal.as_str()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn group(pattern: TopicPattern, principal: &str) -> ApplicationAcl {
+        ApplicationAcl {
+            kind: ResourceKind::Group,
+            pattern,
+            principal: principal.to_owned(),
+            host: ANY_HOST.to_owned(),
+            operation: Operation::READ,
+            permission: Permission::Allow,
+        }
+    }
+
+    fn billing() -> ApplicationAcl {
+        group(TopicPattern::literal("billing"), "User:app")
+    }
+
+    /// `User:app` and Strait may do everything with the flow's topic at the source.
+    fn missing(source: &[ApplicationAcl], target: &[ApplicationAcl]) -> Vec<MissingAcl> {
+        let of_topic = |principal: &str| TopicAcl {
+            topics: TopicPattern::prefixed("ord"),
+            principal: principal.to_owned(),
+            host: ANY_HOST.to_owned(),
+            operation: Operation::ALL,
+            permission: Permission::Allow,
+        };
+        let acls = |acls: &[ApplicationAcl]| ClusterAcls {
+            of_topics: ["User:app", "User:strait"].map(of_topic).into(),
+            of_applications: acls.iter().cloned().collect(),
+        };
+        let groups = TopicFilter::new(&[".*".to_owned()], &["local".to_owned()]).expect("patterns");
+        let topics = BTreeSet::from(["audit", "orders"]);
+        Applications { topics: &topics, groups: &groups, own_principal: Some("User:strait") }
+            .missing_acls(&acls(source), &acls(target))
+    }
+
+    #[test]
+    fn only_the_permissions_of_the_flows_applications_are_needed() {
+        let transactional =
+            ApplicationAcl { kind: ResourceKind::TransactionalId, operation: Operation::ALL, ..billing() };
+        for (acl, is_needed) in [
+            (billing(), true),
+            (transactional, true),
+            (group(TopicPattern::literal("*"), EVERYBODY), true),
+            (group(TopicPattern::literal("billing"), "User:other"), false),
+            (group(TopicPattern::literal("billing"), "User:strait"), false),
+            (group(TopicPattern::literal("local"), "User:app"), false),
+            (ApplicationAcl { operation: Operation(8), ..billing() }, false),
+            (ApplicationAcl { permission: Permission::Deny, ..billing() }, false),
+        ] {
+            assert_eq!(missing(std::slice::from_ref(&acl), &[]).len(), usize::from(is_needed), "{acl:?}");
+        }
+    }
+
+    #[test]
+    fn a_wider_acl_at_the_target_is_enough() {
+        let deny = ApplicationAcl { permission: Permission::Deny, ..billing() };
+        // Whether the missing permission is denied, and whether its group has no ACL.
+        for (target, expected) in [
+            (vec![billing()], None),
+            (vec![group(TopicPattern::prefixed("bill"), EVERYBODY)], None),
+            (vec![ApplicationAcl { operation: Operation::ALL, ..billing() }], None),
+            (vec![], Some((false, true))),
+            (vec![ApplicationAcl { kind: ResourceKind::TransactionalId, ..billing() }], Some((false, true))),
+            (vec![group(TopicPattern::literal("billing"), "User:other")], Some((false, false))),
+            (vec![ApplicationAcl { host: "192.0.2.1".to_owned(), ..billing() }], Some((false, false))),
+            (vec![billing(), deny], Some((true, false))),
+        ] {
+            let found = missing(&[billing()], &target).first().map(|one| (one.is_denied, one.is_unguarded));
+            assert_eq!(found, expected, "{target:?}");
+        }
+    }
+
+    #[test]
+    fn options_are_quoted_for_a_shell() {
+        let found = missing(&[group(TopicPattern::prefixed("it's"), "User:app")], &[]);
+        let options = r"--add --allow-principal 'User:app' --operation Read --group 'it'\''s' --resource-pattern-type prefixed";
+        assert_eq!(found[0].options(), options);
+    }
+}
