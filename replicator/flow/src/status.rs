@@ -59,7 +59,9 @@ pub use configs::{ConfigState, ConfigStatus, ConfigsStatus};
 pub(crate) use error_counts::ErrorKind;
 pub use errors::{ErrorStatus, Subject};
 pub use groups::{GroupPartitionStatus, GroupStatus};
-pub(crate) use groups::{GroupSnapshot, Outcomes, TranslatedGroup, TranslatedPartition, TranslatedTopic};
+pub(crate) use groups::{
+    GroupSnapshot, Outcomes, TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups,
+};
 pub(crate) use leaders::WithoutLeader;
 pub use losses::LedgerEntry;
 pub(crate) use losses::{LOSS_REASONS, LossStatus};
@@ -126,6 +128,9 @@ pub struct FlowStatus {
     pub losses: LossStatus,
     #[serde(skip)]
     pub groups: Arc<GroupSnapshot>,
+    /// Another instance runs the first shard, which syncs groups, ACLs, quotas and users. What this instance knows of them is stale.
+    #[serde(skip)]
+    pub is_synced_elsewhere: bool,
     /// Why groups could not be looked at the last time.
     pub groups_error: Option<String>,
     /// Why checkpoints could not be published the last time.
@@ -200,6 +205,7 @@ impl DaemonStatus {
             not_copied: Arc::default(),
             losses: LossStatus::default(),
             groups: Arc::default(),
+            is_synced_elsewhere: false,
             groups_error: None,
             checkpoints_error: None,
             acls: AclsStatus::default(),

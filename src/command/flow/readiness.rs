@@ -84,10 +84,15 @@ fn costs(readiness: &Value) -> String {
             .collect();
     let lost = if lost.is_empty() { "not known".to_owned() } else { lost.join(", ") };
     let groups = readiness["replay"].as_array().into_iter().flatten();
-    let replayed: i64 = groups.filter_map(|group| group["records"].as_i64()).sum();
+    let replayed: i64 = groups.clone().filter_map(|group| group["records"].as_i64()).sum();
+    let unknown = match groups.filter(|group| group["records"].is_null()).count() {
+        0 => String::new(),
+        1 => ", and an unknown number in 1 group".to_owned(),
+        count => format!(", and an unknown number in {count} groups"),
+    };
     let drain = known(&readiness["drain_seconds"], "s").unwrap_or_else(|| "not known".to_owned());
     format!(
-        "a failover now loses: {lost}; groups read again: {replayed} records; until all is copied: {drain}"
+        "a failover now loses: {lost}; groups read again: {replayed} records{unknown}; until all is copied: {drain}"
     )
 }
 
@@ -106,7 +111,7 @@ mod tests {
             "replay": [{ "records": 5 }, { "records": null }, { "records": 7 }],
             "drain_seconds": null,
         });
-        let expected = "a failover now loses: 12 records, 0.4 s; groups read again: 12 records; until all is copied: not known";
+        let expected = "a failover now loses: 12 records, 0.4 s; groups read again: 12 records, and an unknown number in 1 group; until all is copied: not known";
         assert_eq!(costs(&readiness), expected);
         assert!(costs(&json!({})).starts_with("a failover now loses: not known"));
     }

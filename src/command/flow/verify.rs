@@ -23,7 +23,7 @@ pub(super) struct VerifyArguments {
     scope: ScopeArguments,
     #[command(flatten)]
     other: Other,
-    /// Wait until it is done. The exit code is 3 if records differ.
+    /// Wait until it is done. The exit code is 3 if records differ, or if less was compared than was asked for.
     #[arg(long)]
     wait: bool,
     /// With --wait: time limit, after which the exit code is 7. The verification continues. Default: none.
@@ -85,8 +85,19 @@ const VERIFICATION_COLUMNS: Columns = Columns {
         "differences",
         "author",
         "error",
+        "partitions_incomplete",
+        "is_complete",
     ],
-    table: &["id", "state", "partitions", "partitions_done", "records", "differences", "error"],
+    table: &[
+        "id",
+        "state",
+        "partitions",
+        "partitions_done",
+        "records",
+        "differences",
+        "is_complete",
+        "error",
+    ],
 };
 const DIFFERENCE_COLUMNS: Columns = Columns {
     all: &["topic", "partition", "remote_topic", "kind", "source_offset", "target_offset", "records"],
@@ -149,36 +160,56 @@ fn details(daemon: &DaemonArguments, flow: &str, id: &str) -> Result<Value, Fail
     daemon.call(&Request::get(&["v1", "flows", flow, "verifications", id])).map(|answer| answer.body)
 }
 
-/// Shows what was found, and fails if that is anything.
+/// Shows what was found. It succeeds only if everything that was asked for was compared and found equal.
 fn result(output: Output, answer: &Value) -> Result<(), Failure> {
-    let number = |name: &str| answer[name].as_u64().unwrap_or_default();
-    let (differences, records) = (number("differences"), number("records"));
     show(output, answer, "differing_records", &DIFFERENCE_COLUMNS)?;
-    for partition in answer["by_partition"].as_array().into_iter().flatten() {
-        let text = |name: &str| partition[name].as_str().unwrap_or_default();
-        if !text("reason").is_empty() {
-            output::tell(&format!("{}-{}: {}", text("topic"), partition["partition"], text("reason")));
-        }
-    }
-    let (id, state) =
-        (answer["id"].as_str().unwrap_or_default(), answer["state"].as_str().unwrap_or_default());
-    let left_out = match number("partitions_not_comparable") {
-        0 => String::new(),
-        count => format!(", {count} partitions can't be compared"),
+    let texts = |list: &Value| -> Vec<String> {
+        list.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
     };
-    let summary =
-        format!("verification {id} is {state}: {records} records compared, {differences} differ{left_out}");
-    match (state, differences) {
-        ("failed", _) => {
-            let error = answer["error"].as_str().unwrap_or_default();
-            Err(Failure::Failed(anyhow::Error::msg(format!("{summary}; it can't continue: {error}"))))
+    for partition in answer["by_partition"].as_array().into_iter().flatten() {
+        let name = format!("{}-{}", partition["topic"].as_str().unwrap_or_default(), partition["partition"]);
+        if let Some(reason) = partition["reason"].as_str().filter(|reason| !reason.is_empty()) {
+            output::tell(&format!("{name}: {reason}"));
         }
-        (_, 0) => {
-            output::tell(&summary);
-            Ok(())
+        for reason in texts(&partition["not_compared"]) {
+            output::tell(&format!("{name} was not compared completely: {reason}"));
         }
-        _ => Err(Failure::known(Cause::NotReady, summary)),
     }
+    for pattern in texts(&answer["unmatched_topics"]) {
+        output::tell(&format!("--topic {pattern} matches no topic that the flow copies"));
+    }
+    let summary = summary(answer);
+    if answer["state"] == "failed" {
+        let error = answer["error"].as_str().unwrap_or_default();
+        return Err(Failure::Failed(anyhow::Error::msg(format!("{summary}; it can't continue: {error}"))));
+    }
+    if answer["differences"] != 0 || answer["is_complete"] == false {
+        return Err(Failure::known(Cause::NotReady, summary));
+    }
+    output::tell(&summary);
+    Ok(())
+}
+
+/// One sentence that says what a verification covered and what it found.
+fn summary(answer: &Value) -> String {
+    let number = |name: &str| answer[name].as_u64().unwrap_or_default();
+    let text = |name: &str| answer[name].as_str().unwrap_or_default();
+    let state = match text("state") {
+        "done" if answer["is_complete"] == false => "incomplete",
+        state => state,
+    };
+    let waiting = match number("offsets_not_yet_copied") {
+        0 => String::new(),
+        count => format!("; the flow had not yet copied the newest {count} offsets"),
+    };
+    format!(
+        "verification {} is {state}: {} records compared, {} differ; {} of {} partitions were compared completely{waiting}",
+        text("id"),
+        number("records"),
+        number("differences"),
+        number("partitions_done").saturating_sub(number("partitions_incomplete")),
+        number("partitions"),
+    )
 }
 
 impl VerifyArguments {

@@ -4,9 +4,12 @@
 mod by_partition;
 // When a checkpoint is published.
 mod checkpoints;
+// Which groups are synced, and which are listed with a reason.
+mod selection;
 // What is committed at the target, and why not.
 mod sync;
 
 pub use by_partition::{ByPartition, each};
 pub use checkpoints::{CheckpointLog, PublishedTopic};
+pub use selection::{GroupChoice, GroupKind, GroupSelection, NotSyncedReason};
 pub use sync::{GroupOutcome, GroupState, PartitionSync, TargetGroup, Translated, sync_group};

@@ -118,7 +118,7 @@ pub enum GroupState {
     NoOffset,
     /// A cluster could not be asked, or refused.
     Failed,
-    /// Committing at the target is switched off.
+    /// Committing at the target is switched off, or the group is of a kind that the flow does not sync.
     NotSynced,
 }
 

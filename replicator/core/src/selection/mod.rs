@@ -3,6 +3,8 @@
 
 // Patterns that match nothing.
 mod impossible;
+// Topics that a flow names in full.
+mod named;
 
 use fancy_regex::Regex;
 
@@ -187,7 +189,8 @@ pub fn full_match(pattern: &str) -> Result<Regex, PatternError> {
     let unquoted = from_java(pattern);
     // A pattern such as `a)|(b` is only whole inside our own group: it must be valid on its own.
     Regex::new(&unquoted).map_err(failure)?;
-    Regex::new(&format!(r"\A(?:{unquoted})\z")).map_err(failure)
+    // A group id may contain a line break, which `.*` has to match as well.
+    Regex::new(&format!(r"\A(?s:{unquoted})\z")).map_err(failure)
 }
 
 /// Java's classes of ASCII, which have POSIX's names.

@@ -54,7 +54,7 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory, has_groups:
         topic_rates: std::mem::take(&mut history.topic_rates),
         topic_history: std::mem::take(&mut history.topic),
         groups: groups.collect(),
-        group_count: status.groups.groups.len(),
+        group_count: status.groups.states().count(),
         groups_error: status.groups_error(),
         losses: losses.collect(),
         events: std::mem::take(&mut history.events),

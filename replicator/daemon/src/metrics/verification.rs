@@ -20,6 +20,9 @@ pub(super) fn collect(status: &DaemonStatus, flow: &str, families: &mut Families
         families.add("strait_verification_differences", help, Kind::Gauge, &labels, count as f64);
     }
     if let Some(ended_at_ms) = verification.ended_at_ms {
+        let help = "1 if the newest verification compared everything that it was asked for.";
+        let is_complete = f64::from(u8::from(verification.is_complete));
+        families.add("strait_verification_complete", help, Kind::Gauge, &of_flow, is_complete);
         let help = "When the newest verification ended, in seconds since 1970.";
         let seconds = ended_at_ms as f64 / 1_000.0;
         families.add("strait_verification_ended_timestamp_seconds", help, Kind::Gauge, &of_flow, seconds);

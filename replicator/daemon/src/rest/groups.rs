@@ -64,7 +64,10 @@ async fn list_groups(
             && asked.topic.as_ref().is_none_or(has_topic)
     });
     let (groups, next_page_token) = paging.page(groups, |one| one.id.clone())?;
-    Ok(Json(GroupList { groups, error: flow.groups_error().map(str::to_owned), next_page_token }))
+    let elsewhere =
+        "another instance syncs the groups of this flow, so this list is empty or stale; ask that instance";
+    let error = if flow.is_synced_elsewhere { Some(elsewhere) } else { flow.groups_error() };
+    Ok(Json(GroupList { groups, error: error.map(str::to_owned), next_page_token }))
 }
 
 /// A group with its offsets.

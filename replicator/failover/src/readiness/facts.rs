@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
 
+use crate::permissions::MissingAcl;
 use crate::report::DrillResult;
-use crate::verification::VerificationResult;
+use crate::verification::VerificationSummary;
 
 /// What was found, or why it is not known.
 pub type Known<T> = Result<T, String>;
@@ -27,16 +28,41 @@ pub struct Facts {
     pub unknown_configs: Vec<String>,
     /// Topics that should be copied and can't be, with the reason.
     pub not_copied: Vec<(String, String)>,
+    /// Which of the topics that the flow asks for the source has.
+    pub selection: Known<SelectionFacts>,
     pub copy: CopyFacts,
     pub groups: GroupsFacts,
     pub synced: Vec<SyncedFacts>,
-    pub verification: Option<VerificationResult>,
+    /// Another instance syncs groups, ACLs, quotas and users, so `groups` and `synced` are empty here.
+    pub is_synced_elsewhere: bool,
+    pub access: AccessFacts,
+    pub verification: Option<VerificationSummary>,
     pub drill: Option<DrillResult>,
     /// The folders for logs at the target.
     pub disks: Known<Vec<Disk>>,
     /// Who else wrote to remote topics.
     pub other_writers: Known<Vec<OtherWriter>>,
     pub reverse: ReverseFlow,
+}
+
+/// What the flow's `topics` find at the source.
+#[derive(Clone, Debug, Default)]
+pub struct SelectionFacts {
+    /// At least one topic of applications is selected. Heartbeats and canaries do not count.
+    pub has_topics: bool,
+    /// Topics that are named in full and that the source does not list.
+    pub missing_topics: Vec<String>,
+}
+
+/// What the ACLs of both clusters mean for applications that move.
+#[derive(Clone, Debug)]
+pub struct AccessFacts {
+    /// Why a promote cannot stop all producers at the source with ACLs; `None` if it can.
+    pub still_open: Known<Option<String>>,
+    /// Permissions for groups and transactional ids that the target lacks; `None` if the flow leaves ACLs to the user.
+    pub missing_acls: Option<Known<Vec<MissingAcl>>>,
+    /// The target may have `allow.everyone.if.no.acl.found=true`. Brokers say that the key is set, but hide its value.
+    pub may_allow_everyone: bool,
 }
 
 /// One side of the flow.
@@ -110,6 +136,12 @@ pub struct TargetPartition {
 #[derive(Clone, Debug, Default)]
 pub struct CopyFacts {
     pub partitions: Vec<PartitionFacts>,
+    /// Some of `partitions` belong to topics of applications, as opposed to heartbeats and canaries.
+    pub has_application_topics: bool,
+    /// Other workers or an active instance may copy partitions that this instance does not know of.
+    pub is_shared: bool,
+    /// The most important error that the flow has now.
+    pub error: Option<String>,
     /// Age of the oldest record that is not at the target.
     pub rpo_seconds: Option<f64>,
     /// Records that the source takes in a second, as it was measured last.

@@ -1,12 +1,14 @@
 //! Each check by a table: one thing is wrong, and the check says so with its figure and what to do.
 
+use strait_replicator_core::acl_plan::{Operation, Permission, TopicPattern};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
 
 use super::facts::*;
 use super::*;
+use crate::permissions::{ApplicationAcl, MissingAcl, ResourceKind};
 use crate::report::DrillResult;
-use crate::verification::VerificationResult;
+use crate::verification::VerificationSummary;
 
 const NOW_MS: i64 = 1_798_115_465_000;
 const DAY_MS: i64 = 86_400_000;
@@ -68,8 +70,18 @@ fn well() -> Facts {
         }),
         unknown_configs: Vec::new(),
         not_copied: Vec::new(),
+        selection: Ok(SelectionFacts { has_topics: true, missing_topics: Vec::new() }),
+        is_synced_elsewhere: false,
+        access: AccessFacts {
+            still_open: Ok(None),
+            missing_acls: Some(Ok(Vec::new())),
+            may_allow_everyone: false,
+        },
         copy: CopyFacts {
             partitions: vec![partition()],
+            has_application_topics: true,
+            is_shared: false,
+            error: None,
             rpo_seconds: Some(0.5),
             produced_per_second: Some(20.0),
             copied_per_second: 20.0,
@@ -92,11 +104,11 @@ fn well() -> Facts {
             synced: 4,
             missing: 0,
         }],
-        verification: Some(VerificationResult {
+        verification: Some(VerificationSummary {
             ended_at_ms: NOW_MS - DAY_MS,
             records: 1_000,
-            differences: 0,
             is_full: true,
+            ..VerificationSummary::default()
         }),
         drill: Some(DrillResult {
             ended_at_ms: NOW_MS - DAY_MS,
@@ -109,6 +121,18 @@ fn well() -> Facts {
         other_writers: Ok(Vec::new()),
         reverse: ReverseFlow::Configured { is_paused: true, lacks: Ok(Vec::new()) },
     }
+}
+
+fn missing_acl() -> MissingAcl {
+    let acl = ApplicationAcl {
+        kind: ResourceKind::Group,
+        pattern: TopicPattern::literal("billing"),
+        principal: "User:app".to_owned(),
+        host: "*".to_owned(),
+        operation: Operation::READ,
+        permission: Permission::Allow,
+    };
+    MissingAcl { acl, is_denied: false, is_unguarded: true }
 }
 
 fn disk(percent: i64) -> Disk {
@@ -253,9 +277,57 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             (facts.copy.partitions[0].state, facts.copy.partitions[0].lag_seconds) =
                 (StateName::Waiting, Some(61.0));
         }),
-        (Check::Partitions, Warning, "no partition is copied", "strait flow topics", |facts| {
-            facts.copy.partitions.clear();
+        (Check::Partitions, Failure, "no partition is copied", "strait flow topics", |facts| {
+            facts.copy.has_application_topics = false;
         }),
+        (Check::Partitions, Failure, "finds none of its topics at east", "correct `topics`", |facts| {
+            (facts.copy.has_application_topics, facts.copy.is_shared) = (false, true);
+            facts.selection = Ok(SelectionFacts::default());
+        }),
+        (Check::Partitions, Warning, "by this instance", "strait worker list", |facts| {
+            (facts.copy.has_application_topics, facts.copy.is_shared) = (false, true);
+        }),
+        (Check::Partitions, Failure, "the flow copies nothing: denied", "strait flow describe", |facts| {
+            (facts.copy.partitions[0].state, facts.copy.error) =
+                (StateName::Waiting, Some("denied".to_owned()));
+        }),
+        (
+            Check::RemoteTopics,
+            Failure,
+            "names ordres, but east does not list it",
+            "correct its name",
+            |facts| {
+                facts.selection.as_mut().expect("known").missing_topics.push("ordres".to_owned());
+            },
+        ),
+        (Check::Groups, Warning, "another instance syncs the groups", "first shard", |facts| {
+            (facts.is_synced_elsewhere, facts.groups.synced_at_ms) = (true, NOW_MS - DAY_MS);
+        }),
+        (Check::Groups, Warning, "billing are not committed", "remove `connect-.*`", |facts| {
+            facts.groups.groups = vec![group(GroupState::NotSynced)];
+        }),
+        (
+            Check::Permissions,
+            Failure,
+            "west does not allow READ on group `billing` for User:app",
+            "--group 'billing'",
+            |facts| {
+                facts.access.missing_acls = Some(Ok(vec![missing_acl()]));
+            },
+        ),
+        (Check::Permissions, Warning, "only with allow.everyone.if.no.acl.found", "kafka-acls.sh", |facts| {
+            (facts.access.missing_acls, facts.access.may_allow_everyone) =
+                (Some(Ok(vec![missing_acl()])), true);
+        }),
+        (
+            Check::Permissions,
+            Warning,
+            "cannot stop all producers with ACLs: open",
+            "stop these producers",
+            |facts| {
+                facts.access.still_open = Ok(Some("open".to_owned()));
+            },
+        ),
         (Check::Groups, Failure, "billing has members at the target", "stop them", |facts| {
             facts.groups.groups = vec![group(GroupState::ActiveAtTarget)];
         }),
@@ -319,6 +391,25 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Verification, Warning, "8 d 0 h ago", "strait flow verify", |facts| {
             facts.verification.as_mut().expect("one").ended_at_ms = NOW_MS - 8 * DAY_MS;
         }),
+        (
+            Check::Verification,
+            Warning,
+            "no verification has covered all topics",
+            "strait flow verify",
+            |facts| {
+                facts.verification = Some(VerificationSummary::default());
+            },
+        ),
+        (
+            Check::Verification,
+            Warning,
+            "orders could not be verified completely (gone)",
+            "--topic orders",
+            |facts| {
+                let summary = facts.verification.as_mut().expect("one");
+                summary.incomplete_topics.insert("orders".to_owned(), "gone".to_owned());
+            },
+        ),
         (Check::Verification, Failure, "3 differ", "look at the differences", |facts| {
             facts.verification.as_mut().expect("one").differences = 3;
         }),

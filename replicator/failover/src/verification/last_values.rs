@@ -1,6 +1,6 @@
 //! Compacted topics: each side may have removed other records, but both must have the last value of each key.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use super::side::{Times, open, time_of};
 use super::tally::Tally;
 use super::unmatched::Known;
 
-/// Keys of one side in memory: about 5 MB.
+/// Keys of one side in memory: about 6 MB.
 const MOST_KEYS: usize = 100_000;
 
 /// Some of the keys. A partition with too many is read several times, each time for others.
@@ -38,6 +38,7 @@ struct Last {
     offset: i64,
     time: i64,
     value: u64,
+    producer_id: i64,
     /// It has no value, so that compaction removes the key.
     is_removal: bool,
 }
@@ -51,15 +52,28 @@ pub struct LastValues {
     decompressor: Decompressor,
 }
 
-/// What both sides have in common.
-#[derive(Clone, Copy, Debug)]
+/// Which keys of a compacted partition both sides must have.
+#[derive(Clone, Debug)]
 pub struct Compacted {
     /// Below these offsets of source and target everything is copied. Keys with a later record are not compared.
     pub ends: (i64, i64),
-    /// What one side has alone below these offsets may never have been copied.
+    /// A key whose last record is below these offsets of source and target may be absent from the other side for a reason that
+    /// cannot be checked: the offset map does not reach the record, or retention has deleted that part of the other log.
     pub begins: (i64, i64),
-    /// Records are also deleted by age or size, at each side on its own: keys that one side does not have are not compared.
-    pub is_deleted: bool,
+    /// Below these offsets of source and target, the settings of the topics or of the flow explain why the other side lacks a key.
+    pub expected_from: (i64, i64),
+    /// The producer ids under which the flow writes to the target; `None` if it writes without one.
+    pub own_producers: Option<BTreeSet<i64>>,
+}
+
+impl Compacted {
+    /// Whether the flow wrote a record of the target, in a topic that applications also write to; `None` if nothing tells.
+    fn is_copy(&self, record: &Last) -> Option<bool> {
+        match &self.own_producers {
+            Some(own) => Some(own.contains(&record.producer_id)),
+            None => (record.producer_id >= 0).then_some(false),
+        }
+    }
 }
 
 impl LastValues {
@@ -69,8 +83,9 @@ impl LastValues {
         Self { slice, times, keys: HashMap::new(), decompressor: Decompressor::default() }
     }
 
-    /// Takes in a batch, in the order of the log. False where there are too many keys.
-    pub fn add(&mut self, batch: &ClosedBatch) -> Result<bool, BatchError> {
+    /// Adds the next batch of the log, and returns false if there are too many keys. A broker returns whole batches, so the first
+    /// one may have records below `log_start`, which are deleted and do not count.
+    pub fn add(&mut self, batch: &ClosedBatch, log_start: i64) -> Result<bool, BatchError> {
         let header = *batch.header();
         let opened: Bytes = open(&mut self.decompressor, batch)?;
         let mut rest: &[u8] = &opened;
@@ -78,21 +93,23 @@ impl LastValues {
             let (view, behind) = RecordView::read(&header, index, rest)?;
             rest = behind;
             let time = time_of(&header, &view, self.times);
-            let (key, last) = last_of(&view, time, self.times).ok_or(BatchError::InvalidRecord {
-                base_offset: header.base_offset,
-                index,
-                what: "key, value or headers",
-            })?;
-            if self.slice.has(key) {
+            let (key, last) =
+                last_of(&view, header.producer_id, time, self.times).ok_or(BatchError::InvalidRecord {
+                    base_offset: header.base_offset,
+                    index,
+                    what: "key, value or headers",
+                })?;
+            if self.slice.has(key) && last.offset >= log_start {
                 self.keys.insert(key, last);
             }
         }
         Ok(self.keys.len() <= MOST_KEYS)
     }
 
-    /// Adds what differs at the target to a tally.
-    pub fn compare(&self, target: &Self, compacted: Compacted, known: &Known, tally: &mut Tally) {
-        let mut found = Vec::new();
+    /// Adds the keys that differ at the target to a tally. Returns the number of keys that only one side has, and of which it
+    /// cannot be decided whether the other side should have them.
+    pub fn compare(&self, target: &Self, compacted: &Compacted, known: &Known, tally: &mut Tally) -> u64 {
+        let (mut found, mut undecided) = (Vec::new(), 0);
         for (key, ours) in &self.keys {
             let theirs = target.keys.get(key);
             let is_new = ours.offset >= compacted.ends.0
@@ -110,38 +127,43 @@ impl LastValues {
                     tally.add(At::Target, ours.time, 1, theirs.value);
                     found.push((DifferenceKind::Altered, ours.offset, theirs.offset));
                 }
-                None if ours.is_removal || compacted.is_deleted || ours.offset < compacted.begins.0 => {}
+                None if ours.is_removal || ours.offset < compacted.expected_from.0 => {}
                 None if known.losses.iter().any(|(first, last)| (*first..=*last).contains(&ours.offset)) => {
                     tally.known_losses += 1;
                 }
+                None if ours.offset < compacted.begins.0 => undecided += 1,
                 None => {
                     tally.add(At::Source, ours.time, 1, ours.value);
                     found.push((DifferenceKind::Lost, ours.offset, compacted.ends.1));
                 }
             }
         }
-        let of_target = target.keys.iter().filter(|(key, theirs)| {
+        let only_at_target = target.keys.iter().filter(|(key, theirs)| {
             !self.keys.contains_key(key)
                 && !theirs.is_removal
-                && !compacted.is_deleted
-                && (compacted.begins.1..compacted.ends.1).contains(&theirs.offset)
+                && (compacted.expected_from.1..compacted.ends.1).contains(&theirs.offset)
         });
-        for (_, theirs) in of_target {
-            if known.has_other_writers {
-                tally.other_records += 1;
-                continue;
+        for (_, theirs) in only_at_target {
+            // A key that the flow copied and that the source no longer has was deleted by a tombstone that the flow missed.
+            let is_copy = if known.has_other_writers { compacted.is_copy(theirs) } else { Some(true) };
+            match is_copy {
+                Some(false) => tally.other_records += 1,
+                Some(true) if theirs.offset >= compacted.begins.1 => {
+                    tally.add(At::Target, theirs.time, 1, theirs.value);
+                    found.push((DifferenceKind::Extra, compacted.ends.0, theirs.offset));
+                }
+                Some(true) | None => undecided += 1,
             }
-            tally.add(At::Target, theirs.time, 1, theirs.value);
-            found.push((DifferenceKind::Extra, compacted.ends.0, theirs.offset));
         }
         found.sort_unstable_by_key(|(_, source_offset, target_offset)| (*source_offset, *target_offset));
         for (kind, source_offset, target_offset) in found {
             tally.differences.add(Difference { kind, source_offset, target_offset, records: 1 });
         }
+        undecided
     }
 }
 
-fn last_of(view: &RecordView, time: i64, times: Times) -> Option<(u64, Last)> {
+fn last_of(view: &RecordView, producer_id: i64, time: i64, times: Times) -> Option<(u64, Last)> {
     let (mut hasher, mut key, mut parts, mut is_removal) = (DefaultHasher::new(), 0, 0, false);
     let is_record = view.visit(|part| {
         part.hash(&mut hasher);
@@ -155,7 +177,8 @@ fn last_of(view: &RecordView, time: i64, times: Times) -> Option<(u64, Last)> {
     if !times.are_ignored {
         time.hash(&mut hasher);
     }
-    is_record.then(|| (key, Last { offset: view.offset, time, value: hasher.finish(), is_removal }))
+    is_record
+        .then(|| (key, Last { offset: view.offset, time, value: hasher.finish(), producer_id, is_removal }))
 }
 
 #[cfg(test)]
@@ -173,54 +196,86 @@ mod tests {
         }
         let batch = builder.finish(Stamp::NONE, from).expect("a batch");
         let mut last = LastValues::new(slice, false, false);
-        assert_eq!(last.add(&batch), Ok(true));
+        assert_eq!(last.add(&batch, i64::MAX), Ok(true));
+        assert!(last.keys.is_empty(), "records below the start of the log are deleted");
+        assert_eq!(last.add(&batch, from), Ok(true));
         last
+    }
+
+    /// The differences with their offsets, and the number of undecided keys.
+    fn compared(
+        source: &[(u8, u8)],
+        target: &[(u8, u8)],
+        compacted: &Compacted,
+        known: &Known,
+    ) -> (Vec<(DifferenceKind, i64, i64)>, u64) {
+        let (mut named, mut undecided) = (Vec::new(), 0);
+        for index in 0..3 {
+            let slice = KeySlice { index, of: 3 };
+            let mut tally = Tally::default();
+            let (ours, theirs) = (last_values(slice, 0, source), last_values(slice, 100, target));
+            undecided += ours.compare(&theirs, compacted, known, &mut tally);
+            let of_slice = tally.differences.named.iter();
+            named.extend(of_slice.map(|one| (one.kind, one.source_offset, one.target_offset)));
+        }
+        named.sort_unstable();
+        (named, undecided)
     }
 
     fn found(
         source: &[(u8, u8)],
         target: &[(u8, u8)],
-        compacted: Compacted,
+        compacted: &Compacted,
     ) -> Vec<(DifferenceKind, i64, i64)> {
-        let mut named = Vec::new();
-        for index in 0..3 {
-            let slice = KeySlice { index, of: 3 };
-            let mut tally = Tally::default();
-            let (ours, theirs) = (last_values(slice, 0, source), last_values(slice, 100, target));
-            ours.compare(&theirs, compacted, &Known::default(), &mut tally);
-            let of_slice = tally.differences.named.iter();
-            named.extend(of_slice.map(|one| (one.kind, one.source_offset, one.target_offset)));
-        }
-        named.sort_unstable();
+        let (named, undecided) = compared(source, target, compacted, &Known::default());
+        assert_eq!(undecided, 0);
         named
+    }
+
+    fn all() -> Compacted {
+        Compacted { ends: (50, 150), begins: (0, 0), expected_from: (0, 0), own_producers: None }
     }
 
     #[test]
     fn only_last_values_count() {
-        let all = Compacted { ends: (50, 150), begins: (0, 0), is_deleted: false };
         let source = [(1, 1), (2, 1), (1, 2), (3, 1), (4, 0)];
-        assert_eq!(found(&source, &[(2, 1), (1, 2), (3, 1)], all), []);
-        assert_eq!(found(&source, &[(1, 1), (2, 1), (1, 2), (3, 1), (4, 1), (4, 0)], all), []);
+        assert_eq!(found(&source, &[(2, 1), (1, 2), (3, 1)], &all()), []);
+        assert_eq!(found(&source, &[(1, 1), (2, 1), (1, 2), (3, 1), (4, 1), (4, 0)], &all()), []);
         assert_eq!(
-            found(&source, &[(2, 1), (1, 1), (5, 1)], all),
+            found(&source, &[(2, 1), (1, 1), (5, 1)], &all()),
             [
                 (DifferenceKind::Lost, 3, 150),
                 (DifferenceKind::Altered, 2, 101),
                 (DifferenceKind::Extra, 50, 102)
             ]
         );
-        let deleted = Compacted { is_deleted: true, ..all };
-        assert_eq!(found(&source, &[(2, 1), (1, 1)], deleted), [(DifferenceKind::Altered, 2, 101)]);
-        let late = Compacted { begins: (4, 103), ..all };
-        assert_eq!(found(&source, &[(2, 1), (1, 2), (5, 1)], late), []);
+    }
+
+    #[test]
+    fn old_keys_of_one_side_are_undecided_unless_a_setting_explains_them() {
+        let (source, target) = ([(1, 1), (2, 1), (1, 2), (3, 1)], [(2, 1), (1, 2), (5, 1)]);
+        let late = Compacted { begins: (4, 103), ..all() };
+        assert_eq!(compared(&source, &target, &late, &Known::default()), (vec![], 2));
+        assert_eq!(found(&source, &target, &Compacted { expected_from: (4, 103), ..late }), []);
+    }
+
+    #[test]
+    fn a_deleted_key_in_a_shared_topic_is_told_from_a_key_of_an_application() {
+        let known = Known { has_other_writers: true, ..Known::default() };
+        let written_by = |own_producers| {
+            compared(&[(1, 1)], &[(1, 1), (2, 1)], &Compacted { own_producers, ..all() }, &known)
+        };
+        let writer = Stamp::NONE.producer_id;
+        assert_eq!(written_by(Some([writer].into())), (vec![(DifferenceKind::Extra, 50, 101)], 0));
+        assert_eq!(written_by(Some([7].into())), (vec![], 0));
+        assert_eq!(written_by(None), (vec![], 1));
     }
 
     #[test]
     fn keys_that_are_written_meanwhile_are_left_out() {
-        let all = Compacted { ends: (50, 150), begins: (0, 0), is_deleted: false };
-        let early = Compacted { ends: (2, 150), ..all };
-        assert_eq!(found(&[(1, 1), (2, 1), (1, 2), (3, 3)], &[(1, 1), (2, 1)], early), []);
-        let early = Compacted { ends: (50, 101), ..all };
-        assert_eq!(found(&[(1, 1), (2, 1)], &[(2, 1), (1, 9), (8, 8)], early), []);
+        let early = Compacted { ends: (2, 150), ..all() };
+        assert_eq!(found(&[(1, 1), (2, 1), (1, 2), (3, 3)], &[(1, 1), (2, 1)], &early), []);
+        let early = Compacted { ends: (50, 101), ..all() };
+        assert_eq!(found(&[(1, 1), (2, 1)], &[(2, 1), (1, 9), (8, 8)], &early), []);
     }
 }

@@ -18,6 +18,8 @@ mod scope;
 mod search;
 // One of the logs.
 mod side;
+// What all verifications of a flow have found so far.
+mod summary;
 // What was counted.
 mod tally;
 // Records that only one side has at a place.
@@ -33,10 +35,11 @@ pub use last_values::{Compacted, KeySlice, LastValues};
 pub use progress::{OffsetPair, PartitionProgress, PartitionVerification, Verification, VerificationState};
 pub use scope::{Scope, ScopeError};
 pub use search::{Mark, Search, marks};
+pub use summary::VerificationSummary;
 pub use tally::Tally;
 pub use unmatched::Known;
 
-/// What the last verification of a flow found, as readiness and reports need it.
+/// The result of comparing the newest records of a flow, as operations and drills report it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct VerificationResult {
     /// Milliseconds since 1970.

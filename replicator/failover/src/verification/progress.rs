@@ -6,16 +6,19 @@ use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use utoipa::ToSchema;
 
-use super::VerificationResult;
 use super::difference::DifferenceKind;
 use super::scope::Scope;
 use super::tally::Tally;
 
+/// A partition names this many parts that were not compared. One is enough to make the verification incomplete.
+const MOST_REASONS: usize = 5;
+
 /// How far a verification is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, ToSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum VerificationState {
+    #[default]
     Running,
     /// A person paused it.
     Paused,
@@ -33,7 +36,7 @@ impl VerificationState {
 }
 
 /// One verification of a flow.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Verification {
     pub id: String,
     pub flow: String,
@@ -52,6 +55,19 @@ pub struct Verification {
     pub partitions_done: usize,
     /// Partitions that can't be compared; each says why.
     pub partitions_not_comparable: usize,
+    /// Partitions that are done, but of which only a part could be compared. Their `not_compared` says which part is missing.
+    #[serde(default)]
+    pub partitions_incomplete: usize,
+    /// Names and patterns in `scope.topics` that match no topic of the flow.
+    #[serde(default)]
+    pub unmatched_topics: Vec<String>,
+    /// True if the verification is done, has compared at least one record, and has left out nothing that `scope` asks for.
+    /// It has passed only if this is true and `differences` is 0.
+    #[serde(default)]
+    pub is_complete: bool,
+    /// Source offsets beyond the end of the copy. The flow had not reached them when the verification began.
+    #[serde(default)]
+    pub offsets_not_yet_copied: u64,
     /// Records of the source that were compared.
     pub records: u64,
     /// Bytes of their batches.
@@ -85,8 +101,14 @@ pub struct PartitionVerification {
     pub partition: i32,
     pub remote_topic: String,
     pub progress: PartitionProgress,
-    /// Why it can't be compared, or what of it was not; empty where all was.
+    /// Why the partition cannot be compared, or a note on how it was compared; otherwise empty.
     pub reason: String,
+    /// Parts of the partition that were asked for but could not be compared, each with its reason.
+    #[serde(default)]
+    pub not_compared: Vec<String>,
+    /// Source offsets beyond the end of the copy.
+    #[serde(default)]
+    pub offsets_not_yet_copied: u64,
     /// Source and target offset below which it is done; null before it began.
     pub next: Option<OffsetPair>,
     /// What the copy had reached when it began.
@@ -100,6 +122,24 @@ pub struct PartitionVerification {
 pub struct OffsetPair {
     pub source: i64,
     pub target: i64,
+}
+
+impl PartitionVerification {
+    /// Records that a part of the partition was asked for but not compared.
+    pub fn leave_out(&mut self, reason: String) {
+        if self.not_compared.len() < MOST_REASONS && !self.not_compared.contains(&reason) {
+            self.not_compared.push(reason);
+        }
+    }
+
+    /// The first reason why the partition was not compared completely.
+    pub fn why_incomplete(&self) -> Option<&str> {
+        match self.progress {
+            PartitionProgress::Waiting | PartitionProgress::Running => Some("its comparison has not ended"),
+            PartitionProgress::NotComparable => Some(&self.reason),
+            PartitionProgress::Done => self.not_compared.first().map(String::as_str),
+        }
+    }
 }
 
 impl Verification {
@@ -117,15 +157,14 @@ impl Verification {
         for (kind, count) in tallies().flat_map(|tally| &tally.differences.counts) {
             *self.differences_by_kind.entry(*kind).or_default() += count;
         }
-    }
-
-    /// What readiness and reports need of it, once it is done.
-    pub fn result(&self) -> Option<VerificationResult> {
-        Some(VerificationResult {
-            ended_at_ms: self.ended_at_ms.filter(|_| self.state == VerificationState::Done)?,
-            records: self.records,
-            differences: self.differences,
-            is_full: self.scope.is_full() && self.partitions > 0 && self.partitions_not_comparable == 0,
-        })
+        let is_incomplete = |one: &&PartitionVerification| one.why_incomplete().is_some();
+        let done = partitions.iter().filter(|one| one.progress == PartitionProgress::Done);
+        self.partitions_incomplete = done.filter(is_incomplete).count();
+        self.offsets_not_yet_copied = partitions.iter().map(|one| one.offsets_not_yet_copied).sum();
+        self.is_complete = self.state == VerificationState::Done
+            && self.records > 0
+            && self.unmatched_topics.is_empty()
+            && self.partitions_done == self.partitions
+            && self.partitions_incomplete == 0;
     }
 }

@@ -65,7 +65,21 @@ impl Scope {
 
     /// Whether every record is compared.
     pub fn is_full(&self) -> bool {
-        self.sample >= 1.0 && self.topics.is_empty() && self.from_ms.is_none() && self.to_ms.is_none()
+        self.topics.is_empty() && self.has_whole_topics()
+    }
+
+    /// Whether every record of the chosen topics is compared.
+    pub fn has_whole_topics(&self) -> bool {
+        self.sample >= 1.0 && self.from_ms.is_none() && self.to_ms.is_none()
+    }
+
+    /// The names and patterns in `topics` that match none of these topics.
+    pub fn unmatched_topics(&self, topics: &[&str]) -> Vec<String> {
+        let matches = |pattern: &&String| {
+            TopicFilter::new(std::slice::from_ref(pattern), &[])
+                .is_ok_and(|filter| topics.iter().any(|topic| filter.includes(topic)))
+        };
+        self.topics.iter().filter(|pattern| !matches(pattern)).cloned().collect()
     }
 
     /// The next offsets of a partition to compare from an offset on.

@@ -76,6 +76,7 @@ pub(super) struct Classified {
 pub(super) struct WritersBeside {
     pub(super) at_source: Arc<BTreeSet<i64>>,
     pub(super) at_target: Arc<BTreeSet<i64>>,
+    pub(super) own: BTreeSet<i64>,
 }
 
 /// The ends of a flow that provenance looks at.
@@ -177,7 +178,14 @@ impl Provenance {
             }
             _ => None,
         });
+        let own = view.state.iter().filter_map(|(key, value)| match (key, value) {
+            (Key::Producer { flow, .. }, Value::Producer { producer_id, .. }) if is_own(flow) => {
+                Some(*producer_id)
+            }
+            _ => None,
+        });
         Ok(WritersBeside {
+            own: own.collect(),
             at_source: Arc::new(returning.map(|(producer_id, _)| producer_id).collect()),
             at_target: Arc::new(others.collect()),
         })

@@ -32,6 +32,8 @@ pub struct OtherProducers {
     pub at_source: Arc<BTreeSet<i64>>,
     /// Flows that brought records of other clusters to the target.
     pub at_target: Arc<BTreeSet<i64>>,
+    /// The flow's own producer ids at the target. Every other id there belongs to an application or to another flow.
+    pub own: BTreeSet<i64>,
 }
 
 impl StoredCopy {
@@ -73,7 +75,7 @@ impl StoredCopy {
 
     pub async fn other_producers(&self) -> Result<OtherProducers, StateError> {
         let beside = self.provenance.lock().await.writers_beside().await?;
-        Ok(OtherProducers { at_source: beside.at_source, at_target: beside.at_target })
+        Ok(OtherProducers { at_source: beside.at_source, at_target: beside.at_target, own: beside.own })
     }
 
     /// The offset at the other side of the record at an offset, or of the next one that was copied. Nothing where that is not known.

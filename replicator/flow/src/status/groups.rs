@@ -1,6 +1,6 @@
 //! Groups, as a round over them found them and as REST and CLI show them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use litemap::LiteMap;
@@ -50,12 +50,15 @@ pub struct GroupPartitionStatus {
 /// What became of groups, by their ids.
 pub(crate) type Outcomes = BTreeMap<String, GroupOutcome>;
 
+/// The state and its reason for groups that have no translated offsets, by their ids.
+pub(crate) type UntranslatedGroups = BTreeMap<String, (GroupState, String)>;
+
 /// Groups of the source and what became of them, as of one round. It is shared by those who publish and show it.
 #[derive(Debug, Default)]
 pub struct GroupSnapshot {
     pub groups: Vec<TranslatedGroup>,
-    /// Groups whose offsets could not be read.
-    pub(crate) unread: BTreeSet<String>,
+    /// Groups whose offsets could not be read, and groups of a kind that is not synced.
+    pub(crate) untranslated: UntranslatedGroups,
     /// Without those that the target was not asked about.
     pub outcomes: Outcomes,
     /// When the pass ended, milliseconds since 1970.
@@ -88,29 +91,48 @@ pub struct TranslatedPartition {
 impl GroupSnapshot {
     /// Of all groups, with their ids.
     pub fn states(&self) -> impl Iterator<Item = (&str, GroupState)> {
-        self.groups.iter().map(|group| (group.id.as_str(), self.state(group).0))
+        self.reasons().map(|(id, state, _)| (id, state))
+    }
+
+    /// The id, the state and the reason for that state of every group.
+    pub fn reasons(&self) -> impl Iterator<Item = (&str, GroupState, &str)> {
+        let translated = self.groups.iter().map(|group| {
+            let (state, reason) = self.state(group);
+            (group.id.as_str(), state, reason)
+        });
+        translated.chain(
+            self.untranslated.iter().map(|(id, (state, reason))| (id.as_str(), *state, reason.as_str())),
+        )
     }
 
     pub fn statuses(&self) -> impl Iterator<Item = GroupStatus> {
-        self.groups.iter().map(|group| self.status(group))
+        let untranslated = self.untranslated.keys().filter_map(|id| self.untranslated_status(id));
+        self.groups.iter().map(|group| self.status(group)).chain(untranslated)
     }
 
     pub fn status_of(&self, id: &str) -> Option<GroupStatus> {
-        self.groups.iter().find(|group| group.id == id).map(|group| self.status(group))
+        let translated = self.groups.iter().find(|group| group.id == id);
+        translated.map(|group| self.status(group)).or_else(|| self.untranslated_status(id))
+    }
+
+    fn untranslated_status(&self, id: &str) -> Option<GroupStatus> {
+        let (state, reason) = self.untranslated.get(id)?.clone();
+        let (id, at_ms) = (id.to_owned(), self.at_ms);
+        Some(GroupStatus { id, state, reason, is_memberless: false, at_ms, partitions: Vec::new() })
     }
 
     pub fn and(mut self, next: Self) -> Self {
         self.groups.extend(next.groups);
-        self.unread.extend(next.unread);
+        self.untranslated.extend(next.untranslated);
         self.outcomes.extend(next.outcomes);
         self
     }
 
     /// With the reason.
-    pub fn state(&self, group: &TranslatedGroup) -> (GroupState, &str) {
+    fn state(&self, group: &TranslatedGroup) -> (GroupState, &str) {
         match self.outcomes.get(&group.id) {
             Some(outcome) => (outcome.state, &outcome.reason),
-            None => (GroupState::NotSynced, "sync_groups is off"),
+            None => (GroupState::NotSynced, "sync_group_offsets is off"),
         }
     }
 

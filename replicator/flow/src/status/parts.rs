@@ -176,6 +176,10 @@ impl FlowStatus {
         let mut merged = self.clone();
         let parts = std::mem::take(&mut merged.parts);
         merged.state = parts.state().unwrap_or(self.state);
+        merged.is_synced_elsewhere = match parts.running.iter().find(|(shard, _)| shard.is_first()) {
+            Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
+            None => !parts.running.is_empty() || merged.state == StateName::Standby,
+        };
         merged.records_total = parts.records_before;
         merged.bytes_total = parts.bytes_before;
         merged.repeated_records_total = parts.repeated_before;
@@ -369,7 +373,9 @@ mod tests {
         assert_eq!(shown().state, StateName::Unreachable);
         status.remove_shard(&parts[2]);
         assert_eq!((shown().state, shown().records_total), (StateName::Running, 12));
+        assert!(!shown().is_synced_elsewhere);
         status.remove_shard(&parts[0]);
+        assert!(shown().is_synced_elsewhere);
         assert_eq!(shown().state, StateName::Standby);
         status.remove_shard(&parts[1]);
         assert_eq!((shown().state, shown().records_total), (StateName::Standby, 12));

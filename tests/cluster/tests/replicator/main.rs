@@ -1,5 +1,6 @@
 //! `strait replicate` as a process between real clusters. Each module says what it proves.
 
+mod applications;
 mod bench;
 mod clients;
 mod content;
@@ -25,5 +26,6 @@ mod standby;
 mod states;
 mod topics;
 mod verify;
+mod verify_coverage;
 mod versions;
 mod workers;

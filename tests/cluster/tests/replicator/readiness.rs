@@ -133,6 +133,11 @@ fn is_well(check: &Value) -> bool {
     {
         return true;
     }
+    // The source lets everybody write to topics without ACLs, and the target has no authorizer.
+    if check["check"] == "permissions" {
+        let found = check["found"].as_str().unwrap_or_default();
+        return found.starts_with("a promote cannot stop all producers") && !found.contains(';');
+    }
     let is_rehearsed = REHEARSED.iter().any(|name| check["check"] == *name);
     check["level"] == if is_rehearsed { "warning" } else { "ok" }
 }

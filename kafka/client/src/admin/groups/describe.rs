@@ -12,6 +12,10 @@ use crate::retry::retry;
 
 /// The protocol type of consumer groups; groups of Connect workers, for example, have another.
 const CONSUMER: &str = "consumer";
+/// The protocol type of Kafka Streams applications with `group.protocol=streams` (KIP-1071).
+const STREAMS: &str = "streams";
+/// The protocol type of share groups (KIP-932).
+const SHARE: &str = "share";
 
 /// A group in a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,9 +54,15 @@ pub struct GroupMember {
 }
 
 impl GroupListing {
-    /// Whether it is a consumer group, and not one of Connect workers, for example.
+    /// Whether the group keeps its progress as committed offsets, as consumer groups and Streams groups do. Share groups and groups
+    /// of Connect workers do not.
     pub fn is_of_consumers(&self) -> bool {
-        self.protocol_type.is_empty() || self.protocol_type == CONSUMER
+        ["", CONSUMER, STREAMS].contains(&self.protocol_type.as_str())
+    }
+
+    /// Whether it is a share group, whose members acknowledge single records and commit no offsets.
+    pub fn is_share_group(&self) -> bool {
+        self.protocol_type == SHARE
     }
 }
 
@@ -128,4 +138,24 @@ fn description(group: DescribedGroup) -> (String, Result<GroupDescription, Broke
         members: members.collect(),
     };
     (group.group_id, check_code(group.error_code, group.error_message).map(|()| description))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn streams_groups_commit_offsets_and_share_groups_do_not() {
+        for (protocol_type, expected) in [
+            ("", (true, false)),
+            ("consumer", (true, false)),
+            ("streams", (true, false)),
+            ("share", (false, true)),
+            ("connect", (false, false)),
+        ] {
+            let (group_id, state, group_type) = Default::default();
+            let group = GroupListing { group_id, protocol_type: protocol_type.to_owned(), state, group_type };
+            assert_eq!((group.is_of_consumers(), group.is_share_group()), expected, "{protocol_type}");
+        }
+    }
 }

@@ -53,11 +53,43 @@ pub(super) fn partitions(facts: &Facts, findings: &mut Findings) -> String {
             }
         }
     }
-    if all.is_empty() {
-        let fix = format!("`strait flow topics {}` shows which topics there are", facts.flow);
-        findings.warning("no partition is copied".to_owned(), fix);
-    }
+    copies_anything(facts, findings);
     format!("none of {} has stopped", counted(all.len(), "partition"))
+}
+
+/// A flow that cannot start or selects nothing has no stopped partition and no lag, but a failover would find the target empty.
+fn copies_anything(facts: &Facts, findings: &mut Findings) {
+    let (copy, flow) = (&facts.copy, &facts.flow);
+    let has_not_started = copy.partitions.iter().all(|partition| partition.state == StateName::Waiting);
+    // A cluster that does not answer has a check of its own, and a dead source is what a failover is for.
+    let own_error = copy.error.as_ref().filter(|_| facts.source.answers() && facts.target.answers());
+    if let Some(error) = own_error.filter(|_| has_not_started) {
+        let fix = format!("remove the cause; `strait flow describe {flow}` shows the state of the flow");
+        return findings.failure(format!("the flow copies nothing: {error}"), fix);
+    }
+    if copy.has_application_topics {
+        return;
+    }
+    let selects_nothing = facts.selection.as_ref().is_ok_and(|selection| !selection.has_topics);
+    if selects_nothing {
+        let found = format!(
+            "no partition is copied, because the flow finds none of its topics at {}",
+            facts.source.alias
+        );
+        findings.failure(
+            found,
+            format!(
+                "correct `topics` of {flow}, or grant Strait's principal Describe and Read on the topics"
+            ),
+        );
+    } else if copy.is_shared {
+        let found =
+            "no partition is copied by this instance, and it does not know those of the others".to_owned();
+        findings.warning(found, "ask an instance that copies; `strait worker list` shows the workers");
+    } else {
+        let fix = format!("`strait flow topics {flow}` shows what becomes of each topic");
+        findings.failure("no partition is copied".to_owned(), fix);
+    }
 }
 
 /// Whether that is a failure, and what to do. What a dead cluster or an open transaction does is said by their own checks.

@@ -2,7 +2,7 @@
 
 use super::Findings;
 use crate::readiness::facts::Facts;
-use crate::readiness::text::between;
+use crate::readiness::text::{between, some_of};
 
 const DAY_MS: i64 = 24 * 3_600 * 1_000;
 /// What is older says little of today.
@@ -10,20 +10,34 @@ const VERIFIED_WITHIN_MS: i64 = 7 * DAY_MS;
 const DRILLED_WITHIN_MS: i64 = 90 * DAY_MS;
 
 pub(super) fn verification(facts: &Facts, findings: &mut Findings) -> String {
-    let command = format!("`strait flow verify {}` compares both sides", facts.flow);
-    let Some(last) = &facts.verification else {
+    let flow = &facts.flow;
+    let command = format!("`strait flow verify {flow}` compares both sides");
+    let Some(summary) = &facts.verification else {
         findings.warning("the copy was never verified".to_owned(), command);
         return String::new();
     };
-    let found =
-        format!("{} records were compared {} ago", last.records, between(last.ended_at_ms, facts.now_ms));
-    if last.differences > 0 {
+    if summary.differences > 0 {
+        let topics = match summary.differences_by_topic.is_empty() {
+            true => String::new(),
+            false => format!(" in {}", some_of(summary.differences_by_topic.keys())),
+        };
         let fix = format!(
-            "look at the differences, then copy what is missing by `strait flow topic reset {}`",
-            facts.flow
+            "look at the differences, repair the copy, and compare all records again with `strait flow verify {flow}`"
         );
-        findings.failure(format!("{found}, {} differ", last.differences), fix);
-    } else if facts.now_ms - last.ended_at_ms > VERIFIED_WITHIN_MS {
+        findings.failure(format!("of the verified records {} differ{topics}", summary.differences), fix);
+    }
+    for (topic, reason) in &summary.incomplete_topics {
+        let fix = format!("remove the cause, then run `strait flow verify {flow} --topic {topic}`");
+        findings.warning(format!("{topic} could not be verified completely ({reason})"), fix);
+    }
+    if summary.ended_at_ms == 0 {
+        findings.warning("no verification has covered all topics yet".to_owned(), command);
+        return String::new();
+    }
+    let part = if summary.is_full { "" } else { " of a sample or time range" };
+    let age = between(summary.ended_at_ms, facts.now_ms);
+    let found = format!("{} records{part} were compared {age} ago", summary.records);
+    if facts.now_ms - summary.ended_at_ms > VERIFIED_WITHIN_MS {
         findings.warning(found.clone(), command);
     }
     format!("{found}, all are the same")

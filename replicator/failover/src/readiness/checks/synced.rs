@@ -9,6 +9,8 @@ use crate::readiness::text::{between, counted};
 /// Offsets are late when several rounds and this time passed.
 const LATE_ROUNDS: i64 = 3;
 const LATE_MS: i64 = 10_000;
+const ASK_OTHER_INSTANCE: &str =
+    "ask the instance that runs the first shard; `strait worker list` shows the workers";
 
 pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
     let (known, flow) = (&facts.groups, &facts.flow);
@@ -17,6 +19,13 @@ pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
             "`strait flow update {flow} sync_group_offsets=true`, or move offsets by `strait offsets`"
         );
         findings.warning("offsets of groups are not committed at the target".to_owned(), fix);
+        return String::new();
+    }
+    if facts.is_synced_elsewhere {
+        findings.warning(
+            "another instance syncs the groups, so their state is not known here".to_owned(),
+            ASK_OTHER_INSTANCE,
+        );
         return String::new();
     }
     let is_late = facts.now_ms - known.synced_at_ms > LATE_ROUNDS * known.interval_ms + LATE_MS;
@@ -70,13 +79,54 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
         ),
         GroupState::NotSynced => findings.warning(
             format!("offsets of group {id} are not committed at the target{because}"),
-            "set sync_group_offsets",
+            format!(
+                "for a sink connector, remove `connect-.*` from groups_exclude of {flow}; for a share group, set its offsets \
+                 at the target with kafka-share-groups.sh; add the group to groups_exclude if it does not move"
+            ),
         ),
+    }
+}
+
+/// Checks the ACLs of groups and transactional ids, which no flow copies.
+fn application_acls(facts: &Facts, findings: &mut Findings) {
+    let (access, target) = (&facts.access, &facts.target.alias);
+    let missing = match &access.missing_acls {
+        None => return,
+        Some(Err(reason)) => return findings.unknown("ACLs of groups and transactional ids are", reason),
+        Some(Ok(missing)) => missing,
+    };
+    for acl in missing {
+        let (permission, grant) =
+            (acl.describe(), format!("run `kafka-acls.sh {}` against {target}", acl.options()));
+        if acl.is_denied {
+            findings
+                .failure(format!("{target} denies {permission}"), format!("remove that DENY at {target}"));
+        } else if acl.is_unguarded && access.may_allow_everyone {
+            let found = format!(
+                "{target} has no ACL that allows {permission}, which works only with allow.everyone.if.no.acl.found"
+            );
+            findings.warning(found, grant);
+        } else {
+            findings.failure(format!("{target} does not allow {permission}"), grant);
+        }
     }
 }
 
 pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
     let (mut compared, mut others) = (Vec::new(), Vec::new());
+    application_acls(facts, findings);
+    match &facts.access.still_open {
+        Ok(None) => {}
+        Ok(Some(reason)) => findings.warning(
+            format!("a promote cannot stop all producers with ACLs: {reason}"),
+            "stop these producers yourself when you promote, or give each of them its own ACL for Write",
+        ),
+        Err(reason) => findings.unknown("whether ACLs can close the source is", reason),
+    }
+    if facts.is_synced_elsewhere {
+        let found = "another instance syncs topic ACLs, quotas and users, so their state is not known here";
+        findings.warning(found.to_owned(), ASK_OTHER_INSTANCE);
+    }
     for synced in &facts.synced {
         let (name, command) = (synced.name, format!("`strait flow {} {}`", synced.command, facts.flow));
         if synced.missing > 0 {

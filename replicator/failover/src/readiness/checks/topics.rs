@@ -9,6 +9,16 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
         let fix = format!("`strait flow topics {}` has the reason", facts.flow);
         findings.failure(format!("topic {topic} is not copied: {reason}"), fix);
     }
+    match &facts.selection {
+        Ok(selection) => {
+            for topic in &selection.missing_topics {
+                let found = format!("`topics` names {topic}, but {} does not list it", facts.source.alias);
+                let fix = "create the topic, correct its name in `topics`, or grant Strait's principal Describe and Read on it";
+                findings.failure(found, fix);
+            }
+        }
+        Err(reason) => findings.unknown("whether the source has all topics of the flow is", reason),
+    }
     let (source, target) = match (&facts.source_topics, &facts.target_topics) {
         (Ok(source), Ok(target)) => (source, target),
         (Err(reason), _) | (_, Err(reason)) => {

@@ -1,5 +1,7 @@
 //! The settings of a flow as they are for one topic.
 
+use strait_replicator_core::selection::full_match;
+
 use super::{Flow, OnLoss, OnRefused, Start, Timestamps, TopicPatterns, TopicSettings};
 use crate::configuration::{Problem, problem};
 
@@ -33,6 +35,15 @@ impl Flow {
 
     pub fn timestamps_of(&self, topic: &str) -> Timestamps {
         self.of_topic(topic, |settings| settings.timestamps).unwrap_or(self.timestamps)
+    }
+
+    /// Where the copy of a topic begins, by `topic_settings`, `topic_initial_offsets` or `initial_offset`.
+    pub fn start_of(&self, topic: &str) -> Start {
+        let matches =
+            |pattern: &str| full_match(pattern).is_ok_and(|pattern| pattern.is_match(topic).unwrap_or(false));
+        let by_pattern =
+            || self.topic_starts.iter().find(|(pattern, _)| matches(pattern)).map(|(_, start)| *start);
+        self.initial_offset_of(topic).or_else(by_pattern).unwrap_or(self.start)
     }
 
     /// Where a topic begins by `topic_settings`.

@@ -44,7 +44,7 @@ impl GroupTask {
     }
 
     async fn committed_at(&self, side: Side, asked: &Groups) -> Result<Vec<GroupOffsets>, SyncError> {
-        let followed = self.followed(side, asked).await?;
+        let followed = self.list(side, asked).await?.synced;
         let ids: Vec<String> = followed.into_iter().map(|group| group.group_id).collect();
         let (cluster, failed) = self.at(side);
         let mut found = Vec::new();

@@ -20,8 +20,9 @@ use std::time::Duration;
 
 use futures_util::future::{OptionFuture, join};
 use strait_client::{BrokerError, ClientError, Cluster};
+use strait_replicator_core::group::GroupSelection;
 use strait_replicator_core::rename::ReplicationPolicy;
-use strait_replicator_core::selection::{PatternError, TopicFilter};
+use strait_replicator_core::selection::{FlowSelection, PatternError};
 use strait_replicator_core::shares::Shard;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -95,7 +96,8 @@ impl SyncError {
 pub(super) struct GroupTask {
     context: GroupContext,
     policy: ReplicationPolicy,
-    filter: TopicFilter,
+    groups: GroupSelection,
+    topics: FlowSelection,
     publisher: Option<Publisher>,
     /// What the reverse flow copied, once there is one.
     reverse: Mutex<Option<StoredCopy>>,
@@ -108,17 +110,25 @@ impl GroupTask {
     pub(super) fn new(context: GroupContext) -> Result<Self, GroupTaskError> {
         let flow = &context.flow;
         let policy = flow.policy().map_err(GroupTaskError::Configuration)?;
-        let filter = TopicFilter::new(&flow.groups, &flow.groups_exclude)?;
+        let groups = GroupSelection::new(&flow.groups, &flow.groups_exclude)?;
+        let topics = flow.selection(policy.clone())?;
         let publisher = flow.checkpoints.then(|| {
             let topic = policy.checkpoints_topic(flow.name_of_source());
             let topic = InternalTopic::new(context.target.clone(), topic, flow.replication_factor);
-            Publisher::new(flow.id(), topic, filter.clone(), context.lease.clone(), context.status.clone())
+            Publisher::new(
+                flow.id(),
+                topic,
+                groups.filter().clone(),
+                context.lease.clone(),
+                context.status.clone(),
+            )
         });
         let found = watch::Sender::default();
         Ok(Self {
             reverse: Mutex::default(),
             policy,
-            filter,
+            groups,
+            topics,
             publisher,
             found,
             last_failure: LastFailure::default(),

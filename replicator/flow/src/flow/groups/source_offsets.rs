@@ -4,12 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::{ClientError, Cluster, CommittedOffset, CommittedOffsets, GroupListing};
-use strait_replicator_core::group::{ByPartition, Translated};
+use strait_replicator_core::group::{
+    ByPartition, GroupChoice, GroupKind, GroupState, NotSyncedReason, Translated,
+};
 use tracing::warn;
 
 use super::{Direction, GroupTask, Groups, Side, SyncError};
 use crate::flow::assignment::PartitionName;
-use crate::status::{TranslatedGroup, TranslatedPartition, TranslatedTopic};
+use crate::status::{TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups};
+
+/// The groups of a cluster that concern the flow.
+#[derive(Default)]
+pub(super) struct ListedGroups {
+    pub(super) synced: Vec<GroupListing>,
+    pub(super) not_synced: Vec<(String, NotSyncedReason)>,
+}
+
+fn kind_of(group: &GroupListing) -> GroupKind {
+    match group {
+        _ if group.is_of_consumers() => GroupKind::CommitsOffsets,
+        _ if group.is_share_group() => GroupKind::Share,
+        _ => GroupKind::Other,
+    }
+}
 
 /// What a group of the source committed.
 pub(super) struct SourceGroup {
@@ -36,14 +53,38 @@ impl SourceGroup {
 const NO_OFFSET: i64 = -1;
 
 impl GroupTask {
-    /// The groups of one side that the filter takes and that are asked about.
-    pub(super) async fn followed(&self, side: Side, asked: &Groups) -> Result<Vec<GroupListing>, SyncError> {
+    /// Lists the groups of one side that are asked about.
+    pub(super) async fn list(&self, side: Side, asked: &Groups) -> Result<ListedGroups, SyncError> {
         let (cluster, failed) = self.at(side);
-        let mut groups = cluster.list_groups().await.map_err(failed)?;
-        groups.retain(|group| {
-            group.is_of_consumers() && asked.has(&group.group_id) && self.filter.includes(&group.group_id)
-        });
-        Ok(groups)
+        let mut listed = ListedGroups::default();
+        for group in cluster.list_groups().await.map_err(failed)? {
+            if !asked.has(&group.group_id) {
+                continue;
+            }
+            match self.groups.choose(&group.group_id, kind_of(&group)) {
+                GroupChoice::Sync => listed.synced.push(group),
+                GroupChoice::List(reason) => listed.not_synced.push((group.group_id, reason)),
+                GroupChoice::Ignore => {}
+            }
+        }
+        Ok(listed)
+    }
+
+    /// Returns the groups that a failover would leave behind. One whose offsets show that it reads no copied topic is not among them.
+    pub(super) async fn left_behind(
+        &self,
+        groups: Vec<(String, NotSyncedReason)>,
+    ) -> Result<UntranslatedGroups, SyncError> {
+        let with_offsets = groups.iter().filter(|(_, reason)| *reason != NotSyncedReason::ShareGroup);
+        let ids: Vec<String> = with_offsets.map(|(id, _)| id.clone()).collect();
+        let committed = self.context.source.committed_offsets(&ids).await.map_err(SyncError::Source)?;
+        let committed: BTreeMap<_, _> = committed.into_iter().collect();
+        let may_read_copied_topic = |id: &String| match committed.get(id) {
+            Some(Ok(offsets)) => offsets.keys().any(|topic| self.topics.selects(topic).is_selected()),
+            Some(Err(_)) | None => true,
+        };
+        let groups = groups.into_iter().filter(|(id, _)| may_read_copied_topic(id));
+        Ok(groups.map(|(id, reason)| (id, (GroupState::NotSynced, reason.to_string()))).collect())
     }
 
     /// A side's cluster, and what its errors are here.
@@ -58,12 +99,12 @@ impl GroupTask {
     pub(super) async fn committed_at_source(
         &self,
         followed: &[GroupListing],
-    ) -> Result<(Vec<SourceGroup>, BTreeSet<String>), SyncError> {
+    ) -> Result<(Vec<SourceGroup>, UntranslatedGroups), SyncError> {
         let ids: Vec<String> = followed.iter().map(|group| group.group_id.clone()).collect();
         let answers = self.context.source.committed_offsets(&ids).await.map_err(SyncError::Source)?;
         let memberless = followed.iter().filter(|group| group.protocol_type.is_empty());
         let memberless: BTreeSet<&str> = memberless.map(|group| group.group_id.as_str()).collect();
-        let (mut groups, mut unread) = (Vec::with_capacity(answers.len()), BTreeSet::new());
+        let (mut groups, mut unread) = (Vec::with_capacity(answers.len()), UntranslatedGroups::new());
         for (id, committed) in answers {
             match committed {
                 Ok(offsets) => {
@@ -72,7 +113,10 @@ impl GroupTask {
                 }
                 Err(error) => {
                     warn!(flow = %self.context.flow.id(), group = id, %error, "offsets of a group can't be read");
-                    unread.insert(id);
+                    unread.insert(
+                        id,
+                        (GroupState::Failed, format!("the source does not return its offsets: {error}")),
+                    );
                 }
             }
         }

@@ -7,7 +7,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::{GroupCommitter, GroupListing};
 use tracing::debug;
 
-use super::source_offsets::SourceGroup;
+use super::source_offsets::{ListedGroups, SourceGroup};
 use super::{GroupTask, Groups, Side, SyncError};
 use crate::clock::unix_ms;
 use crate::status::{GroupSnapshot, Outcomes, TranslatedGroup};
@@ -50,11 +50,13 @@ impl GroupTask {
         asked: &Groups,
         at_target: AtTarget,
     ) -> Result<SyncRound, SyncError> {
-        let (followed, listed) = try_join(self.followed(Side::Source, asked), self.listed(at_target)).await?;
+        let (ListedGroups { synced, not_synced }, listed) =
+            try_join(self.list(Side::Source, asked), self.listed(at_target)).await?;
         let shared = Shared { at_target, listed, committer: self.context.target.group_committer() };
-        let steps = stream::iter(followed.chunks(GROUPS_AT_ONCE)).map(|groups| self.step(groups, &shared));
+        let steps = stream::iter(synced.chunks(GROUPS_AT_ONCE)).map(|groups| self.step(groups, &shared));
         let steps: Vec<SyncRound> = steps.buffered(STEPS_AT_ONCE).try_collect().await?;
         let mut passed = steps.into_iter().reduce(SyncRound::and).unwrap_or_default();
+        passed.found.untranslated.extend(self.left_behind(not_synced).await?);
         passed.found.at_ms = unix_ms();
         if passed.committed > 0 {
             debug!(flow = %self.context.flow.id(), groups = passed.committed, "offsets of groups are committed at the target");
@@ -70,7 +72,7 @@ impl GroupTask {
             Shared { at_target: AtTarget::Commit, listed, committer: self.context.target.group_committer() };
         let groups = self.translate(known.groups.iter().map(SourceGroup::known).collect(), false).await?;
         let (outcomes, _) = self.at_target(&groups, &shared).await?;
-        Ok(GroupSnapshot { groups, outcomes, at_ms: known.at_ms, ..GroupSnapshot::default() })
+        Ok(GroupSnapshot { groups, outcomes, untranslated: known.untranslated.clone(), at_ms: known.at_ms })
     }
 
     async fn listed(&self, at_target: AtTarget) -> Result<BTreeMap<String, GroupListing>, SyncError> {
@@ -82,9 +84,9 @@ impl GroupTask {
     }
 
     async fn step(&self, followed: &[GroupListing], shared: &Shared) -> Result<SyncRound, SyncError> {
-        let (groups, unread) = self.committed_at_source(followed).await?;
+        let (groups, untranslated) = self.committed_at_source(followed).await?;
         let groups = self.translate(groups, true).await?;
-        let mut found = GroupSnapshot { groups, unread, ..GroupSnapshot::default() };
+        let mut found = GroupSnapshot { groups, untranslated, ..GroupSnapshot::default() };
         let (target_error, committed) = match self.at_target(&found.groups, shared).await {
             Ok((outcomes, committed)) => {
                 found.outcomes = outcomes;

@@ -86,7 +86,7 @@ impl Publisher {
         let by_id: HashMap<&str, &TranslatedGroup> =
             groups.iter().map(|group| (group.id.as_str(), group)).collect();
         let there = |id: &str, topic: &str| Some(&by_id.get(id)?.topics.get(topic)?.partitions);
-        let is_kept = |id: &str| found.unread.contains(id) || !self.filter.includes(id);
+        let is_kept = |id: &str| found.untranslated.contains_key(id) || !self.filter.includes(id);
         let gone = published.take_gone(there, is_kept);
         records.extend(gone.iter().map(|place| (place.encode(), Some(Bytes::new()))));
         if records.is_empty() {

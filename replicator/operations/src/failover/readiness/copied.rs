@@ -124,6 +124,8 @@ pub(super) fn copy_facts(
         is_throttled: status.state == StateName::Throttled,
         last_loss: kept.last_loss(),
         partitions: status.partitions.into_iter().map(partition_facts).collect(),
+        error: status.last_error,
+        ..CopyFacts::default()
     }
 }
 
@@ -145,11 +147,11 @@ fn partition_facts(partition: PartitionStatus) -> PartitionFacts {
 
 pub(super) fn groups_facts(status: &FlowStatus, flow: &Flow, rates: &mut Rates) -> GroupsFacts {
     rates.see_groups(status);
-    let groups = status.groups.groups.iter().map(|group| {
-        let (state, reason) = status.groups.state(group);
-        let read_per_second = rates.read_per_second.get(&group.id).copied();
-        GroupFacts { id: group.id.clone(), state, reason: reason.to_owned(), read_per_second }
-    });
+    let groups =
+        status.groups.reasons().filter(|_| !status.is_synced_elsewhere).map(|(id, state, reason)| {
+            let read_per_second = rates.read_per_second.get(id).copied();
+            GroupFacts { id: id.to_owned(), state, reason: reason.to_owned(), read_per_second }
+        });
     GroupsFacts {
         groups: groups.collect(),
         error: status.groups_error().map(str::to_owned),
@@ -160,6 +162,9 @@ pub(super) fn groups_facts(status: &FlowStatus, flow: &Flow, rates: &mut Rates) 
 }
 
 pub(super) fn synced_facts(status: &FlowStatus) -> Vec<SyncedFacts> {
+    if status.is_synced_elsewhere {
+        return Vec::new();
+    }
     let acls = &status.acls;
     let state = match acls.state {
         AclsState::Waiting => SyncState::Waiting,

@@ -1,22 +1,28 @@
 //! One look at a flow: both clusters are asked at once, and what does not answer in time is not known.
 
+use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-use strait_failover::readiness::facts::{ClusterFacts, Facts, Known, Outage, SourceTopic};
+use strait_failover::readiness::facts::{ClusterFacts, CopyFacts, Facts, Known, Outage, SourceTopic};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
 
+use super::acls::AccessChecker;
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
 use super::history::KeptHistory;
+use super::selection::{self, CompiledSelection, is_of_applications};
 use super::writers::{Writers, since_failback};
 use super::{Evaluations, brokers, history, reverse, topics};
 use crate::failover::reports::LAST_DRILL;
+use crate::failover::verification;
 
 /// What is kept from one look to the next.
 #[derive(Default)]
 pub(super) struct Looker {
     rates: Rates,
     writers: Writers,
+    selection: CompiledSelection,
+    access: AccessChecker,
     /// As the source had them when it answered last.
     source_topics: Option<Vec<SourceTopic>>,
 }
@@ -38,9 +44,22 @@ impl Looker {
         let copies_back = reverse::copies_back(&configured, flow);
         let remote = remote_partitions(&status, flow);
         let (source, target) = (flow.source.as_str(), flow.target.as_str());
+        let rules = self.selection.of(flow);
+        let counts = |topic: &&str| rules.as_ref().is_ok_and(|rules| is_of_applications(rules, topic));
+        let of_applications: BTreeSet<&str> = copied.keys().map(String::as_str).filter(counts).collect();
         let writers = &mut self.writers;
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
-        let (source_topics, target_topics, disks, other_writers, reverse, clocks, credentials) = tokio::join!(
+        let (
+            source_topics,
+            target_topics,
+            disks,
+            other_writers,
+            reverse,
+            clocks,
+            credentials,
+            selection,
+            access,
+        ) = tokio::join!(
             clusters.ask(source, |cluster| topics::of_source(cluster, &copied)),
             clusters.ask(target, |cluster| topics::of_target(cluster, &copied)),
             clusters.ask(target, brokers::disks),
@@ -53,6 +72,8 @@ impl Looker {
                 )
             },
             async { tokio::join!(credentials(source), credentials(target)) },
+            selection::look(clusters, source, rules, &of_applications),
+            self.access.look(clusters, &configured, flow, &of_applications),
         );
         let now_ms = unix_ms();
         let mut unknown_configs = Vec::new();
@@ -68,6 +89,8 @@ impl Looker {
             clock_ahead_seconds,
             credentials,
         };
+        let is_shared =
+            !context.control.configuration().worker_group.is_empty() || status.is_synced_elsewhere;
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         Some(Facts {
             flow: id.to_owned(),
@@ -81,12 +104,19 @@ impl Looker {
             not_copied: problems.map(|topic| (topic.topic.clone(), topic.reason.clone())).collect(),
             groups: groups_facts(&status, flow, &mut self.rates),
             synced: synced_facts(&status),
-            verification: context.control.document(id, "verification/last"),
+            is_synced_elsewhere: status.is_synced_elsewhere,
+            selection,
+            access,
+            verification: context.control.document(id, verification::SUMMARY),
             drill: context.control.document(id, LAST_DRILL),
             disks,
             other_writers: other_writers.map(|found| since_failback(context, id, found)),
             reverse,
-            copy: copy_facts(status, &mut self.rates, kept, now_ms),
+            copy: CopyFacts {
+                has_application_topics: !of_applications.is_empty(),
+                is_shared,
+                ..copy_facts(status, &mut self.rates, kept, now_ms)
+            },
         })
     }
 

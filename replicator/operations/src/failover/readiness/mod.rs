@@ -8,6 +8,10 @@ mod clusters;
 mod copied;
 // Topics of both sides, with their replicas and configs.
 mod topics;
+// Whether the source has the topics that the flow asks for.
+mod selection;
+// ACLs that applications need at the target, and topics that no ACL closes.
+mod acls;
 // Disks and clocks of brokers.
 mod brokers;
 // Certificates and tokens.

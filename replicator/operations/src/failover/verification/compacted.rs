@@ -4,7 +4,7 @@ use strait_client::ListOffsetsAt;
 use strait_failover::verification::{
     Compacted, KeySlice, LastValues, OffsetPair, PartitionVerification, Tally,
 };
-use strait_replicator_flow::flow::CopiedPartition;
+use strait_replicator_flow::flow::{CopiedPartition, Direction};
 
 use super::VerifyError;
 use super::log::Log;
@@ -24,17 +24,19 @@ pub(super) async fn compare(
         return Ok(Some("its topic is compacted, and can only be compared as a whole".to_owned()));
     }
     let end = OffsetPair { source: copied.end.source, target: copied.end.target };
-    let compacted = Compacted {
-        ends: (end.source, end.target),
-        begins: (copied.begin.source, copied.begin.target),
-        is_deleted: work.sides.settings(&copied.name.topic).is_deleted,
-    };
+    let compacted = expectations(work, copied, logs).await?;
     let mut passes = 1;
     while passes <= MOST_PASSES {
         let mut tally = Tally { times: entry.tally.times.emptied(), ..Tally::default() };
-        if compare_in(passes, (work, logs), compacted, &mut tally).await? {
+        if let Some(undecided) = compare_in(passes, (work, logs), &compacted, &mut tally).await? {
             (entry.tally, entry.next, entry.end) = (tally, Some(end), Some(end));
             "compacted: the last value of each key was compared".clone_into(&mut entry.reason);
+            if undecided > 0 {
+                entry.leave_out(format!(
+                    "{undecided} keys exist at one side only, and it is not known whether the other side should have them: \
+                     records were deleted there, or the flow cannot tell whether it copied these keys"
+                ));
+            }
             return Ok(None);
         }
         passes *= 4;
@@ -42,28 +44,58 @@ pub(super) async fn compare(
     Ok(Some("its topic is compacted, and has too many keys to be compared".to_owned()))
 }
 
-/// Reads both logs so many times, each time for other keys. False where that is not enough.
+/// Works out from which offsets on a key of one side must also exist at the other.
+async fn expectations(
+    work: &Work<'_>,
+    copied: &CopiedPartition,
+    logs: &Logs,
+) -> Result<Compacted, VerifyError> {
+    let (copy, name) = (&work.sides.copy, &copied.name);
+    let mut begins = (copied.begin.source, copied.begin.target);
+    let mut expected_from = (work.first_expected_offset(copied, logs).await?, 0);
+    if work.sides.settings(&name.topic).is_deleted {
+        // Retention deletes the start of each log independently, and with it the keys whose last record is there.
+        let source_start = logs.source.offset(ListOffsetsAt::Earliest).await?;
+        if source_start > copied.begin.source {
+            let at_target = copy.translate(Direction::ToTarget, name, source_start).await;
+            expected_from.1 = at_target.unwrap_or(copied.end.target);
+        } else if source_start > 0 {
+            expected_from.1 = copied.begin.target;
+        }
+        let target_start = logs.target.offset(ListOffsetsAt::Earliest).await?;
+        if target_start > copied.begin.target {
+            let at_source = copy.translate(Direction::ToSource, name, target_start).await;
+            begins.0 = at_source.unwrap_or(copied.end.source);
+        }
+    }
+    let ends = (copied.end.source, copied.end.target);
+    Ok(Compacted { ends, begins, expected_from, own_producers: work.sides.own_producers() })
+}
+
+/// Reads both logs `passes` times, each time for other keys. Returns the number of undecided keys, or `None` if the keys of one
+/// pass do not fit into memory.
 async fn compare_in(
     passes: u64,
     (work, logs): (&Work<'_>, &Logs),
-    compacted: Compacted,
+    compacted: &Compacted,
     tally: &mut Tally,
-) -> Result<bool, VerifyError> {
+) -> Result<Option<u64>, VerifyError> {
     // A sample has some of the keys.
     let parts = (1.0 / work.scope.sample).round().max(1.0) as u64;
+    let mut undecided = 0;
     for pass in 0..passes {
         let index = u64::from(work.scope.seed) % parts + pass * parts;
         let slice = KeySlice { index, of: parts * passes };
         // The source first: what the copy brings meanwhile has a later offset at the target.
         let Some(source) = last_values(work, logs, &logs.source, slice, Some(tally)).await? else {
-            return Ok(false);
+            return Ok(None);
         };
         let Some(target) = last_values(work, logs, &logs.target, slice, None).await? else {
-            return Ok(false);
+            return Ok(None);
         };
-        source.compare(&target, compacted, &logs.rules.known, tally);
+        undecided += source.compare(&target, compacted, &logs.rules.known, tally);
     }
-    Ok(true)
+    Ok(Some(undecided))
 }
 
 /// The last values of a log as it is now; nothing where there are too many keys.
@@ -79,7 +111,7 @@ async fn last_values(
     let mut reading = log.read(begin, end);
     while let Some((batches, bytes)) = reading.next().await? {
         for batch in batches {
-            if !last.add(&batch).map_err(|source| log.wrong(batch.header().base_offset, source))? {
+            if !last.add(&batch, begin).map_err(|source| log.wrong(batch.header().base_offset, source))? {
                 return Ok(None);
             }
         }

@@ -3,9 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use strait_failover::verification::{
-    OffsetPair, PartitionProgress, PartitionVerification, Scope, VerificationResult,
-};
+use strait_failover::verification::{OffsetPair, PartitionVerification, Scope, VerificationResult};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::flow::{CopiedPartition, Direction};
 use tokio::sync::oneshot;
@@ -53,10 +51,10 @@ async fn compare(
 ) -> Result<VerificationResult, VerifyError> {
     let scope = Scope::default();
     let mut sides = Sides::connect(context, flow).await?;
-    let mut copied = sides.partitions(&scope).await?;
+    let mut copied = sides.partitions(&scope).await?.copied;
     copied.retain(|copied| !sides.settings(&copied.name.topic).is_compacted);
     let pace = Pace::new(context.status.clone(), String::new(), 0);
-    let work = Work { sides: &sides, scope: &scope, pace: &pace, show: &|_| {} };
+    let work = Work { sides: &sides, scope: &scope, pace: &pace, is_tail_only: true, show: &|_| {} };
     let (work, copied) = (&work, &copied);
     let result =
         Mutex::new(VerificationResult { ended_at_ms: 0, records: 0, differences: 0, is_full: false });
@@ -96,8 +94,8 @@ async fn compare_partition(
         ..PartitionVerification::default()
     };
     work.compare(copied, &mut entry).await?;
-    if entry.progress == PartitionProgress::NotComparable {
-        let PartitionVerification { topic, partition, reason, .. } = entry;
+    if let Some(reason) = entry.why_incomplete().map(str::to_owned) {
+        let PartitionVerification { topic, partition, .. } = entry;
         return Err(VerifyError::NotComparable { topic, partition, reason });
     }
     Ok(entry)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationResult};
+use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationSummary};
 
 use crate::control::{Control, ControlError};
 
@@ -11,8 +11,8 @@ use crate::control::{Control, ControlError};
 const ORDER: &str = "verification/order/";
 const RUN: &str = "verification/run/";
 const PARTITIONS: &str = "verification/partitions/";
-/// The document that readiness and reports read.
-const LAST: &str = "verification/last";
+/// The document with the summary of all verifications, which readiness reads.
+pub(crate) const SUMMARY: &str = "verification/last";
 /// Verifications of a flow that are kept.
 const MOST_KEPT: usize = 10;
 
@@ -71,8 +71,14 @@ impl Kept {
         self.control.write_document(&self.flow, &format!("{PARTITIONS}{id}"), &partitions).await
     }
 
-    pub(super) async fn write_last(&self, result: &VerificationResult) -> Result<(), ControlError> {
-        self.control.write_document(&self.flow, LAST, result).await
+    pub(super) async fn add_to_summary(
+        &self,
+        run: &Verification,
+        partitions: &[PartitionVerification],
+    ) -> Result<(), ControlError> {
+        let mut summary: VerificationSummary = self.control.document(&self.flow, SUMMARY).unwrap_or_default();
+        summary.add(run, partitions);
+        self.control.write_document(&self.flow, SUMMARY, &summary).await
     }
 
     /// Removes the oldest ones.

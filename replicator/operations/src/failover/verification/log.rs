@@ -1,6 +1,7 @@
 //! One side of a partition, read batch by batch: the next fetch is under way while the last one is compared.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -96,6 +97,19 @@ impl Log {
     /// Reads it between two offsets; the first batch may begin before.
     pub(super) fn read(&self, from: i64, end: i64) -> Reading<'_> {
         Reading { log: self, next: from, end, fetch: None }
+    }
+
+    /// Whether these offsets hold a record that belongs in the copy, as opposed to markers, aborted records and other flows' records.
+    pub(super) async fn has_record(&self, offsets: Range<i64>) -> Result<bool, LogError> {
+        let mut reading = self.read(offsets.start, offsets.end);
+        while let Some((batches, _)) = reading.next().await? {
+            let mut headers = batches.iter().map(ClosedBatch::header);
+            if headers.any(|header| header.base_offset < offsets.end && header.next_offset() > offsets.start)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn fetch(&self, offset: i64) -> JoinHandle<Result<PartitionData, LogError>> {

@@ -92,6 +92,18 @@ impl MatchingOffsets<'_> {
         Ok(found.map(|(target, source)| OffsetPair { source, target, are_doubled: false }))
     }
 
+    /// Whether the target's last records before the offset map begins are copies of these source offsets. The flow has then
+    /// copied those offsets a second time, as it does after a reset to an earlier offset.
+    pub(super) async fn has_earlier_copy_of(&self, source: Range<i64>) -> Result<bool, LogError> {
+        let seam = self.copied.begin.target;
+        let last = self.begin.1.max(seam - WANTED as i64)..seam;
+        if last.is_empty() || source.is_empty() {
+            return Ok(false);
+        }
+        let within = self.near(self.target, &last, self.source, &source).await?;
+        Ok(self.find(self.target, last, self.source, within).await?.is_some())
+    }
+
     async fn to_target(&self, source: i64) -> Option<i64> {
         self.copy.translate(Direction::ToTarget, &self.copied.name, source).await
     }

@@ -2,6 +2,8 @@
 
 // The last values of compacted topics.
 mod compacted;
+// Finds the parts of a partition that cannot be compared.
+mod coverage;
 // The end of the copy, for planned failovers.
 mod copy_end;
 // Why nothing is compared.
@@ -37,6 +39,7 @@ use tracing::{error, warn};
 
 use super::FailoverContext;
 pub use error::VerifyError;
+pub(crate) use kept::SUMMARY;
 use kept::{Kept, Order};
 use run::{Running, Shown, run};
 
@@ -210,15 +213,7 @@ impl Verifications {
             author: order.author.clone(),
             instance: self.context.instance.clone(),
             started_at_ms: order.started_at_ms,
-            ended_at_ms: None,
-            partitions: 0,
-            partitions_done: 0,
-            partitions_not_comparable: 0,
-            records: 0,
-            bytes: 0,
-            differences: 0,
-            differences_by_kind: BTreeMap::new(),
-            error: String::new(),
+            ..Verification::default()
         }
     }
 

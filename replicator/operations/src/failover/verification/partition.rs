@@ -26,10 +26,7 @@ impl Work<'_> {
     ) -> Result<(), VerifyError> {
         entry.progress = PartitionProgress::Running;
         let compared = match self.open(copied, &entry.remote_topic).await? {
-            Opened::Both(logs) if self.sides.settings(&copied.name.topic).is_compacted => {
-                compacted::compare(self, copied, &logs, entry).await
-            }
-            Opened::Both(logs) => self.compare_ranges(copied, &logs, entry).await,
+            Opened::Both(logs) => self.compare_logs(copied, &logs, entry).await,
             Opened::SourceOnly(source) => all_lost(copied, &source, entry).await,
             Opened::NotComparable(reason) => Ok(Some(reason.to_owned())),
         };
@@ -45,17 +42,40 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Compares all ranges that are chosen. Gives a reason where nothing can be compared.
-    async fn compare_ranges(
+    /// Returns a reason if nothing can be compared.
+    async fn compare_logs(
         &self,
         copied: &CopiedPartition,
         logs: &Logs,
         entry: &mut PartitionVerification,
     ) -> Result<Option<String>, VerifyError> {
+        // A comparison that resumes has done this already, against the end that it started with.
+        if entry.end.is_none() && !self.is_tail_only {
+            self.account_for_ends(copied, logs, entry).await?;
+        }
+        if self.sides.settings(&copied.name.topic).is_compacted {
+            return compacted::compare(self, copied, logs, entry).await;
+        }
+        self.compare_ranges(copied, logs, entry).await.map(|()| None)
+    }
+
+    /// Compares all ranges that the scope chooses.
+    async fn compare_ranges(
+        &self,
+        copied: &CopiedPartition,
+        logs: &Logs,
+        entry: &mut PartitionVerification,
+    ) -> Result<(), VerifyError> {
         let end = match entry.end {
             Some(end) => end,
             None => self.end(copied, logs).await?,
         };
+        if entry.end.is_none() && end.source < copied.end.source {
+            let first = end.source;
+            entry.leave_out(format!(
+                "source offsets from {first} on are behind an open transaction at the target"
+            ));
+        }
         entry.end = Some(end);
         let (from, to) = self.bounds(logs, end.source).await?;
         let mut known = entry.next;
@@ -87,11 +107,11 @@ impl Work<'_> {
                 None => matching.begin_at(start).await?,
             };
             let (Some(pair), Some(target_stop)) = (pair, matching.end_at(stop).await?) else {
-                entry.reason =
-                    format!("source offsets {start} to {stop} are left out: the target has no such records");
+                self.account_for_skipped(copied, logs, start..stop, entry).await?;
                 at = stop;
                 continue;
             };
+            self.account_for_skipped(copied, logs, start..pair.0.min(stop), entry).await?;
             start = pair.0;
             if start < stop {
                 let stops = (stop, target_stop.max(pair.1));
@@ -110,8 +130,7 @@ impl Work<'_> {
             entry.next = known;
             (self.show)(entry);
         }
-        let is_empty = entry.tally.source_records == 0 && entry.tally.target_records == 0;
-        Ok(is_empty.then(|| std::mem::take(&mut entry.reason)).filter(|reason| !reason.is_empty()))
+        Ok(())
     }
 
     /// Up to where both sides are compared: what the copy has reached, and readers of committed records may see.
@@ -127,7 +146,7 @@ impl Work<'_> {
     }
 
     /// Source offsets of the time that is asked for.
-    async fn bounds(&self, logs: &Logs, end: i64) -> Result<(i64, i64), VerifyError> {
+    pub(super) async fn bounds(&self, logs: &Logs, end: i64) -> Result<(i64, i64), LogError> {
         let at = |time_ms: Option<i64>| async move {
             let Some(time_ms) = time_ms else { return Ok(None) };
             let offset = logs.source.offset(ListOffsetsAt::Timestamp(time_ms)).await?;

@@ -16,7 +16,7 @@ use tracing::{info, warn};
 use super::VerifyError;
 use super::kept::Kept;
 use super::pace::Pace;
-use super::sides::Sides;
+use super::sides::{ScopePartitions, Sides};
 use super::work::Work;
 use crate::control::ControlError;
 use crate::failover::FailoverContext;
@@ -107,6 +107,14 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
     match state {
         VerificationState::Failed => warn!(flow, id, error, "verification can't continue"),
         _ if *differences > 0 => warn!(flow, id, records, differences, "verification found differences"),
+        VerificationState::Done if !run.is_complete => {
+            warn!(
+                flow,
+                id,
+                records,
+                "verification is incomplete; `strait flow verify --show` says what it could not compare"
+            );
+        }
         _ => info!(flow, id, records, state = state.as_str(), "verification ended without a difference"),
     }
     if let Err(error) = keep_all(&kept, &running).await {
@@ -114,15 +122,12 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
     }
 }
 
-/// Writes everything, the result last.
+/// Stores the result. The summary goes before the run, so that readiness knows the findings of every run that is stored as done.
 async fn keep_all(kept: &Kept, running: &Running) -> Result<(), ControlError> {
     let Shown { run, partitions } = running.shown();
     kept.write_partitions(&run.id, &partitions).await?;
-    kept.write_run(&run).await?;
-    match run.result() {
-        Some(result) => kept.write_last(&result).await,
-        None => Ok(()),
-    }
+    kept.add_to_summary(&run, &partitions).await?;
+    kept.write_run(&run).await
 }
 
 /// Writes how far it is at an interval, until a person pauses it or another daemon has it.
@@ -165,14 +170,15 @@ async fn compare(
     scope: &Scope,
     running: &Running,
 ) -> Result<(), VerifyError> {
-    let (sides, copied) = retried(|| async {
+    let (sides, ScopePartitions { copied, never_copied, unmatched_topics }) = retried(|| async {
         let mut sides = Sides::connect(context, flow).await?;
         let copied = sides.partitions(scope).await?;
         Ok((sides, copied))
     })
     .await?;
     let entries = entries(&running.shown().partitions, &copied, &sides);
-    running.lock().partitions.clone_from(&entries);
+    running.lock().partitions = entries.iter().cloned().chain(never_copied).collect();
+    running.lock().run.unmatched_topics = unmatched_topics;
     let pace = Pace::new(context.status.clone(), flow.to_owned(), scope.max_bytes_per_second);
     let (sides, pace) = (&sides, &pace);
     let partition = |index: usize| {
@@ -184,7 +190,7 @@ async fn compare(
                     shown.clone_from(entry);
                 }
             };
-            let work = Work { sides, scope, pace, show: &show };
+            let work = Work { sides, scope, pace, is_tail_only: false, show: &show };
             compare_partition(&work, copied, entry).await
         }
     };
@@ -219,7 +225,9 @@ fn entries(
 ) -> Vec<PartitionVerification> {
     let known = |copied: &CopiedPartition| {
         let name = &copied.name;
-        before.iter().find(|entry| entry.topic == name.topic && entry.partition == name.partition)
+        // A partition whose comparison never began may have become comparable since.
+        let mut begun = before.iter().filter(|entry| entry.end.is_some());
+        begun.find(|entry| entry.topic == name.topic && entry.partition == name.partition)
     };
     let mut entries: Vec<PartitionVerification> = copied
         .iter()

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_client::{Cluster, TopicConfig};
-use strait_failover::verification::{Known, Rules, Scope};
+use strait_client::{Cluster, Topic, TopicConfig};
+use strait_failover::verification::{Known, PartitionProgress, PartitionVerification, Rules, Scope};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
-use strait_replicator_flow::configuration::{Flow, Isolation, Timestamps};
-use strait_replicator_flow::flow::{CopiedPartition, OtherProducers, StoredCopy};
+use strait_replicator_flow::configuration::{Delivery, Flow, Isolation, Start, Timestamps};
+use strait_replicator_flow::flow::{CopiedPartition, OtherProducers, StoredCopy, selected_topics};
 
 use super::VerifyError;
 use crate::failover::FailoverContext;
@@ -20,7 +21,28 @@ pub(super) struct Sides {
     selection: FlowSelection,
     others: OtherProducers,
     settings: BTreeMap<String, TopicSettings>,
+    /// The states of partitions that do not copy until somebody acts, as far as this daemon runs them.
+    halted: BTreeMap<(String, i32), StateName>,
 }
+
+/// The partitions that a scope asks for.
+pub(super) struct ScopePartitions {
+    pub(super) copied: Vec<CopiedPartition>,
+    /// Results for the partitions that the flow should copy but has no position in.
+    pub(super) never_copied: Vec<PartitionVerification>,
+    /// Names and patterns of the scope that match no topic of the flow.
+    pub(super) unmatched_topics: Vec<String>,
+}
+
+const HALTED: [StateName; 7] = [
+    StateName::Paused,
+    StateName::Unauthorized,
+    StateName::Refused,
+    StateName::RetentionGap,
+    StateName::Recreated,
+    StateName::Truncated,
+    StateName::Diverged,
+];
 
 /// What the configs of a topic and its remote topic say.
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,6 +51,9 @@ pub(super) struct TopicSettings {
     pub(super) is_compacted: bool,
     /// Records are deleted by age or size.
     pub(super) is_deleted: bool,
+    /// The age at which the target deletes records. `None` if it keeps them, and also if the source only compacts them, because the
+    /// target is then not meant to delete them either.
+    pub(super) retention_ms: Option<i64>,
     /// The target stamps its own time.
     has_own_times: bool,
 }
@@ -44,11 +69,14 @@ impl Sides {
         let policy = flow.policy().map_err(|problem| VerifyError::Configuration(problem.allowed))?;
         let selection = flow.selection(policy).map_err(wrong_pattern)?;
         let others = OtherProducers::default();
-        Ok(Self { source, target, copy, flow, selection, others, settings: BTreeMap::new() })
+        let shown = context.status.flow(&flow.id()).map(|status| status.partitions).unwrap_or_default();
+        let halted = shown.into_iter().filter(|one| HALTED.contains(&one.state));
+        let halted = halted.map(|one| ((one.topic, one.partition), one.state)).collect();
+        Ok(Self { source, target, copy, flow, selection, others, settings: BTreeMap::new(), halted })
     }
 
-    /// The partitions that were copied until now and are to be compared.
-    pub(super) async fn partitions(&mut self, scope: &Scope) -> Result<Vec<CopiedPartition>, VerifyError> {
+    /// Lists the partitions of a scope, and reads the configs of their topics.
+    pub(super) async fn partitions(&mut self, scope: &Scope) -> Result<ScopePartitions, VerifyError> {
         let wanted = TopicFilter::new(&scope.topics, &[]).map_err(wrong_pattern)?;
         let metadata = self.source.refresh(None).await?;
         let mut partitions = self.copy.partitions().await?;
@@ -75,14 +103,63 @@ impl Sides {
             };
             let either =
                 |name, value| has(&at_source, &topic, name, value) || has(&at_target, &remote, name, value);
+            let is_deleted_at_both = has(&at_source, &topic, "cleanup.policy", "delete")
+                && has(&at_target, &remote, "cleanup.policy", "delete");
+            let retention_ms =
+                at_target.get(&remote).and_then(|configs| configs.get("retention.ms")?.parse().ok());
             let settings = TopicSettings {
+                retention_ms: retention_ms.filter(|retention_ms| is_deleted_at_both && *retention_ms >= 0),
                 is_compacted: either("cleanup.policy", "compact"),
                 is_deleted: either("cleanup.policy", "delete"),
                 has_own_times: has(&at_target, &remote, "message.timestamp.type", "LogAppendTime"),
             };
             self.settings.insert(topic, settings);
         }
-        Ok(partitions)
+        let asked: Vec<&Topic> = selected_topics(&self.selection, &metadata)
+            .filter(|topic| scope.topics.is_empty() || wanted.includes(&topic.name))
+            .collect();
+        let names: Vec<&str> = asked.iter().map(|topic| topic.name.as_str()).collect();
+        Ok(ScopePartitions {
+            never_copied: self.never_copied(&asked, &partitions),
+            unmatched_topics: scope.unmatched_topics(&names),
+            copied: partitions,
+        })
+    }
+
+    fn never_copied(&self, topics: &[&Topic], copied: &[CopiedPartition]) -> Vec<PartitionVerification> {
+        let copied: BTreeSet<(&str, i32)> =
+            copied.iter().map(|one| (one.name.topic.as_str(), one.name.partition)).collect();
+        let all = topics
+            .iter()
+            .flat_map(|topic| topic.partitions.keys().map(|index| (topic.name.as_str(), *index)));
+        let result = |(topic, partition): (&str, i32)| PartitionVerification {
+            topic: topic.to_owned(),
+            partition,
+            remote_topic: self.remote_topic(topic),
+            progress: PartitionProgress::NotComparable,
+            reason: format!(
+                "the flow has not started to copy it; `strait flow describe {}` says why",
+                self.flow.id()
+            ),
+            ..PartitionVerification::default()
+        };
+        all.filter(|name| !copied.contains(name)).map(result).collect()
+    }
+
+    /// The state of a partition that does not copy until somebody acts.
+    pub(super) fn halted(&self, copied: &CopiedPartition) -> Option<StateName> {
+        let state = self.halted.get(&(copied.name.topic.clone(), copied.name.partition)).copied();
+        state.or(self.flow.paused.then_some(StateName::Paused))
+    }
+
+    /// Whether the flow is configured to copy a topic from its first record.
+    pub(super) fn starts_at_earliest(&self, topic: &str) -> bool {
+        self.flow.start_of(topic) == Start::Earliest
+    }
+
+    /// The producer ids under which the flow writes to the target; `None` if it writes without one.
+    pub(super) fn own_producers(&self) -> Option<BTreeSet<i64>> {
+        (self.flow.delivery != Delivery::AtLeastOnce).then(|| self.others.own.clone())
     }
 
     /// Producers whose records are no part of the copy.

@@ -13,6 +13,8 @@ pub(super) struct Work<'a> {
     pub(super) sides: &'a Sides,
     pub(super) scope: &'a Scope,
     pub(super) pace: &'a Pace,
+    /// Only the newest copied records are asked for, so the rest of both logs need not be accounted for.
+    pub(super) is_tail_only: bool,
     /// Takes in how far a partition is.
     pub(super) show: &'a (dyn Fn(&PartitionVerification) + Send + Sync),
 }

@@ -33,7 +33,7 @@ impl Sites {
         let [east, west] = [(); 2]
             .map(|()| Kafka::start_with(OURS, &["log.retention.check.interval.ms=5000"]).expect("a broker"));
         topic::create(&east, ORDERS, 1, &[]).expect("a topic");
-        let plan = Plan::one_flow(&east.address(), &west.address(), "orders|load");
+        let plan = Plan::one_flow(&east.address(), &west.address(), "orders|load.*");
         let mut strait =
             Strait::start(world.folder(), &plan.with("refresh_interval_ms = 500").with(settings))
                 .expect("strait");

@@ -1,0 +1,55 @@
+//! Whether the source has the topics that a flow asks for.
+
+use std::collections::BTreeSet;
+
+use strait_failover::readiness::facts::{Known, SelectionFacts};
+use strait_replicator_core::rename::is_canary_topic;
+use strait_replicator_core::selection::FlowSelection;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::selected_topics;
+
+use super::clusters::Clusters;
+
+/// The topic rules of a flow. Compiling its patterns is expensive, so they are kept until the flow changes.
+#[derive(Default)]
+pub(super) struct CompiledSelection(Option<(Flow, Known<FlowSelection>)>);
+
+impl CompiledSelection {
+    pub(super) fn of(&mut self, flow: &Flow) -> &Known<FlowSelection> {
+        self.0.take_if(|(compiled_for, _)| compiled_for != flow);
+        let compile = || {
+            let policy =
+                flow.policy().map_err(|problem| format!("{}: expected {}", problem.key, problem.allowed))?;
+            flow.selection(policy).map_err(|error| error.to_string())
+        };
+        &self.0.get_or_insert_with(|| (flow.clone(), compile())).1
+    }
+}
+
+/// Every flow copies heartbeats and canaries, so they say nothing about whether it protects any data.
+pub(super) fn is_of_applications(selection: &FlowSelection, topic: &str) -> bool {
+    !is_canary_topic(topic) && !selection.policy.is_heartbeats_topic(topic)
+}
+
+/// `copied` has the topics of applications that this instance copies. The source is asked only if they leave a doubt.
+pub(super) async fn look(
+    clusters: &Clusters,
+    source: &str,
+    selection: &Known<FlowSelection>,
+    copied: &BTreeSet<&str>,
+) -> Known<SelectionFacts> {
+    let selection = selection.as_ref().map_err(String::clone)?;
+    if !copied.is_empty() && selection.named_topics_missing_from(copied).is_empty() {
+        return Ok(SelectionFacts { has_topics: true, missing_topics: Vec::new() });
+    }
+    let all = async |cluster: strait_client::Cluster| {
+        cluster.refresh(None).await.map_err(|error| error.to_string())
+    };
+    let metadata = clusters.ask(source, all).await?;
+    let listed: BTreeSet<&str> =
+        selected_topics(selection, &metadata).map(|topic| topic.name.as_str()).collect();
+    Ok(SelectionFacts {
+        has_topics: listed.iter().any(|topic| is_of_applications(selection, topic)),
+        missing_topics: selection.named_topics_missing_from(&listed),
+    })
+}
