@@ -156,6 +156,22 @@ pub fn beyond(position: &Position, tail: &TargetEnd) -> Beyond {
     if missing > 0 { Beyond::Truncated { missing } } else { Beyond::Records(written) }
 }
 
+/// Finds the first place beyond the position at which our sequences jump further than the target's offsets do, which
+/// compaction cannot cause. Returns the number of records that were never written, and the offset that follows them.
+pub(super) fn skipped_sequences(position: &Position, tail: &TargetEnd) -> Option<(i64, i64)> {
+    let (mut sequences, mut offset) = (position.sequences.clone(), position.target_offset);
+    let batches = tail.batches.iter().flatten();
+    for batch in batches.filter(|batch| batch.base_offset + batch.records > position.target_offset) {
+        let jump = batch.base_sequence.since(sequences.get(batch.origin));
+        if jump < HALF && jump > (batch.base_offset - offset).max(0) {
+            return Some((jump, batch.base_offset));
+        }
+        sequences.set(batch.origin, batch.base_sequence.advance(batch.records));
+        offset = batch.base_offset + batch.records;
+    }
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -9,7 +9,7 @@ use strait_replicator_core::copy::{BatchOutcome, Identities, Outgoing, Wants};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
 
-use super::partition::CopiedPartition;
+use super::partition::{CopiedPartition, OLD_AFTER_MS};
 use super::positions::{Chunk, place_name};
 use super::provenance::{Verdict, classify};
 use super::transaction::Transaction;
@@ -248,6 +248,7 @@ impl Copy {
     fn produce_one(self: &Rc<Self>, index: usize) -> bool {
         let mut partitions = self.partitions.borrow_mut();
         let replicator = &mut partitions[index].replicator;
+        replicator.set_old_before(self.context.executor.unix_ms() - OLD_AFTER_MS);
         let (wants, generation) = (replicator.wants(), replicator.generation());
         let in_transaction = self.transaction.borrow().takes(index, generation);
         if wants == Wants::Transaction && !in_transaction {

@@ -24,7 +24,7 @@ const SETTINGS: Settings = Settings {
 const SMALL_BATCH_BYTES: usize = 200;
 const COALESCED_BATCH_BYTES: usize = 1_000;
 /// Half of the time after which the target forgets a producer.
-const OLD_AFTER_MS: i64 = 12 * 60 * 60 * 1_000;
+pub(super) const OLD_AFTER_MS: i64 = 12 * 60 * 60 * 1_000;
 
 pub(super) struct CopiedPartition {
     pub(super) place: TopicPartition,

@@ -1,8 +1,8 @@
 //! One partition: `fetched -> stamped -> acknowledged`, with one owner of the sequences.
 //!
-//! Invariants: a batch is sent only when every earlier one was sent in this window; until the first acknowledgement
-//! one batch is in flight; batches in flight together have one origin and are all in a transaction or all not; after
-//! any failure nothing is sent before the target's end was read.
+//! Invariants: a batch is sent only when every earlier one was sent in this window; only one batch is in flight unless
+//! the target is known to remember the producer; batches in flight together have one origin and are all in a
+//! transaction or all not; after any failure nothing is sent before the target's end was read.
 
 // Fetched batches.
 mod intake;
@@ -102,6 +102,8 @@ struct InFlight {
     source_next: i64,
     /// Source offset of the record in the middle: where a refused batch is cut.
     middle: i64,
+    /// The timestamp by which the target expires the producer if this batch is its last one.
+    max_timestamp: i64,
     leader_epoch: i32,
     runs: Vec<SourceRun>,
 }
@@ -132,6 +134,8 @@ struct Track {
     next_sequence: Sequence,
     /// The target acknowledged a batch under this producer id.
     proven: bool,
+    /// No batch that can be the producer's last one at the target has a `max_timestamp` below this.
+    oldest_timestamp: i64,
     /// Records after the position that the target holds already.
     already_written: i64,
 }
@@ -177,6 +181,8 @@ pub struct PartitionReplicator {
     refused: Option<RefusedRecord>,
     /// Records that the target may hold twice.
     repeated: u64,
+    /// See [`Self::set_old_before`].
+    old_before_ms: i64,
     failures: u32,
 }
 
@@ -216,9 +222,16 @@ impl PartitionReplicator {
             cuts: BTreeSet::new(),
             refused: None,
             repeated: 0,
+            old_before_ms: i64::MIN,
             failures: 0,
             position,
         }
+    }
+
+    /// Tells the machine that the target may expire a producer at any moment if its last batch is older than this
+    /// time, in milliseconds since 1970. The driver calls it with the current value before it takes batches to send.
+    pub fn set_old_before(&mut self, old_before_ms: i64) {
+        self.old_before_ms = old_before_ms;
     }
 
     pub fn state(&self) -> &PartitionState {
@@ -287,13 +300,17 @@ impl PartitionReplicator {
             return &mut self.tracks[index].1;
         }
         let next_sequence = self.position.sequences.get(origin);
-        self.tracks.push((origin, Track { next_sequence, proven: false, already_written: 0 }));
+        let track = Track { next_sequence, proven: false, oldest_timestamp: i64::MAX, already_written: 0 };
+        self.tracks.push((origin, track));
         let last = self.tracks.len() - 1;
         &mut self.tracks[last].1
     }
 
+    /// Whether the target will check the sequence of the next batch. Kafka expires a producer by the timestamp of its
+    /// last batch and then accepts any sequence, so it would write a batch even if it had refused the one before.
     fn is_proven(&self, origin: Origin) -> bool {
-        self.tracks.iter().any(|(known, track)| *known == origin && track.proven)
+        let is_remembered = |track: &Track| track.proven && track.oldest_timestamp >= self.old_before_ms;
+        self.tracks.iter().any(|(known, track)| *known == origin && is_remembered(track))
     }
 }
 

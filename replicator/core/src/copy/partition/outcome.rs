@@ -39,7 +39,12 @@ impl PartitionReplicator {
         }
         // Without sequences order is kept by one batch in flight.
         if self.settings.delivery == Delivery::Once {
-            self.track(sent.origin).proven = true;
+            let is_last = self.in_flight.is_empty();
+            let track = self.track(sent.origin);
+            track.proven = true;
+            if is_last {
+                track.oldest_timestamp = sent.max_timestamp;
+            }
             let Position { sequences, .. } = &mut self.position;
             sequences.set(sent.origin, sequences.get(sent.origin).advance(sent.records));
         }

@@ -2,7 +2,7 @@
 
 use super::{Delivery, PartitionReplicator, Phase, Position, TargetEnd};
 use crate::copy::identity::Origin;
-use crate::copy::position::{Beyond, Sequences, beyond};
+use crate::copy::position::{Beyond, Sequences, beyond, skipped_sequences};
 use crate::copy::state::{PartitionState, Side};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
@@ -51,13 +51,27 @@ impl PartitionReplicator {
                 self.restart_map();
             }
         }
+        if let Some((records, target_offset)) = skipped_sequences(&self.position, tail) {
+            let detail = format!(
+                "the target is missing {records} records before its offset {target_offset}: it refused them, and wrote \
+                 later ones because it had expired the flow's producer. The copy is complete below source offset {}; \
+                 `strait flow topic reset` to that offset copies the missing records, and the later ones a second time",
+                self.position.source_offset
+            );
+            self.stop(PartitionState::Diverged { detail });
+            return;
+        }
         match beyond(&self.position, tail) {
             Beyond::Truncated { missing } => {
                 let last_offset = self.position.source_offset - 1;
                 let first_offset = (last_offset + 1 - missing).max(0);
                 self.stop(PartitionState::Truncated { side: Side::Target, first_offset, last_offset });
             }
-            Beyond::Records(written) if !adopted && !self.is_replicated(&written, tail) => self.reset(now_ms),
+            Beyond::Records(written) if !adopted && !self.is_replicated(&written, tail) => {
+                // The followers may be behind, or the target skipped sequences, which only its log shows.
+                self.searches_batches = true;
+                self.reset(now_ms);
+            }
             Beyond::Records(written) if !adopted && !self.can_place(&written, tail) => {
                 self.searches_batches = true;
                 self.phase = Phase::Recovering { retry_at_ms: now_ms, reading: false };

@@ -86,6 +86,11 @@ impl PartitionReplicator {
     fn send(&mut self, batch: &ClosedBatch, item: &Prepared, stamp: Stamp) -> Outgoing {
         let (records, size) = (records_of(batch), batch.size());
         let stamped = batch.restamp(stamp);
+        let max_timestamp = batch.header().max_timestamp;
+        if !item.transactional {
+            let track = self.track(item.origin);
+            track.oldest_timestamp = track.oldest_timestamp.min(max_timestamp);
+        }
         self.in_flight_bytes += size;
         self.in_flight.push_back(InFlight {
             origin: item.origin,
@@ -95,6 +100,7 @@ impl PartitionReplicator {
             source_base: item.source_base,
             source_next: item.source_next,
             middle: middle_of(item, records),
+            max_timestamp,
             leader_epoch: item.leader_epoch,
             runs: item.runs(),
         });

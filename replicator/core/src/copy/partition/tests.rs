@@ -46,9 +46,13 @@ fn send(replicator: &mut PartitionReplicator) -> Option<Outgoing> {
 
 /// A batch of records whose values are their source offsets.
 fn batch(base: i64, count: i64) -> Prepared {
-    let mut builder = BatchBuilder::new(Compression::None, 0);
+    batch_at(base, count, 0)
+}
+
+fn batch_at(base: i64, count: i64, timestamp: i64) -> Prepared {
+    let mut builder = BatchBuilder::new(Compression::None, timestamp);
     for offset in base..base + count {
-        builder.push(0, None, Some(&Bytes::from(offset.to_string())), &[]);
+        builder.push(timestamp, None, Some(&Bytes::from(offset.to_string())), &[]);
     }
     let batch = builder.finish(Stamp::NONE, base).expect("a small batch");
     let kind = PreparedKind::Data { batch, offsets: SourceOffsets::Contiguous, opened: false };
@@ -382,3 +386,5 @@ fn sequences_are_taken_over_after_copying_at_least_once() {
 
 // A broker's rules against the machine, by seed.
 mod faults;
+// A target that expires producers.
+mod expiry;

@@ -113,6 +113,7 @@ impl CopyTask {
             let Some(index) = ready.pop_front() else { break };
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.ready = false;
+            copied.replicator.set_old_before(now_ms - self.context.old_after_ms);
             let wants = copied.replicator.wants();
             let in_transaction = self.transaction.takes(index, copied.replicator.generation());
             if wants == Wants::Nothing || (wants == Wants::Transaction && !in_transaction) {

@@ -23,10 +23,11 @@ enum ProbeError {
     Timeout(#[from] tokio::time::error::Elapsed),
 }
 
-/// From which age on records go in transactions, in milliseconds: half of the shortest time after which a broker of
-/// the target forgets a producer, by the time of its records; at most half a day. Where age decides nothing, 0.
+/// The age in milliseconds from which on sequences no longer protect a record, because the target expires a producer
+/// by the timestamp of its last batch. It is half of the shortest expiration of any broker, and at most half a day.
+/// A flow that copies at least once has no producer id, and gets 0.
 pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 {
-    if flow.delivery != Delivery::ExactlyOnce {
+    if flow.delivery == Delivery::AtLeastOnce {
         return 0;
     }
     let flow = flow.id();

@@ -148,6 +148,11 @@ impl CopyTask {
                     debug!(topic = %name.topic, partition = name.partition, ?tail, ?position, "target's tail is read");
                     copied.last_target_end = tail;
                 });
+                let copied = self.copied[asked.index].as_ref();
+                if let Some(PartitionState::Diverged { .. }) = copied.map(|copied| copied.replicator.state())
+                {
+                    self.say_stopped(asked.index, "the target skipped records");
+                }
                 self.on_target_truncated(asked.index);
                 Ok(())
             }
