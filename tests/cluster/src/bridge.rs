@@ -45,6 +45,14 @@ impl Bridge {
         Self { east, west, world: World::enter() }
     }
 
+    /// Starts two brokers of ours with more properties, for tests that do not depend on Apache Kafka's behaviour.
+    pub fn enter_ours(test: &str, east_properties: &[&str], west_properties: &[&str]) -> Option<Self> {
+        let world = World::enter(test)?;
+        let east = Kafka::start_with(kafka::OURS, east_properties).expect("the source");
+        let west = Kafka::start_with(kafka::OURS, west_properties).expect("the target");
+        Some(Self { east, west, world })
+    }
+
     /// A plan with one flow of topics that match.
     pub fn plan(&self, topics: &str) -> Plan {
         Plan::one_flow(&self.east.address(), &self.west.address(), topics)

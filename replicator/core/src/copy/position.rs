@@ -1,5 +1,8 @@
 //! Positions and sequences: how far a partition was copied, at the source and at the target.
 
+// The form in which the state topic keeps a position.
+mod stored;
+
 use bytes::Bytes;
 use strait_wire::ids::Uuid;
 
@@ -10,7 +13,10 @@ use super::identity::Origin;
 pub struct Sequence(i32);
 
 impl Sequence {
-    /// The sequence a partition begins with: its first source offset modulo 2^31.
+    /// The only sequence that Kafka 4.5 accepts on a partition that never had a record (KAFKA-15591).
+    pub const FIRST: Self = Self(0);
+
+    /// An offset or a count of records, modulo 2^31.
     pub fn from_offset(offset: i64) -> Self {
         Self((offset & i64::from(i32::MAX)) as i32)
     }
@@ -40,7 +46,7 @@ impl Sequence {
 pub struct Sequences(Vec<(Origin, Sequence)>);
 
 impl Sequences {
-    /// Of a partition that is copied from `offset` on and has written nothing yet.
+    /// The source's own records continue with the sequence `offset` modulo 2^31.
     pub fn beginning_at(offset: i64) -> Self {
         Self(vec![(Origin::SOURCE, Sequence::from_offset(offset))])
     }
@@ -83,6 +89,8 @@ pub struct Position {
     pub source_offset: i64,
     /// What the next batch is stamped with. Batches in transactions do not count.
     pub sequences: Sequences,
+    /// The source offset minus the sequence of the source's own records, as it was when copying began.
+    pub sequence_shift: Sequence,
     /// Everything that was copied is below this target offset.
     pub target_offset: i64,
     /// The newest part of the offset map, where the position is stored or was.
@@ -92,20 +100,38 @@ pub struct Position {
 impl Position {
     /// Of a partition that is copied from `offset` on and has written nothing yet.
     pub fn beginning_at(source_topic_id: Uuid, offset: i64) -> Self {
-        let sequences = Sequences::beginning_at(offset);
         Self {
             source_topic_id,
             leader_epoch: -1,
             source_offset: offset,
-            sequences,
+            sequences: Sequences::beginning_at(0),
+            sequence_shift: Sequence::from_offset(offset),
             target_offset: 0,
             map: Bytes::new(),
         }
     }
 
-    /// No record was ever left out or written under another name: sequences equal source offsets.
+    /// Of a partition whose earlier copy ends at these offsets. If the flow itself wrote that copy from source offset 0
+    /// without gaps, the target expects exactly this sequence.
+    pub fn resuming_at(source_topic_id: Uuid, source_offset: i64, target_offset: i64) -> Self {
+        let sequences = Sequences::beginning_at(source_offset);
+        Self { source_offset, sequences, target_offset, ..Self::beginning_at(source_topic_id, 0) }
+    }
+
+    /// No record was ever left out or written under another producer id, so sequences count source offsets.
     pub fn is_gap_free(&self) -> bool {
-        self.sequences.get(Origin::SOURCE) == Sequence::from_offset(self.source_offset)
+        self.sequences.get(Origin::SOURCE) == self.gap_free_sequence(self.source_offset)
+    }
+
+    /// The sequence that the record at a source offset has if the partition is gap-free.
+    pub(super) fn gap_free_sequence(&self, source_offset: i64) -> Sequence {
+        Sequence::from_offset(source_offset - i64::from(self.sequence_shift.0))
+    }
+
+    /// Numbers the source's own records from sequence 0 on. This is valid only while none of them was copied.
+    pub(super) fn restart_sequences(&mut self) {
+        self.sequence_shift = self.sequence_shift.advance(self.sequences.get(Origin::SOURCE).0.into());
+        self.sequences.set(Origin::SOURCE, Sequence::FIRST);
     }
 }
 
@@ -177,7 +203,7 @@ mod tests {
     use super::*;
 
     fn position(offset: i64, target_offset: i64) -> Position {
-        Position { target_offset, ..Position::beginning_at(Uuid::default(), offset) }
+        Position::resuming_at(Uuid::default(), offset, target_offset)
     }
 
     fn tail(offset: i64, log_end: i64) -> TargetEnd {

@@ -51,7 +51,7 @@ pub use offsets::peers::CopiedPartition;
 pub use offsets::question::Direction;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
-pub use planner::{Listings, position_of};
+pub use planner::Listings;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;
 pub use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};

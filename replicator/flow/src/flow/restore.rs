@@ -10,7 +10,6 @@ use tracing::{error, info, warn};
 
 use super::acls::MadeAcls;
 use super::assignment::PartitionName;
-use super::planner::position_of;
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, new_producer, producer_entry};
 use crate::configuration::{Delivery, Flow};
@@ -78,7 +77,7 @@ pub(super) async fn load(
             {
                 let name = PartitionName { topic: topic.clone(), partition: *partition };
                 say_unreadable_map(&flow.id(), &name, &stored.map);
-                loaded.positions.insert(name, position_of(stored, &loaded.origins));
+                loaded.positions.insert(name, Position::from_stored(stored, &loaded.origins));
             }
             (
                 Key::Loss { flow: of, source_cluster_id, topic, partition, first_offset },

@@ -22,6 +22,7 @@ mod readiness;
 mod refused;
 mod rings;
 mod security;
+mod sequences;
 mod standby;
 mod states;
 mod topics;

@@ -37,16 +37,7 @@ impl FlowContext {
         position: &Position,
         generation: i64,
     ) -> Record {
-        let sequences = position.sequences.iter();
-        let stored = StoredPosition {
-            generation,
-            source_topic_id: position.source_topic_id,
-            leader_epoch: position.leader_epoch,
-            source_offset: position.source_offset,
-            target_offset: position.target_offset,
-            sequences: sequences.map(|(_, next)| (self.flow.source_id.clone(), next.value())).collect(),
-            map: position.map.clone(),
-        };
+        let stored = position.to_stored(std::slice::from_ref(&self.flow.source_id), generation);
         self.note(|| {
             let StoredPosition { source_offset, target_offset, sequences, .. } = &stored;
             format!("{} position {source_offset} -> {target_offset}, next {sequences:?}", place_name(place))

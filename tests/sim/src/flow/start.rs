@@ -4,9 +4,9 @@
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::copy::{Identities, Identity, Origin, Position, Sequence};
+use strait_replicator_core::copy::{Identities, Identity, Position};
 use strait_replicator_core::offset_map::{Chunk, StoredChunk};
-use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::state_record::{Key, State, Value};
 use strait_wire::ids::Uuid;
 
 use super::FlowContext;
@@ -127,7 +127,7 @@ impl FlowContext {
         generation: i64,
     ) -> Result<(Position, bool), Lost> {
         if let Some(Value::Position(stored)) = state.get(&self.position_key(place)) {
-            let position = position_of(stored);
+            let position = Position::from_stored(stored, std::slice::from_ref(&self.flow.source_id));
             self.note(|| format!("{} resumes at {}", place_name(place), position.source_offset));
             let adopts = position.sequences.is_empty();
             return Ok((position, adopts));
@@ -153,18 +153,5 @@ impl FlowContext {
             StoredChunk { place, bytes: chunk.is_small().then_some(bytes) }
         });
         Ok(chunks.collect())
-    }
-}
-
-fn position_of(stored: &StoredPosition) -> Position {
-    let sequences =
-        stored.sequences.iter().filter_map(|(_, next)| Some((Origin::SOURCE, Sequence::new(*next)?)));
-    Position {
-        source_topic_id: stored.source_topic_id,
-        leader_epoch: stored.leader_epoch,
-        source_offset: stored.source_offset,
-        sequences: sequences.collect(),
-        target_offset: stored.target_offset,
-        map: stored.map.clone(),
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Delivery, PartitionReplicator, Phase, Position, TargetEnd};
 use crate::copy::identity::Origin;
-use crate::copy::position::{Beyond, Sequences, beyond, skipped_sequences};
+use crate::copy::position::{Beyond, Sequence, Sequences, beyond, skipped_sequences};
 use crate::copy::state::{PartitionState, Side};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
@@ -51,6 +51,17 @@ impl PartitionReplicator {
                 self.restart_map();
             }
         }
+        match self.began_at_first_sequence(tail) {
+            Some(true) => {
+                self.position.restart_sequences();
+                self.position_changed = true;
+            }
+            Some(false) => {}
+            None => {
+                self.searches_batches = true;
+                return self.reset(now_ms);
+            }
+        }
         if let Some((records, target_offset)) = skipped_sequences(&self.position, tail) {
             let detail = format!(
                 "the target is missing {records} records before its offset {target_offset}: it refused them, and wrote \
@@ -89,6 +100,30 @@ impl PartitionReplicator {
                 self.phase = Phase::Running;
                 self.state = PartitionState::Running;
             }
+        }
+    }
+
+    /// Whether the remote partition begins with sequence 0 although the position has another one. Earlier versions
+    /// stored the first source offset as the first sequence, which an empty partition of Kafka 4.5 refuses. The
+    /// corrected position may not have been stored before a crash, so the target's log decides. `None` means that it
+    /// must be searched first.
+    fn began_at_first_sequence(&self, tail: &TargetEnd) -> Option<bool> {
+        let stored = self.position.sequences.get(Origin::SOURCE);
+        if self.position.target_offset > 0 || stored == Sequence::FIRST {
+            return Some(false);
+        }
+        let Some((_, next)) = tail.sequences.iter().find(|(origin, _)| *origin == Origin::SOURCE) else {
+            return Some(tail.log_end == 0);
+        };
+        if next.since(stored) == tail.log_end {
+            return Some(false);
+        }
+        let first = tail.batches.as_ref()?.iter().find(|batch| batch.origin == Origin::SOURCE);
+        // The leader knows of a batch that its followers do not have yet if the log does not show it.
+        match first {
+            Some(first) => Some(first.base_sequence == Sequence::FIRST),
+            None if tail.log_end == 0 => None,
+            None => Some(false),
         }
     }
 
@@ -225,8 +260,12 @@ impl PartitionReplicator {
         self.position.sequences = match (self.settings.delivery, sequence, from) {
             (Delivery::AtLeastOnce, ..) => Sequences::default(),
             (Delivery::Once, Some(_), _) => tail.sequences.iter().collect(),
-            // Where the target knows of none any does.
-            (Delivery::Once, None, from) => Sequences::beginning_at(from.unwrap_or(0)),
+            // A target that does not know the producer accepts any sequence. If it is empty, the next look at its end
+            // restarts the sequences.
+            (Delivery::Once, None, from) => {
+                let sequence = from.map_or(Sequence::FIRST, |from| self.position.gap_free_sequence(from));
+                [(Origin::SOURCE, sequence)].into_iter().collect()
+            }
         };
         self.position.target_offset = tail.log_end;
         self.position_changed = true;

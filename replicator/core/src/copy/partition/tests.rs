@@ -28,8 +28,9 @@ fn identities() -> Identities {
     identities
 }
 
+/// A position whose sequence equals its source offset, as that of a partition that was copied from offset 0.
 fn position(offset: i64) -> Position {
-    Position::beginning_at(Uuid::default(), offset)
+    Position::resuming_at(Uuid::default(), offset, 0)
 }
 
 fn ours(offset: i64) -> TargetEnd {
@@ -42,6 +43,12 @@ fn nothing() -> TargetEnd {
 
 fn send(replicator: &mut PartitionReplicator) -> Option<Outgoing> {
     replicator.take_outgoing(&identities(), true)
+}
+
+/// The batch as the target receives it.
+fn closed(outgoing: &Outgoing) -> ClosedBatch {
+    let bytes = [outgoing.batch.head.to_vec(), outgoing.batch.payload.to_vec()].concat();
+    ClosedBatch::new(Bytes::from(bytes)).expect("a whole batch")
 }
 
 /// A batch of records whose values are their source offsets.
@@ -388,3 +395,5 @@ fn sequences_are_taken_over_after_copying_at_least_once() {
 mod faults;
 // A target that expires producers.
 mod expiry;
+// The sequence of the first batch in a remote partition.
+mod first_sequence;

@@ -91,7 +91,6 @@ use map_chunks::{MapChunks, Stored};
 use offset_syncs::OffsetSyncs;
 use partition::CopiedPartition;
 use produce::TargetSide;
-pub(super) use publishing::stored;
 use requests::RequestDone;
 pub use target_end::records_beyond;
 pub(super) use transaction::state::{TransactionError, coordinator, initialize};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use strait_replicator_core::copy::{Position, Progress, StateName};
-use strait_replicator_core::state_record::{Key, StoredPosition, Value};
+use strait_replicator_core::state_record::{Key, Value};
 use tracing::{info, warn};
 
 use super::map_chunks;
@@ -161,7 +161,7 @@ impl CopyTask {
             topic: name.topic.clone(),
             partition: name.partition,
         };
-        (key, Value::Position(stored(position, &self.context.origins, self.context.generation)))
+        (key, Value::Position(position.to_stored(&self.context.origins, self.context.generation)))
     }
 
     pub(super) fn show_status(&mut self) {
@@ -243,21 +243,5 @@ impl CopyTask {
         let limit = self.rate_limit as f64 / f64::from(shares);
         let seconds = TICK.as_secs_f64() * self.ticks_passed as f64;
         self.allowance = (self.allowance + limit * seconds).min(limit);
-    }
-}
-
-/// A position with its origins by cluster id.
-pub(in crate::flow) fn stored(position: &Position, origins: &[String], generation: i64) -> StoredPosition {
-    let sequences = position.sequences.iter().filter_map(|(origin, sequence)| {
-        Some((origins.get(usize::from(origin.0))?.clone(), sequence.value()))
-    });
-    StoredPosition {
-        generation,
-        source_topic_id: position.source_topic_id,
-        leader_epoch: position.leader_epoch,
-        source_offset: position.source_offset,
-        target_offset: position.target_offset,
-        sequences: sequences.collect(),
-        map: position.map.clone(),
     }
 }

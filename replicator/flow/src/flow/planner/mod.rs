@@ -56,7 +56,6 @@ use creation::RefusedTopic;
 use earlier_copies::Held;
 use listing::Listing;
 pub use listing::Listings;
-pub use positions::position_of;
 
 /// Between two looks at the clusters that were asked for, and while something is on its way.
 const SOONEST: Duration = Duration::from_millis(100);

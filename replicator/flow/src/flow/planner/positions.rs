@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use strait_client::{IsolationLevel, ListOffsetsAt, Metadata};
-use strait_replicator_core::copy::{Origin, Position, Sequence, Sequences, StateName};
+use strait_replicator_core::copy::{Position, Sequences, StateName};
 use strait_replicator_core::selection::full_match;
-use strait_replicator_core::state_record::{Key, StoredPosition, Value};
+use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::ids::Uuid;
 use tracing::error;
 
@@ -13,7 +13,6 @@ use super::{Begun, PlanError, Planner, Selected};
 use crate::clock::unix_ms;
 use crate::configuration::{Delivery, OnLoss, Start};
 use crate::flow::assignment::PartitionName;
-use crate::flow::copy::stored;
 use crate::flow::copy_end::Resumed;
 
 /// A partition without a position of its own topic.
@@ -135,7 +134,7 @@ impl Planner {
             let Some(found) = fresh.get(&name) else { continue };
             let mut position = match resumed.remove(&name) {
                 Some(Resumed { source_offset, target_offset, .. }) => {
-                    Position { target_offset, ..Position::beginning_at(found.topic_id, source_offset) }
+                    Position::resuming_at(found.topic_id, source_offset, target_offset)
                 }
                 None => Position::beginning_at(found.topic_id, offset),
             };
@@ -218,7 +217,7 @@ impl Planner {
             partition: name.partition,
         };
         let origins = std::slice::from_ref(&self.context.source_cluster_id);
-        (key, Value::Position(stored(position, origins, self.context.generation)))
+        (key, Value::Position(position.to_stored(origins, self.context.generation)))
     }
 }
 
@@ -236,22 +235,5 @@ fn start_at(order: i64) -> ListOffsetsAt {
         -2 => ListOffsetsAt::Earliest,
         -1 => ListOffsetsAt::Latest,
         millis => ListOffsetsAt::Timestamp(millis),
-    }
-}
-
-/// A stored position, with origins by number.
-pub fn position_of(stored: &StoredPosition, origins: &[String]) -> Position {
-    let sequences = stored.sequences.iter().filter_map(|(cluster_id, sequence)| {
-        let origin = origins.iter().position(|origin| origin == cluster_id)?;
-        Some((Origin(u16::try_from(origin).ok()?), Sequence::new(*sequence)?))
-    });
-    let sequences: Sequences = sequences.collect();
-    Position {
-        source_topic_id: stored.source_topic_id,
-        leader_epoch: stored.leader_epoch,
-        source_offset: stored.source_offset,
-        sequences,
-        target_offset: stored.target_offset,
-        map: stored.map.clone(),
     }
 }

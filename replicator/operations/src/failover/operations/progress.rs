@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
-use strait_replicator_core::copy::Identity;
+use strait_replicator_core::copy::{Identity, Position};
 use strait_replicator_core::rename::{ReplicationPolicy, is_canary_topic};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::{position_of, records_beyond, selected_topics};
+use strait_replicator_flow::flow::{records_beyond, selected_topics};
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
 
 use super::known_state::KnownState;
@@ -125,7 +125,7 @@ impl Leg {
         stored: &StoredPosition,
     ) -> Result<i64, NotDone> {
         let origin_cluster_id = self.source_id().await?;
-        let position = position_of(stored, std::slice::from_ref(&origin_cluster_id));
+        let position = Position::from_stored(stored, std::slice::from_ref(&origin_cluster_id));
         let key = Key::Producer { flow: self.flow.id(), origin_cluster_id, transactional: false };
         let producer = match self
             .target_state

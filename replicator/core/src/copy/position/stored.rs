@@ -1,0 +1,83 @@
+//! Converts a position to and from its record in the state topic.
+//!
+//! The record lists sequences by the cluster id of their origin, and every version of Strait ignores ids that it does
+//! not know. Values that were added later are listed there under names that no cluster has, so that workers of an
+//! earlier version can still read the record during a rolling upgrade or after a rollback.
+
+use super::{Origin, Position, Sequence};
+use crate::state_record::StoredPosition;
+
+const SEQUENCE_SHIFT: &str = "#shift";
+
+impl Position {
+    /// The record that an owner of this `generation` stores. `origins` has the cluster ids by their number.
+    pub fn to_stored(&self, origins: &[String], generation: i64) -> StoredPosition {
+        let sequences = self.sequences.iter().filter_map(|(origin, sequence)| {
+            Some((origins.get(usize::from(origin.0))?.clone(), sequence.value()))
+        });
+        let added = [(SEQUENCE_SHIFT, self.sequence_shift.value())];
+        let added = added.into_iter().filter(|(_, value)| *value != 0);
+        StoredPosition {
+            generation,
+            source_topic_id: self.source_topic_id,
+            leader_epoch: self.leader_epoch,
+            source_offset: self.source_offset,
+            target_offset: self.target_offset,
+            sequences: sequences.chain(added.map(|(name, value)| (name.to_owned(), value))).collect(),
+            map: self.map.clone(),
+        }
+    }
+
+    /// The position in a record. Sequences of clusters that are not among `origins` are left out.
+    pub fn from_stored(stored: &StoredPosition, origins: &[String]) -> Self {
+        let sequences = stored.sequences.iter().filter_map(|(cluster_id, sequence)| {
+            let origin = origins.iter().position(|origin| origin == cluster_id)?;
+            Some((Origin(u16::try_from(origin).ok()?), Sequence::new(*sequence)?))
+        });
+        let added = |wanted: &str| {
+            stored.sequences.iter().find(|(name, _)| name == wanted).map_or(0, |(_, value)| *value)
+        };
+        Self {
+            source_topic_id: stored.source_topic_id,
+            leader_epoch: stored.leader_epoch,
+            source_offset: stored.source_offset,
+            sequences: sequences.collect(),
+            sequence_shift: Sequence::from_offset(added(SEQUENCE_SHIFT).into()),
+            target_offset: stored.target_offset,
+            map: stored.map.clone(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strait_wire::ids::Uuid;
+
+    use super::*;
+
+    fn origins() -> Vec<String> {
+        vec!["east".to_owned()]
+    }
+
+    #[test]
+    fn a_position_is_the_same_after_it_was_stored() {
+        for offset in [0, 5, (1 << 31) + 7] {
+            let position = Position::beginning_at(Uuid::ZERO, offset);
+            let restored = Position::from_stored(&position.to_stored(&origins(), 1), &origins());
+            assert_eq!(restored, position);
+            assert_eq!(restored.sequences.get(Origin::SOURCE), Sequence::FIRST);
+            assert!(restored.is_gap_free(), "{offset}");
+        }
+    }
+
+    #[test]
+    fn the_sequences_of_an_earlier_version_equal_source_offsets() {
+        for (sequence, is_gap_free) in [(500, true), (480, false)] {
+            let sequences = vec![("east".to_owned(), sequence)];
+            let stored = StoredPosition { source_offset: 500, sequences, ..StoredPosition::default() };
+            let position = Position::from_stored(&stored, &origins());
+            assert_eq!(position.is_gap_free(), is_gap_free);
+            assert_eq!(position.to_stored(&origins(), 0), stored);
+        }
+    }
+}
