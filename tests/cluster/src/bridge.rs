@@ -46,11 +46,10 @@ impl Bridge {
     }
 
     /// Starts two brokers of ours with more properties, for tests that do not depend on Apache Kafka's behaviour.
-    pub fn enter_ours(test: &str, east_properties: &[&str], west_properties: &[&str]) -> Option<Self> {
-        let world = World::enter(test)?;
-        let east = Kafka::start_with(kafka::OURS, east_properties).expect("the source");
-        let west = Kafka::start_with(kafka::OURS, west_properties).expect("the target");
-        Some(Self { east, west, world })
+    pub fn enter_ours(east_properties: &[&str], west_properties: &[&str]) -> Self {
+        let east = Kafka::start_with(kafka::OURS, east_properties).expect("the source").into();
+        let west = Kafka::start_with(kafka::OURS, west_properties).expect("the target").into();
+        Self { east, west, world: World::enter() }
     }
 
     /// A plan with one flow of topics that match.

@@ -57,7 +57,7 @@ fn last_sequences(kafka: &Kafka, topic: &str) -> Result<Vec<i32>> {
 
 #[test]
 fn a_copy_from_a_later_offset_begins_with_sequence_zero_and_survives_a_kill() {
-    let Some(bridge) = Bridge::enter_ours("first_sequence", &[], &[]) else { return };
+    let bridge = Bridge::enter_ours(&[], &[]);
     topic::create(&bridge.east, "orders", 1, &[]).expect("a topic");
     let mut writer = Writer::open(&bridge.east.address(), &[]).expect("a producer");
     write_batch(&mut writer, "orders", 0..12, |_| 0);
@@ -78,7 +78,7 @@ fn only_the_refused_record_is_missing_after_the_producer_has_expired() {
     const REFUSED: i64 = 12;
     let east = ["log.message.timestamp.after.max.ms=86400000"];
     let west = ["producer.id.expiration.ms=6000", "producer.id.expiration.check.interval.ms=200"];
-    let Some(bridge) = Bridge::enter_ours("producer_expiry", &east, &west) else { return };
+    let bridge = Bridge::enter_ours(&east, &west);
     topic::create(&bridge.east, "orders", 1, &[]).expect("a topic");
     let mut strait = bridge.strait("orders", "orders", "on_refused = \"skip\"");
     strait.wait_state(FLOW, "running", LIMIT).expect("running");
