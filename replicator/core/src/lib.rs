@@ -32,6 +32,12 @@ pub mod group;
 pub mod state_record;
 // A flow split into shares, and who runs which.
 pub mod shares;
+// When one daemon takes work over from another.
+pub mod lease;
+// Which instance may write for a flow.
+pub mod ownership;
+// Rate limits.
+pub mod token_bucket;
 
 /// The former name of [`copy`].
 #[doc(hidden)]

@@ -42,8 +42,7 @@ impl CopyTask {
                     continue;
                 };
                 let bytes = record_bytes(&data);
-                self.allowance -= bytes as f64;
-                self.count_for_topic(index, bytes);
+                self.count_for_rate_limits(index, bytes);
                 self.copied[index].iter().for_each(|copied| copied.traffic.fetched(bytes));
                 parts.push((index, data));
             }

@@ -38,6 +38,8 @@ pub(super) mod producer_expiry;
 mod publishing;
 // How fast a count grows.
 mod rate;
+// Rate limits of the flow and of its topics.
+mod rate_limits;
 // Brokers that don't answer.
 mod reachability;
 // Resets and skipped records that a person asks for.
@@ -48,8 +50,6 @@ mod retries;
 mod settings;
 // The end of remote partitions, read before anything is sent.
 mod target_end;
-// Rate limits of some topics.
-mod topic_rates;
 // The flow's transaction, for batches that sequences can't protect.
 mod transaction;
 
@@ -65,6 +65,7 @@ use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{Identities, Position, Settings, Side, Wants};
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
+use strait_replicator_core::token_bucket::TokenBucket;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::FetchResponse;
 use strait_wire::message::produce::ProduceResponse;
@@ -215,12 +216,9 @@ pub(super) struct CopyTask {
     range_requests: u64,
     /// Fetches must name topics.
     has_topic_without_id: bool,
-    /// In bytes a second at this time of the day; 0 is none.
-    rate_limit: u64,
-    /// Bytes that the rate limit allows now; below zero it is waited.
-    allowance: f64,
-    /// The same for each table of `topic_settings`.
-    topic_allowances: Vec<f64>,
+    rate_limit: TokenBucket,
+    /// One for each table of `topic_settings`.
+    topic_rate_limits: Vec<TokenBucket>,
     totals: Totals,
     traffic: Arc<FlowTraffic>,
     positions_in_write: bool,
@@ -262,9 +260,8 @@ impl CopyTask {
             usage: Usage::default(),
             range_requests: 0,
             has_topic_without_id: false,
-            rate_limit: 0,
-            allowance: 0.0,
-            topic_allowances: Vec::new(),
+            rate_limit: TokenBucket::default(),
+            topic_rate_limits: Vec::new(),
             totals: Totals::default(),
             positions_in_write: false,
             offset_syncs: OffsetSyncs::default(),
@@ -347,10 +344,10 @@ impl CopyTask {
     /// Whether this instance may write now.
     fn owns_flow(&mut self) -> bool {
         let lease = *self.context.lease.borrow();
-        if lease.is_fenced {
+        if lease.is_fenced() {
             self.end = Some(CopyTaskEnd::Fenced);
         }
-        !lease.is_fenced && lease.is_valid_at(Instant::now())
+        lease.is_valid_at(Instant::now())
     }
 
     /// Starts everything that can start now.
@@ -414,8 +411,8 @@ impl CopyTask {
         let has_news = status || positions || offset_syncs || self.usage.held > 0;
         !has_news
             && !self.stopping
-            && (self.rate_limit == 0 || self.allowance >= 0.0)
-            && self.topic_allowances.iter().all(|allowance| *allowance >= 0.0)
+            && !self.rate_limit.is_in_debt()
+            && !self.topic_rate_limits.iter().any(TokenBucket::is_in_debt)
             && !self.transaction.is_needed()
             && self.sources.iter_mut().all(|(_, (broker, _))| broker.connection.is_some())
             && self
@@ -481,8 +478,7 @@ impl CopyTask {
         (self.ticks, self.ticks_passed) = (self.ticks + passed, passed);
         self.close_idle_connections();
         self.follow_round_trips();
-        self.refill_allowance();
-        self.refill_topic_allowances();
+        self.refill_rate_limits();
         self.refresh_recovering();
         self.publish();
         self.publish_offset_syncs();

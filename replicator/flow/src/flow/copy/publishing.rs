@@ -218,8 +218,7 @@ impl CopyTask {
     }
 
     fn is_throttled(&self) -> bool {
-        let is_limited = self.rate_limit > 0 && self.allowance < 0.0;
-        is_limited || self.sources.is_throttled() || self.targets.is_throttled()
+        self.rate_limit.is_in_debt() || self.sources.is_throttled() || self.targets.is_throttled()
     }
 
     /// Clears an error whose cause is gone.
@@ -234,14 +233,5 @@ impl CopyTask {
         if !self.copied.iter().flatten().any(is_stopped) {
             self.context.status.end_error(&self.context.shard, Subject::Partition);
         }
-    }
-
-    /// A tick's part of the rate limit; at most a second's is saved up. Each share of the flow has its part of it.
-    pub(super) fn refill_allowance(&mut self) {
-        let shares = self.context.shard.share.map_or(1, |share| share.of);
-        self.rate_limit = self.context.flow.rate_limit_at(unix_ms());
-        let limit = self.rate_limit as f64 / f64::from(shares);
-        let seconds = TICK.as_secs_f64() * self.ticks_passed as f64;
-        self.allowance = (self.allowance + limit * seconds).min(limit);
     }
 }

@@ -23,7 +23,7 @@ pub(super) struct Unreachable {
 impl CopyTask {
     pub(super) fn unreachable(&self) -> Unreachable {
         let (now_ms, lease) = (self.now_ms(), *self.context.lease.borrow());
-        let is_unsure = !lease.is_fenced && !lease.is_valid_at(Instant::now());
+        let is_unsure = !lease.is_fenced() && !lease.is_valid_at(Instant::now());
         let state = if lease.is_unauthorized { StateName::Unauthorized } else { StateName::Unreachable };
         let reason = "the target does not confirm that this instance owns the flow";
         Unreachable {

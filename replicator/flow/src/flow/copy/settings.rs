@@ -1,17 +1,13 @@
 //! Settings that change while the flow runs: all but a few take effect without a restart.
 
 use super::CopyTask;
-use crate::clock::unix_ms;
 use crate::flow::live::LiveFlow;
 
 impl CopyTask {
     pub(super) fn on_settings(&mut self, live: &LiveFlow) {
         let changed = self.context.flow.changed_keys(&live.flow);
         self.context.flow = live.flow.clone();
-        self.rate_limit = self.context.flow.rate_limit_at(unix_ms());
-        // What was saved up or owed belongs to the limit of before.
-        self.allowance = 0.0;
-        self.topic_allowances = vec![0.0; self.context.flow.topic_settings.len()];
+        self.reset_rate_limits();
         for index in 0..self.copied.len() {
             if let Some(copied) = self.copied[index].as_mut() {
                 let assignment = copied.assignment.clone();

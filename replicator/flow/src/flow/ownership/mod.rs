@@ -4,14 +4,15 @@
 // When owners last renewed their leases.
 pub(super) mod liveness;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex as StdMutex, PoisonError};
 use std::time::Duration;
 
 use strait_replicator_core::copy::StateName;
+use strait_replicator_core::lease::{self, LeaseTerms};
+use strait_replicator_core::ownership::living_owner;
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Key, Owner, State, Value};
+use strait_replicator_core::state_record::{Owner, State};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
@@ -20,22 +21,18 @@ use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::{DaemonStatus, Subject};
 use liveness::OwnerLiveness;
 
-/// Between renewals of a lease.
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
+const TERMS: LeaseTerms = LeaseTerms::FLOW;
 /// For so long a shard leaves the renewal to the one that did it last, and waits for it.
 const TURN: Duration = Duration::from_millis(500);
-/// Nothing is written when the last look at the state topic began longer ago.
-const VALID_FOR: Duration = Duration::from_secs(5);
-/// Another instance's shard is taken over when its lease was not renewed for so long.
-const TAKEN_OVER_AFTER: Duration = Duration::from_secs(8);
-/// Between looks while another instance owns the flow.
-const STANDBY_INTERVAL: Duration = Duration::from_secs(1);
+const _: () = assert!(
+    TERMS.renewal_interval.as_millis() + 2 * TURN.as_millis() < TERMS.valid_for.as_millis(),
+    "a lease must not expire while its shard waits for another shard to renew it"
+);
 
-/// Whether this instance may write.
+/// The lease on a shard, together with what its last renewal found at the target.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Lease {
-    verified_at: Instant,
-    pub(super) is_fenced: bool,
+    held: lease::Lease<std::time::Instant>,
     /// At the last look the target rejected our credentials or refused access.
     pub(super) is_unauthorized: bool,
     /// How often state that was lost at the target was written again: positions in it are not the newest.
@@ -43,18 +40,18 @@ pub(super) struct Lease {
 }
 
 impl Lease {
+    /// Whether this instance may write now.
     pub(super) fn is_valid_at(self, now: Instant) -> bool {
-        const {
-            assert!(
-                VALID_FOR.as_millis() < TAKEN_OVER_AFTER.as_millis(),
-                "an owner must have stopped writing before another instance takes over"
-            );
-            assert!(
-                RENEWAL_INTERVAL.as_millis() + 2 * TURN.as_millis() < VALID_FOR.as_millis(),
-                "a lease must not expire while another shard is waited for to renew it"
-            );
-        }
-        !self.is_fenced && now.duration_since(self.verified_at) < VALID_FOR
+        self.held.is_valid_at(now.into_std())
+    }
+
+    /// Whether another instance has taken the shard over.
+    pub(super) fn is_fenced(self) -> bool {
+        self.held.is_fenced()
+    }
+
+    fn verified_at(self) -> Instant {
+        Instant::from_std(self.held.renewed_at())
     }
 }
 
@@ -91,35 +88,22 @@ pub(super) struct Ownership {
     status: DaemonStatus,
 }
 
-/// An instance that waits for a shard, and how long other owners have not renewed their leases.
+/// An instance that waits for a shard.
 struct Waiting {
     shard: Shard,
     instance: String,
-    liveness: OwnerLiveness,
-    /// By owner: how many lease renewals there were, and since when.
-    seen: BTreeMap<String, (u64, Instant)>,
+    /// What the worker saw of the owners, perhaps before this shard started.
+    seen_by_worker: OwnerLiveness,
+    seen_here: OwnerLiveness,
 }
 
 impl Waiting {
     /// The instance that must be waited for, if there is one: it owns the shard, or one that excludes it.
-    fn living_owner(&mut self, state: &State, looked_at: Instant) -> Option<String> {
-        let own = state.owner(&self.shard.to_string()).map(|owner| (self.shard.clone(), owner));
-        let owners: Vec<(Shard, Owner)> = own.into_iter().chain(state.rivals(&self.shard)).collect();
-        let mut living = None;
-        for (shard, owner) in owners {
-            let name = shard.to_string();
-            let signs = state.lease_renewals(&name);
-            let seen = self.seen.entry(name.clone()).or_insert((signs, looked_at));
-            if signs != seen.0 {
-                *seen = (signs, looked_at);
-            }
-            let silence = looked_at.duration_since(seen.1).max(self.liveness.silence(&name, &owner));
-            let is_other = owner.instance != self.instance && !owner.instance.is_empty();
-            if is_other && silence <= TAKEN_OVER_AFTER {
-                living = Some(owner.instance);
-            }
-        }
-        living
+    fn living_owner(&self, state: &State, looked_at: Instant) -> Option<String> {
+        self.seen_here.look(state, looked_at);
+        living_owner(state, &self.shard, &self.instance, |shard, owner| {
+            self.seen_here.is_abandoned(shard, owner) || self.seen_by_worker.is_abandoned(shard, owner)
+        })
     }
 }
 
@@ -140,26 +124,30 @@ impl Ownership {
             });
         };
         let mut view = StateView::default();
-        let mut waiting =
-            Waiting { shard: shard.clone(), instance: instance.clone(), liveness, seen: BTreeMap::new() };
+        let waiting = Waiting {
+            shard: shard.clone(),
+            instance: instance.clone(),
+            seen_by_worker: liveness,
+            seen_here: OwnerLiveness::default(),
+        };
         loop {
             let looked_at = Instant::now();
             state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
             if let Some(owner) = waiting.living_owner(&view.state, looked_at) {
                 stand_by(&owner);
-                tokio::time::sleep(STANDBY_INTERVAL).await;
+                tokio::time::sleep(TERMS.renewal_interval).await;
                 continue;
             }
-            let generation = view.state.next_generation(&shard.flow);
-            let claim = Owner { instance: instance.clone(), generation };
-            state.write(vec![owner_record(&shard, &claim)]).await?;
+            let claim = Owner::claim(&view.state, &shard, &instance);
+            let generation = claim.generation;
+            state.write(vec![claim.record(&shard)]).await?;
             state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
             if view.state.owner(&shard.to_string()) != Some(claim.clone()) {
                 continue;
             }
             let rival = waiting.living_owner(&view.state, looked_at);
-            let lease =
-                Lease { verified_at: looked_at, is_fenced: false, is_unauthorized: false, restored: 0 };
+            let held = lease::Lease::new(TERMS, looked_at.into_std());
+            let lease = Lease { held, is_unauthorized: false, restored: 0 };
             let claim = Arc::new(Claim {
                 shard: shard.clone(),
                 owner: claim,
@@ -179,7 +167,7 @@ impl Ownership {
             if let Some(owner) = rival {
                 stand_by(&owner);
                 claimed.release().await;
-                tokio::time::sleep(STANDBY_INTERVAL).await;
+                tokio::time::sleep(TERMS.renewal_interval).await;
                 continue;
             }
             status.end_error(&shard, Subject::Owner);
@@ -199,13 +187,13 @@ impl Ownership {
         let mut tried_at = Instant::now();
         loop {
             self.claim.set_awake();
-            let last = lease.borrow().verified_at.max(tried_at);
-            let pause = if self.renews { RENEWAL_INTERVAL } else { RENEWAL_INTERVAL + TURN };
+            let last = lease.borrow().verified_at().max(tried_at);
+            let pause = if self.renews { TERMS.renewal_interval } else { TERMS.renewal_interval + TURN };
             tokio::select! {
                 () = tokio::time::sleep_until(last + pause) => {}
-                _ = lease.wait_for(|lease| lease.is_fenced) => return,
+                _ = lease.wait_for(|lease| lease.is_fenced()) => return,
             }
-            self.renews = lease.borrow().verified_at <= last;
+            self.renews = lease.borrow().verified_at() <= last;
             if self.renews {
                 tried_at = Instant::now();
                 self.renew(tried_at - TURN).await;
@@ -216,7 +204,7 @@ impl Ownership {
     /// Whether another instance has taken the part over, as far as the target can be asked.
     pub(super) async fn is_fenced(&mut self) -> bool {
         self.renew(Instant::now()).await;
-        self.claim.lease.borrow().is_fenced
+        self.claim.lease.borrow().is_fenced()
     }
 
     /// Renews the lease, unless another part of the flow has done so since a time.
@@ -247,8 +235,7 @@ impl Ownership {
         // A renewal on its way would come behind the release.
         drop(timeout(TURN, self.renewals.0.lock()).await);
         let Claim { shard, owner, .. } = &*self.claim;
-        let released = Owner { instance: String::new(), generation: owner.generation + 1 };
-        if let Err(error) = self.state.write(vec![owner_record(shard, &released)]).await {
+        if let Err(error) = self.state.write(vec![owner.released().record(shard)]).await {
             warn!(flow = %shard, %error, "the lease was not released, another instance waits until it expires");
         }
     }
@@ -280,23 +267,24 @@ impl Renewed {
         self.follow(state, &flow).await?;
         let (known, restored) = (&self.view.state, self.restored);
         self.claims.retain(|claim| {
-            let is_ours = claim.is_unrivalled(known);
+            let is_ours = claim.owner.holds(known, &claim.shard);
             if !is_ours {
-                claim.fence(known, verified_at);
+                claim.fence(known);
             }
             is_ours
         });
         let awake: Vec<&Arc<Claim>> =
             self.claims.iter().filter(|claim| claim.is_awake(verified_at)).collect();
         let mut records = known.contested(&flow);
-        records.extend(awake.iter().map(|claim| owner_record(&claim.shard, &claim.owner)));
+        records.extend(awake.iter().map(|claim| claim.owner.record(&claim.shard)));
         // A topic that is gone is seen at the next look, so this must not wait for it.
         state.write_once(&records).await?;
         for claim in awake {
             status.end_error(&claim.shard, Subject::Owner);
             // Nobody waits for this: who is about to write looks at the lease.
             claim.lease.send_if_modified(|lease| {
-                *lease = Lease { verified_at, is_fenced: false, is_unauthorized: false, restored };
+                lease.held.renew(verified_at.into_std());
+                (lease.is_unauthorized, lease.restored) = (false, restored);
                 false
             });
         }
@@ -326,32 +314,20 @@ impl Claim {
 
     fn is_awake(&self, now: Instant) -> bool {
         let awake_at = *self.awake_at.lock().unwrap_or_else(PoisonError::into_inner);
-        now.saturating_duration_since(awake_at) < VALID_FOR
+        now.saturating_duration_since(awake_at) < TERMS.valid_for
     }
 
     /// Whether a look that began after a time found that the part is this instance's, or no longer.
     fn is_verified(&self, since: Instant) -> bool {
         let lease = *self.lease.borrow();
-        lease.is_fenced || lease.verified_at >= since
-    }
-
-    /// Whether the part is this instance's, and nobody newer runs a part that must not run beside it.
-    fn is_unrivalled(&self, state: &State) -> bool {
-        let is_newer = |owner: &Owner| owner.generation > self.owner.generation && !owner.instance.is_empty();
-        state.owner(&self.shard.to_string()).as_ref() == Some(&self.owner)
-            && !state.rivals(&self.shard).any(|(_, owner)| is_newer(&owner))
+        lease.is_fenced() || lease.verified_at() >= since
     }
 
     /// Another instance has taken the part over.
-    fn fence(&self, state: &State, verified_at: Instant) {
+    fn fence(&self, state: &State) {
         let owner = state.owner(&self.shard.to_string());
         let Owner { instance, generation } = &self.owner;
         error!(flow = %self.shard, instance, generation, ?owner, "fenced: another instance took the flow over");
-        self.lease.send_modify(|lease| (lease.verified_at, lease.is_fenced) = (verified_at, true));
+        self.lease.send_modify(|lease| lease.held.fence());
     }
-}
-
-fn owner_record(shard: &Shard, owner: &Owner) -> (Key, Value) {
-    let value = Value::Owner { instance: owner.instance.clone(), generation: owner.generation };
-    (Key::Owner { flow: shard.to_string() }, value)
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use strait_failover::drill::{AfterIsolation, Measurement};
 use strait_failover::readiness::{Check, Level, Readiness};
 use strait_failover::report::Drill;
+use strait_replicator_core::lease::{Lease, LeaseTerms};
 use strait_replicator_flow::clock::{elapsed_ms, unix_ms};
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{Instant, sleep};
@@ -20,8 +21,6 @@ use crate::failover::reports::ISOLATION;
 
 const PAUSED: &str = "the flow is paused";
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
-/// After the end of an isolation other daemons leave it to its own for so long.
-const GRACE_MS: i64 = 15_000;
 /// Readiness must show within this time that the RPO target is missed.
 const DETECTED_WITHIN: Duration = Duration::from_secs(30);
 /// For catching up, besides twice the time of the isolation.
@@ -158,7 +157,8 @@ impl Drills {
         else {
             return Ok(());
         };
-        let is_of_another = instance != self.context.instance && unix_ms() < until_ms + GRACE_MS;
+        let lease = Lease::new(LeaseTerms::ISOLATION, until_ms);
+        let is_of_another = instance != self.context.instance && !lease.is_abandoned_at(unix_ms());
         let Some(_turn) = self.turn(flow).ok().filter(|_| !is_of_another) else { return Ok(()) };
         if self.reports(flow).iter().all(|reported| reported.id != drill.id) {
             let found = format!("ended early: {instance} stopped, or lost the target");

@@ -1,20 +1,17 @@
 //! The daemon that carries an operation out keeps a document about itself. When that no longer changes, another one continues.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use strait_failover::operation::Operation;
-use tokio::time::Instant;
+use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 
 use super::{FailoverContext, OPERATION};
 use crate::control::ControlError;
 
 const RUNNER: &str = "operation-runner";
-/// Between renewals.
-const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
-/// A daemon that did not renew for so long is taken for dead.
-const TAKEN_OVER_AFTER: Duration = Duration::from_secs(10);
+const TERMS: LeaseTerms = LeaseTerms::OPERATION;
 /// One that does not run the flow leaves a new operation to those that do for so long.
 const LEFT_TO_OTHERS: Duration = Duration::from_secs(3);
 
@@ -28,7 +25,7 @@ struct RunnerRecord {
 
 /// What is known of operations that others may carry out.
 #[derive(Default)]
-pub(super) struct Candidates(BTreeMap<String, (RunnerRecord, Instant)>);
+pub(super) struct Candidates(BTreeMap<String, LeaseWatch<RunnerRecord, Instant>>);
 
 impl Candidates {
     /// Whether this daemon is to carry a flow's operation out.
@@ -40,16 +37,14 @@ impl Candidates {
         let operation: Option<Operation> = context.control.document(flow, OPERATION);
         // What an earlier operation left says nothing of this one.
         let is_taken = operation.is_some_and(|operation| operation.id == record.operation);
-        let seen = self.0.entry(flow.to_owned()).or_insert_with(|| (record.clone(), Instant::now()));
-        if seen.0 != record {
-            *seen = (record, Instant::now());
+        let read = ReadTime::at(Instant::now());
+        let watch =
+            self.0.entry(flow.to_owned()).or_insert_with(|| LeaseWatch::new(TERMS, record.clone(), read));
+        watch.observe(record, read);
+        if is_taken {
+            return watch.is_abandoned();
         }
-        let patience = match (is_taken, context.flows.get(flow).is_some()) {
-            (true, _) => TAKEN_OVER_AFTER,
-            (false, true) => Duration::ZERO,
-            (false, false) => LEFT_TO_OTHERS,
-        };
-        seen.1.elapsed() >= patience
+        context.flows.get(flow).is_some() || watch.unchanged_for() >= LEFT_TO_OTHERS
     }
 }
 
@@ -82,7 +77,7 @@ impl Lease {
     pub(super) async fn keep(&self) {
         let mut record = self.record.clone();
         while self.is_held() {
-            tokio::time::sleep(RENEWAL_INTERVAL).await;
+            tokio::time::sleep(TERMS.renewal_interval).await;
             record.renewals += 1;
             // A target that is away keeps others from taking over too.
             let _ = self.context.control.read_documents(&self.flow).await;

@@ -1,7 +1,5 @@
 //! Steps that pause flows and let them run.
 
-use std::time::Duration;
-
 use serde_json::json;
 use strait_client::{Cluster, IsolationLevel};
 use strait_failover::operation::{Direction, Operation, OperationKind};
@@ -16,9 +14,6 @@ use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::reverse_flow::reverse_settings;
 use super::steps::Steps;
 use crate::control::Edit;
-
-/// An instance that did not renew its lease for so long does not write.
-const SILENT_AFTER: Duration = Duration::from_secs(9);
 
 impl Steps {
     /// A flow that was paused by nobody but operations runs again as it is configured.
@@ -62,7 +57,7 @@ impl Steps {
             let is_of_flow = shard.parse::<Shard>().is_ok_and(|shard| shard.flow == flow.id());
             let owner = state.owner(shard).filter(|owner| is_of_flow && !owner.instance.is_empty());
             let Some(owner) = owner else { continue };
-            if self.liveness.silence(shard, &owner) < SILENT_AFTER {
+            if !self.liveness.is_abandoned(shard, &owner) {
                 return Err(NotDone::not_yet(format!("{} still writes for {shard}", owner.instance)));
             }
             let released = StateValue::Owner { instance: String::new(), generation: owner.generation + 1 };

@@ -65,7 +65,7 @@ impl CopyTask {
             }
             return false;
         }
-        let is_limited = self.rate_limit > 0 && self.allowance < self.usage.range_fetches as f64;
+        let is_limited = !self.rate_limit.covers(self.usage.range_fetches);
         if is_limited || self.sources.get(id).0.pool.is_throttled() {
             return false;
         }

@@ -127,7 +127,7 @@ impl CopyTask {
                 true => self.budget.far_session_bytes(MOST_SESSIONS * self.sources.len()),
                 false => self.budget.bounds.fetch_bytes.value,
             };
-            let is_allowed = self.rate_limit == 0 || self.allowance >= 0.0;
+            let is_allowed = !self.rate_limit.is_in_debt();
             if is_allowed
                 && self.budget.allows(FetchKind::Session, self.usage, max_bytes)
                 && self.is_turn(id, now_ms)

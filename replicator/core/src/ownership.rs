@@ -1,0 +1,132 @@
+//! Which instance may write for a flow, or for one of its shards, according to the owner records of the state topic.
+
+use std::collections::BTreeMap;
+
+use crate::lease::{LeaseTerms, LeaseWatch, Moment, ReadTime};
+use crate::shares::Shard;
+use crate::state_record::{Key, Owner, State, Value};
+
+/// The leases of all owners in a state topic, as one reader has seen them.
+#[derive(Clone, Debug)]
+pub struct OwnerLeases<T>(BTreeMap<String, LeaseWatch<(Owner, u64), T>>);
+
+impl<T> Default for OwnerLeases<T> {
+    fn default() -> Self {
+        Self(BTreeMap::new())
+    }
+}
+
+impl<T: Moment> OwnerLeases<T> {
+    /// Takes in a read of the state topic. All reads must continue the same `State`, because that counts the renewals.
+    pub fn observe(&mut self, state: &State, read: ReadTime<T>) {
+        for (shard, renewals) in state.all_lease_renewals() {
+            let Some(owner) = state.owner(shard) else { continue };
+            match self.0.get_mut(shard) {
+                Some(watch) => watch.observe((owner, renewals), read),
+                None => {
+                    let watch = LeaseWatch::new(LeaseTerms::FLOW, (owner, renewals), read);
+                    self.0.insert(shard.to_owned(), watch);
+                }
+            }
+        }
+    }
+
+    /// Whether this owner of a shard was seen not to renew its lease for so long that it no longer writes.
+    pub fn is_abandoned(&self, shard: &str, owner: &Owner) -> bool {
+        self.0.get(shard).is_some_and(|watch| watch.record().0 == *owner && watch.is_abandoned())
+    }
+}
+
+/// The instance that `instance` must wait for before it claims a shard: the owner of that shard, or of one that overlaps with it.
+pub fn living_owner(
+    state: &State,
+    shard: &Shard,
+    instance: &str,
+    is_abandoned: impl Fn(&str, &Owner) -> bool,
+) -> Option<String> {
+    let own = state.owner(&shard.to_string()).map(|owner| (shard.clone(), owner));
+    let mut owners = own.into_iter().chain(state.rivals(shard));
+    let living = owners.find(|(shard, owner)| {
+        owner.instance != instance && !owner.is_released() && !is_abandoned(&shard.to_string(), owner)
+    });
+    living.map(|(_, owner)| owner.instance)
+}
+
+impl Owner {
+    /// The claim that an instance makes on a shard. Its generation is above all that the flow has had.
+    pub fn claim(state: &State, shard: &Shard, instance: &str) -> Self {
+        Self { instance: instance.to_owned(), generation: state.next_generation(&shard.flow) }
+    }
+
+    /// What replaces this owner's record to let another instance take over at once.
+    pub fn released(&self) -> Self {
+        Self { instance: String::new(), generation: self.generation + 1 }
+    }
+
+    pub fn is_released(&self) -> bool {
+        self.instance.is_empty()
+    }
+
+    /// Whether this is the shard's owner, and no later owner runs a shard that overlaps with it.
+    pub fn holds(&self, state: &State, shard: &Shard) -> bool {
+        let is_later = |owner: &Self| owner.generation > self.generation && !owner.is_released();
+        state.owner(&shard.to_string()).as_ref() == Some(self)
+            && !state.rivals(shard).any(|(_, owner)| is_later(&owner))
+    }
+
+    /// The record that claims a shard, and that renews the lease each time it is written again.
+    pub fn record(&self, shard: &Shard) -> (Key, Value) {
+        let value = Value::Owner { instance: self.instance.clone(), generation: self.generation };
+        (Key::Owner { flow: shard.to_string() }, value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn write(state: &mut State, shard: &Shard, owner: &Owner) {
+        let (key, value) = owner.record(shard);
+        state.apply(key, Some(value));
+    }
+
+    /// Whom the instance `two` waits for after a read at this time.
+    fn awaited(leases: &mut OwnerLeases<u64>, state: &State, shard: &Shard, now_ms: u64) -> Option<String> {
+        leases.observe(state, ReadTime::at(now_ms));
+        living_owner(state, shard, "two", |shard, owner| leases.is_abandoned(shard, owner))
+    }
+
+    #[test]
+    fn a_standby_waits_until_the_owner_has_stopped_renewing() {
+        let (shard, mut state, mut leases) = (Shard::whole("a--b"), State::default(), OwnerLeases::default());
+        let one = Owner::claim(&state, &shard, "one");
+        write(&mut state, &shard, &one);
+        assert_eq!(awaited(&mut leases, &state, &shard, 0).as_deref(), Some("one"));
+        write(&mut state, &shard, &one);
+        assert_eq!(awaited(&mut leases, &state, &shard, 6_000).as_deref(), Some("one"));
+        assert_eq!(awaited(&mut leases, &state, &shard, 13_999).as_deref(), Some("one"));
+        assert_eq!(awaited(&mut leases, &state, &shard, 14_000), None);
+        let two = Owner::claim(&state, &shard, "two");
+        write(&mut state, &shard, &two);
+        assert!(two.holds(&state, &shard) && !one.holds(&state, &shard));
+        assert!(!leases.is_abandoned("a--b", &two), "the silence was that of the earlier owner");
+    }
+
+    #[test]
+    fn a_released_shard_is_free_at_once() {
+        let (shard, mut state) = (Shard::whole("a--b"), State::default());
+        let one = Owner::claim(&state, &shard, "one");
+        write(&mut state, &shard, &one);
+        write(&mut state, &shard, &one.released());
+        assert_eq!(awaited(&mut OwnerLeases::default(), &state, &shard, 0), None);
+    }
+
+    #[test]
+    fn an_owner_that_is_only_known_from_a_restored_state_is_watched_too() {
+        let shard = Shard::whole("a--b");
+        let one = Owner { instance: "one".to_owned(), generation: 1 };
+        let (state, mut leases) = (State::restored(vec![one.record(&shard)]), OwnerLeases::default());
+        assert_eq!(awaited(&mut leases, &state, &shard, 0).as_deref(), Some("one"));
+        assert_eq!(awaited(&mut leases, &state, &shard, 8_000), None);
+    }
+}
