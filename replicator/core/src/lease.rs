@@ -82,7 +82,8 @@ const _: () = assert!(
 /// from the moment at which it *began* to confirm that the work is still its own. The others count from the moment at which they had
 /// *finished* reading the renewal ([`LeaseWatch`]), which is later. So the holder's lease has expired before anybody takes over.
 ///
-/// A lease can't stop a request that was sent while it was valid, or by a process that was suspended right after it had checked. Work
+/// A lease can't stop a request that was sent while it was valid, or by a process that was suspended right after it had checked. And if
+/// a holder wakes up and renews just as another daemon claims the work, both act until the holder's next renewal. Work
 /// that must not overlap also needs fencing at the receiver: generations, sequences or producer epochs.
 #[derive(Clone, Copy, Debug)]
 pub struct Lease<T> {

@@ -2,6 +2,8 @@
 
 // Offsets of the two sides, as types that do not mix.
 pub mod offsets;
+// The name of a partition.
+pub mod topic_partition;
 // How a topic is named on the target.
 pub mod rename;
 // Which topics take part in a flow, and why not.

@@ -32,13 +32,21 @@ pub enum Bug {
     PositionsArriveAgain,
     /// The end of a transaction that was sent twice arrives once more, and ends the next one before its position is in it.
     EndsArriveAgain,
+    /// When the source reports a truncation, the partition jumps there at once, although batches are queued or in flight.
+    MovesBeforeDrain,
+    /// Records beyond the position are counted off at the source without a check that it still has the same ones. Few seeds get there.
+    CountsAcrossTruncation,
+    /// Several batches are in flight although the target may have expired the producer, and would write them behind a refused one.
+    TrustsExpiredProducer,
+    /// Positions pass over losses that never reach the state topic.
+    LosesLedgerEntries,
     /// Nobody is told that records may be written twice after retention deleted what they are counted by. Few seeds get there.
     RepeatsInSilence,
 }
 
 impl Bug {
     /// Those that a few hundred seeds find.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 17] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,
         Self::SequenceStandsStill,
@@ -53,5 +61,8 @@ impl Bug {
         Self::MovesGroupsEarly,
         Self::PositionsArriveAgain,
         Self::EndsArriveAgain,
+        Self::MovesBeforeDrain,
+        Self::TrustsExpiredProducer,
+        Self::LosesLedgerEntries,
     ];
 }

@@ -42,6 +42,7 @@ struct Process {
 
 struct Inner {
     now: Cell<u64>,
+    skipped_ms: Cell<i64>,
     order: Cell<u64>,
     events: RefCell<BTreeMap<(u64, u64), Act>>,
     tasks: RefCell<BTreeMap<usize, Task>>,
@@ -62,6 +63,7 @@ impl Executor {
     pub(crate) fn new(seed: u64, has_notes: bool) -> Self {
         Self(Rc::new(Inner {
             now: Cell::new(0),
+            skipped_ms: Cell::new(0),
             order: Cell::new(0),
             events: RefCell::default(),
             tasks: RefCell::default(),
@@ -81,7 +83,12 @@ impl Executor {
 
     /// The time that records carry.
     pub(crate) fn unix_ms(&self) -> i64 {
-        BEGIN_MS + self.now() as i64
+        BEGIN_MS + self.0.skipped_ms.get() + self.now() as i64
+    }
+
+    /// Moves the time that records carry forward, as if nothing had happened for so long. Timers do not notice it.
+    pub(crate) fn skip(&self, ms: i64) {
+        self.0.skipped_ms.update(|before| before + ms);
     }
 
     pub(crate) fn between(&self, low: u64, high: u64) -> u64 {

@@ -2,7 +2,10 @@
 
 use std::rc::Rc;
 
-use crate::cluster::{STATE_TOPIC, state_partition};
+use strait_broker_core::topic_partition::TopicPartition;
+
+use crate::applications;
+use crate::cluster::{ClusterRef, PRODUCER_EXPIRATION_MS, STATE_TOPIC, state_partition};
 use crate::executor::{Executor, ProcessId, WORLD};
 use crate::flow;
 use crate::history::Gone;
@@ -21,6 +24,62 @@ pub(crate) fn begin(world: &Rc<World>) {
     }
     spawn(Box::pin(keep_house(world.clone())));
     spawn(Box::pin(strike(world.clone())));
+    if world.plan.has_truncations {
+        spawn(Box::pin(truncate_source(world.clone())));
+    }
+    if world.plan.has_idle_day {
+        spawn(Box::pin(pass_idle_day(world.clone())));
+    }
+}
+
+/// Unclean elections at the first cluster, often right after a burst that the flow is still busy with.
+async fn truncate_source(world: Rc<World>) {
+    let (executor, source) = (&world.executor, &world.clusters[0]);
+    loop {
+        let (pause_ms, after_burst_ms) = (executor.between(200, 3_000), executor.between(1, 300));
+        executor.sleep(pause_ms).await;
+        let (place, _) = world.any_place();
+        if executor.one_in(2) && world.is_writing() {
+            applications::write_burst(&world, &place);
+        }
+        executor.sleep(after_burst_ms).await;
+        if world.is_calm() {
+            return;
+        }
+        elect(&world, source, &place, true);
+    }
+}
+
+/// Everything is copied, a day passes, the target expires the flow's producer, and then each partition gets several batches at once.
+async fn pass_idle_day(world: Rc<World>) {
+    let executor = &world.executor;
+    let busy_ms = executor.between(1_000, 4_000);
+    executor.sleep(busy_ms).await;
+    world.is_idle.set(true);
+    let mut level_since_arrival = None;
+    while level_since_arrival.is_none_or(|arrival_ms| executor.now() <= arrival_ms) {
+        executor.sleep(100).await;
+        // No request is in the network for a whole day.
+        let is_level = world.flows.iter().all(|flow| world.is_level(flow));
+        level_since_arrival =
+            level_since_arrival.or(Some(world.network.last_arrival.get())).filter(|_| is_level);
+    }
+    if !world.is_calm() {
+        executor.note(|| "a day passes".to_owned());
+        executor.skip(PRODUCER_EXPIRATION_MS + 1);
+        world.clusters.iter().for_each(|cluster| cluster.borrow_mut().keep_house());
+        world.places.iter().for_each(|(place, _)| applications::write_burst(&world, place));
+    }
+    world.is_idle.set(false);
+}
+
+fn elect(world: &World, cluster: &ClusterRef, place: &TopicPartition, is_unclean: bool) {
+    let removed = cluster.borrow_mut().change_leader(place, is_unclean);
+    let id = &cluster.borrow().id;
+    world.executor.note(|| {
+        format!("{id} {place:?} has a new leader, unclean: {is_unclean}, without {:?}", removed.ids)
+    });
+    world.history.remove(id, place, &removed, if is_unclean { Gone::Unclean } else { Gone::Unacknowledged });
 }
 
 /// A daemon that is killed, suspended and started again.
@@ -99,12 +158,7 @@ async fn strike_once(world: &World) {
         3 | 4 => {
             let place = if executor.one_in(4) { state_partition() } else { place };
             let is_unclean = world.plan.has_unclean && place.topic != STATE_TOPIC && executor.one_in(2);
-            let removed = cluster.borrow_mut().change_leader(&place, is_unclean);
-            executor.note(|| {
-                format!("{id} {place:?} has a new leader, unclean: {is_unclean}, without {:?}", removed.ids)
-            });
-            let why = if is_unclean { Gone::Unclean } else { Gone::Unacknowledged };
-            world.history.remove(&id, &place, &removed, why);
+            elect(world, cluster, &place, is_unclean);
         }
         5 | 6 => {
             let is_slow = executor.one_in(2);

@@ -4,11 +4,13 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_broker_core::topic_partition::TopicPartition;
+use strait_replicator_core::copy::{PartitionLedger, RefusalPolicy, StateName};
 
 use crate::bug::Bug;
 use crate::cluster::{Partition, RecordId, Removed};
 use crate::executor::Executor;
 use crate::flow::Flow;
+use crate::state_topic::{ledger_of, stored_state};
 
 /// Where and how an application wrote a record.
 #[derive(Clone, Debug)]
@@ -47,15 +49,15 @@ pub(crate) struct History {
     next_id: Cell<RecordId>,
     written: RefCell<BTreeMap<RecordId, Written>>,
     gone: RefCell<BTreeMap<RecordId, Gone>>,
-    /// By flow and partition: source offsets that it gave up, first and last.
-    losses: RefCell<Vec<(String, TopicPartition, i64, i64)>>,
+    /// Records with a timestamp that the target refuses.
+    pub(crate) refusable: RefCell<BTreeSet<RecordId>>,
     /// Partitions of which retention deleted offsets behind a flow's position, with how many records the flow said since that it may
     /// have written twice.
     repeats: RefCell<BTreeMap<TopicPartition, u64>>,
     /// Records that an operation counted as never copied, and that stay so.
     pub(crate) unsent: RefCell<BTreeSet<RecordId>>,
-    /// Partitions of which acknowledged records were lost at a cluster.
-    unclean: RefCell<BTreeSet<TopicPartition>>,
+    /// Partitions with the clusters that lost acknowledged records of them.
+    unclean: RefCell<BTreeSet<(TopicPartition, String)>>,
     /// By group: records that it has processed.
     processed: RefCell<BTreeMap<String, BTreeSet<RecordId>>>,
     violations: RefCell<Vec<String>>,
@@ -68,7 +70,7 @@ impl History {
             next_id: Cell::new(1),
             written: RefCell::default(),
             gone: RefCell::default(),
-            losses: RefCell::default(),
+            refusable: RefCell::default(),
             repeats: RefCell::default(),
             unsent: RefCell::default(),
             unclean: RefCell::default(),
@@ -101,7 +103,7 @@ impl History {
     /// Records are gone from a cluster.
     pub(crate) fn remove(&self, cluster: &str, place: &TopicPartition, removed: &Removed, why: Gone) {
         if why == Gone::Unclean {
-            self.unclean.borrow_mut().insert(place.clone());
+            self.unclean.borrow_mut().insert((place.clone(), cluster.to_owned()));
         }
         let written = self.written.borrow();
         // Of a key that is compacted at either side a later record is there.
@@ -115,11 +117,6 @@ impl History {
             }
             gone.entry(*id).or_insert(why);
         }
-    }
-
-    /// A flow gave up source offsets.
-    pub(crate) fn lose(&self, flow: &str, place: &TopicPartition, first: i64, last: i64) {
-        self.losses.borrow_mut().push((flow.to_owned(), place.clone(), first, last));
     }
 
     /// Only from now on a flow may say of a partition that records come twice.
@@ -136,15 +133,26 @@ impl History {
     }
 
     pub(crate) fn is_unclean(&self, place: &TopicPartition) -> bool {
-        self.unclean.borrow().contains(place)
+        self.unclean.borrow().iter().any(|(unclean, _)| unclean == place)
     }
 
-    fn is_lost(&self, flow: &Flow, id: RecordId) -> bool {
+    /// Whether a ledger says that a record was not copied. Entries about a truncation of the source are about records that it no longer
+    /// has, so they excuse none that took their offsets.
+    fn is_in_ledger(&self, flow: &Flow, ledger: &PartitionLedger, id: RecordId) -> bool {
         let written = self.written.borrow();
         let Some(Written { place, offset, .. }) = written.get(&id) else { return false };
-        let losses = self.losses.borrow();
-        losses.iter().any(|(of, lost, first, last)| {
-            *of == flow.id && lost == place && (*first..=*last).contains(offset)
+        let mut covering =
+            ledger.losses().filter(|loss| (loss.first_offset..=loss.last_offset).contains(offset));
+        covering.any(|loss| match loss.reason {
+            StateName::RetentionGap | StateName::Skipped => true,
+            StateName::Refused => {
+                let needs_dead_letter = flow.policies.get().on_refused == RefusalPolicy::DeadLetter;
+                // A record can take the offset of a refused one if the source lost that before the flow had passed it.
+                (self.refusable.borrow().contains(&id) || self.is_unclean(place))
+                    && (!needs_dead_letter
+                        || flow.target.borrow().dead_letters.contains(&(place.clone(), *offset)))
+            }
+            _ => false,
         })
     }
 
@@ -162,10 +170,13 @@ impl History {
             .map(|written| written.offset)
     }
 
-    /// Each record that was written to the source and counts is at the target once, in order, or the flow said that it is lost.
+    /// The equation for each partition: every committed record of the source is at the target once and in order, or it is in the ledger
+    /// that the target's state topic holds.
     pub(crate) fn check_copy(&self, flow: &Flow) {
         let (source, target) = (flow.source.borrow(), flow.target.borrow());
+        let state = stored_state(&target);
         for (place, _) in &flow.places {
+            let ledger = ledger_of(&state, &flow.id, place);
             let of_source = |partition: &Partition| -> Vec<(RecordId, i64)> {
                 let records = partition.committed(0).map(|(offset, id, _)| (id, offset));
                 records.filter(|(id, _)| self.is_of(*id, &flow.source_id)).collect()
@@ -178,20 +189,23 @@ impl History {
             if let Some(id) = copied.intersection(&aborted).next() {
                 self.violate(format!("{at}: record {id} of an aborted transaction is at the target"));
             }
-            let is_unclean = self.is_unclean(place);
+            // A target that loses acknowledged records and gets others in their place can look as if it had lost nothing.
+            let is_unclean = self.unclean.borrow().contains(&(place.clone(), flow.target_id.clone()));
             if !flow.is_wanted.get() && !flow.is_drained.get() {
                 continue;
             }
             let left = of_source(source.partition(place)).into_iter();
             for (id, offset) in left.filter(|(id, _)| !copied.contains(id)) {
                 let is_compacted = self.gone.borrow().get(&id) == Some(&Gone::Compaction);
-                let is_said = is_compacted || self.is_lost(flow, id) || self.unsent.borrow().contains(&id);
+                let is_said = is_compacted
+                    || self.is_in_ledger(flow, &ledger, id)
+                    || self.unsent.borrow().contains(&id);
                 if !is_said && !is_unclean {
                     self.violate(format!("{at}: record {id} at source offset {offset} is lost"));
                     break;
                 }
             }
-            self.check_gone(flow, place, &at, &copied);
+            self.check_gone(flow, place, &ledger, &at, &copied);
             let unsent = self.unsent.borrow();
             if let Some(id) = unsent.iter().find(|id| copied.contains(id)) {
                 self.violate(format!("{at}: record {id} was counted as never copied, and it is"));
@@ -220,12 +234,23 @@ impl History {
     }
 
     /// What retention took before it was copied must be in the ledger.
-    fn check_gone(&self, flow: &Flow, place: &TopicPartition, at: &str, copied: &BTreeSet<RecordId>) {
+    fn check_gone(
+        &self,
+        flow: &Flow,
+        place: &TopicPartition,
+        ledger: &PartitionLedger,
+        at: &str,
+        copied: &BTreeSet<RecordId>,
+    ) {
         let (gone, written) = (self.gone.borrow(), self.written.borrow());
         for (id, why) in gone.iter().filter(|(_, why)| **why == Gone::Retention) {
             let is_here =
                 written.get(id).is_some_and(|found| found.place == *place && found.cluster == flow.source_id);
-            if is_here && !copied.contains(id) && !self.is_lost(flow, *id) && !self.is_unclean(place) {
+            if is_here
+                && !copied.contains(id)
+                && !self.is_in_ledger(flow, ledger, *id)
+                && !self.is_unclean(place)
+            {
                 self.violate(format!("{at}: record {id} is lost ({why:?}), and the flow did not say so"));
                 return;
             }

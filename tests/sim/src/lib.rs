@@ -19,6 +19,8 @@ mod history;
 mod network;
 // Promote, failover, reverse, failback.
 mod operations;
+// Who lets stopped partitions continue.
+mod operator;
 mod random;
 // Positions, leases and producer ids.
 mod state_topic;

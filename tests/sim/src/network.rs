@@ -19,6 +19,15 @@ pub(crate) struct Weather {
     pub(crate) fault_in: u64,
 }
 
+/// What sets one link apart from the others.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Line {
+    /// How much longer each answer takes.
+    pub(crate) answer_delay_ms: u64,
+    /// No request arrives after its connection was given up.
+    pub(crate) is_never_late: bool,
+}
+
 /// What all links have in common.
 #[derive(Clone, Default)]
 pub(crate) struct Network {
@@ -68,19 +77,20 @@ pub(crate) struct Reply<T> {
     executor: Executor,
     connection: Rc<Connection>,
     number: u64,
+    delay_ms: u64,
     slot: Slot<Result<T, Lost>>,
 }
 
 impl<T: 'static> Reply<T> {
     /// Answers after the way back, unless the connection is broken by then.
     pub(crate) fn send(self, answer: T) {
-        let Self { executor, connection, number, slot } = self;
+        let Self { executor, connection, number, delay_ms, slot } = self;
         connection.answers.borrow_mut().insert(number, Box::new(move || slot.fill(Ok(answer))));
         loop {
             let next = connection.next_answer.get();
             let Some(answer) = connection.answers.borrow_mut().remove(&next) else { return };
             connection.next_answer.set(next + 1);
-            let at = connection.last_answer.get().max(executor.now() + executor.between(0, 3));
+            let at = connection.last_answer.get().max(executor.now() + delay_ms + executor.between(0, 3));
             connection.last_answer.set(at);
             let connection = connection.clone();
             executor.later(at - executor.now(), move || {
@@ -106,13 +116,18 @@ pub(crate) struct Link {
     executor: Executor,
     network: Network,
     cluster: ClusterRef,
+    line: Line,
     connection: RefCell<Rc<Connection>>,
 }
 
 impl Link {
     pub(crate) fn new(executor: &Executor, network: &Network, cluster: &ClusterRef) -> Self {
         let (executor, network, cluster) = (executor.clone(), network.clone(), cluster.clone());
-        Self { executor, network, cluster, connection: RefCell::default() }
+        Self { executor, network, cluster, line: Line::default(), connection: RefCell::default() }
+    }
+
+    pub(crate) fn over(self, line: Line) -> Self {
+        Self { line, ..self }
     }
 
     /// Sends a request now. `act` is what the cluster does when it arrives.
@@ -141,11 +156,11 @@ impl Link {
         }
         let told = slot.clone();
         connection.waiting.borrow_mut().push(Box::new(move || told.fill(Err(Lost))));
-        let (cluster, replied) = (self.cluster.clone(), slot.clone());
+        let (cluster, replied, delay_ms) = (self.cluster.clone(), slot.clone(), self.line.answer_delay_ms);
         executor.clone().later(arrival - executor.now(), move || {
             let is_lost = connection.lost_from.get().is_some_and(|from| number >= from);
             if !is_lost && !cluster.borrow().is_down {
-                let reply = Reply { executor, connection, number, slot: replied };
+                let reply = Reply { executor, connection, number, delay_ms, slot: replied };
                 act(&mut cluster.borrow_mut(), reply);
             } else {
                 // A machine that is gone answers nothing; the client's time-out is short here.
@@ -180,6 +195,7 @@ impl Link {
         match self.executor.between(0, 8) {
             0..=2 => Fate::RequestLost,
             3..=5 => Fate::AnswerLost,
+            _ if self.line.is_never_late => Fate::AnswerLost,
             6 => Fate::Late(self.executor.between(10, 1_500)),
             _ => Fate::Late(self.executor.between(1_500, 20_000)),
         }

@@ -5,8 +5,9 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use bytes::Bytes;
+use strait_broker_core::topic_partition::TopicPartition;
 use strait_broker_core::transactions::ProducerIdentity;
-use strait_replicator_core::copy::Sequence;
+use strait_replicator_core::copy::{Loss, PartitionLedger, Sequence};
 use strait_replicator_core::rewrite::AbortedTransactions;
 use strait_replicator_core::state_record::{Key, State, Value};
 use strait_wire::batch::{BatchBuilder, Compression, DecompressionLimit, Entry, Stamp, closed_batches, open};
@@ -79,7 +80,7 @@ impl StateTopic {
     }
 
     /// Writes records and waits until the target has them.
-    pub(crate) async fn write(&self, records: &[(Key, Option<Value>)]) -> Result<(), Lost> {
+    pub(crate) async fn write(&self, records: &[(Key, Value)]) -> Result<(), Lost> {
         let deadline = self.executor.now() + WRITE_DEADLINE_MS;
         while let Err(lost) = self.write_once(records).await {
             if self.executor.now() >= deadline {
@@ -91,7 +92,7 @@ impl StateTopic {
     }
 
     /// Writes records as `write` does, but tries only once.
-    pub(crate) async fn write_once(&self, records: &[(Key, Option<Value>)]) -> Result<(), Lost> {
+    pub(crate) async fn write_once(&self, records: &[(Key, Value)]) -> Result<(), Lost> {
         self.produce(records, Stamp::NONE, None).await?.map(drop).map_err(|_| Lost)
     }
 
@@ -101,8 +102,11 @@ impl StateTopic {
         transactional_id: &str,
         identity: ProducerIdentity,
         sequence: Sequence,
-        records: &[(Key, Option<Value>)],
+        records: &[(Key, Value)],
     ) -> Result<(), Lost> {
+        if records.is_empty() {
+            return Ok(());
+        }
         let stamp = Stamp {
             producer_id: identity.producer_id,
             producer_epoch: identity.producer_epoch,
@@ -114,14 +118,14 @@ impl StateTopic {
 
     async fn produce(
         &self,
-        records: &[(Key, Option<Value>)],
+        records: &[(Key, Value)],
         stamp: Stamp,
         transactional_id: Option<&str>,
     ) -> Result<Result<i64, ErrorCode>, Lost> {
         let now_ms = self.executor.unix_ms();
         let mut builder = BatchBuilder::new(Compression::None, now_ms);
         for (key, value) in records {
-            builder.push(now_ms, Some(&key.encode()), value.as_ref().map(Value::encode).as_ref(), &[]);
+            builder.push(now_ms, Some(&key.encode()), Some(&value.encode()), &[]);
         }
         let batch = builder.finish(Stamp::NONE, 0).expect("some records").restamp(stamp);
         let transactional_id = transactional_id.map(str::to_owned);
@@ -137,6 +141,34 @@ impl StateTopic {
         self.has_unanswered_position.update(|before| before || has_position && produced.is_err());
         produced
     }
+}
+
+/// What a cluster's state topic holds outside of transactions, read without the network.
+pub(crate) fn stored_state(cluster: &Cluster) -> State {
+    let mut view = StateView::default();
+    take_in(
+        &mut view,
+        cluster.fetch(&state_partition(), 0, -1, false, usize::MAX),
+        Isolation::OutsideTransactions,
+    );
+    view.state
+}
+
+/// A flow's ledger for one partition.
+pub(crate) fn ledger_of(state: &State, flow: &str, place: &TopicPartition) -> PartitionLedger {
+    let mut ledger = PartitionLedger::default();
+    for entry in state.iter() {
+        if let (
+            Key::Loss { flow: of, topic, partition, first_offset, .. },
+            Value::Loss { reason, last_offset, at_ms },
+        ) = entry
+            && (of.as_str(), topic, *partition) == (flow, &place.topic, place.partition)
+        {
+            let reason = reason.parse().expect("a reason of ours");
+            ledger.add(Loss::new(reason, (*first_offset, *last_offset)), *at_ms);
+        }
+    }
+    ledger
 }
 
 fn take_in(view: &mut StateView, data: PartitionData, isolation: Isolation) {

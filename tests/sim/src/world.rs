@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
+use strait_replicator_core::copy::{LossPolicy, Policies, RefusalPolicy};
 
 use crate::applications;
 use crate::bug::Bug;
@@ -12,8 +13,9 @@ use crate::executor::{Executor, WORLD};
 use crate::faults;
 use crate::flow::Flow;
 use crate::history::{Gone, History};
-use crate::network::Network;
+use crate::network::{Line, Network};
 use crate::operations::{self, lag};
+use crate::operator;
 
 const NAMES: [&str; 2] = ["east", "west"];
 /// Groups with members, and one whose offsets move slowly.
@@ -23,8 +25,12 @@ const LATECOMER: &str = "archive";
 const LOOK_MS: u64 = 200;
 /// From the end of all faults until everything must be level.
 const LEVEL_WITHIN_MS: u64 = 60_000;
+/// And so many of the target's slow answers. Each refused record costs several rounds over the backlog of a transaction.
+const LEVEL_WITHIN_ANSWERS: u64 = 2_000;
 /// From the end of the time for faults until operations have rest.
 const CALM_AFTER_MS: u64 = 8_000;
+/// How far ahead a timestamp may be at a target that refuses records.
+const TIMESTAMP_AFTER_MAX_MS: i64 = 60 * 60 * 1_000;
 const MOST_MS: u64 = 600_000;
 
 /// What a run is about.
@@ -48,6 +54,17 @@ pub(crate) struct Plan {
     pub(crate) has_retention: bool,
     /// Replicas that are not in sync may lead.
     pub(crate) has_unclean: bool,
+    /// The same happens again and again at the source of a single flow.
+    pub(crate) has_truncations: bool,
+    /// Some records have timestamps that the target refuses.
+    pub(crate) has_refused_records: bool,
+    /// Applications also write to the remote partitions.
+    pub(crate) has_foreign_writer: bool,
+    /// Nothing is written for so long that the target expires the flow's producer.
+    pub(crate) has_idle_day: bool,
+    /// How much longer the target's answers take, so that batches wait in queues and in flight.
+    pub(crate) acknowledgement_delay_ms: u64,
+    pub(crate) policies: Policies,
     pub(crate) chaos_ms: u64,
 }
 
@@ -59,6 +76,9 @@ impl Plan {
             _ => Scene::Operated,
         };
         let is_quiet = scene == Scene::Operated;
+        let is_one_way = scene == Scene::OneWay;
+        let policy = || if executor.one_in(3) { LossPolicy::Stop } else { LossPolicy::Continue };
+        let refusal_policies = [RefusalPolicy::Stop, RefusalPolicy::Skip, RefusalPolicy::DeadLetter];
         Self {
             scene,
             instances: executor.between(1, 3),
@@ -66,6 +86,23 @@ impl Plan {
             has_old_records: executor.one_in(3),
             has_retention: !is_quiet && executor.one_in(4),
             has_unclean: !is_quiet && executor.one_in(6),
+            has_truncations: !is_quiet && executor.one_in(3) && is_one_way,
+            has_refused_records: is_one_way && executor.one_in(2),
+            has_foreign_writer: is_one_way && executor.one_in(3),
+            has_idle_day: !is_quiet && executor.one_in(3),
+            acknowledgement_delay_ms: if !is_quiet && executor.one_in(2) {
+                executor.between(20, 400)
+            } else {
+                0
+            },
+            policies: Policies {
+                on_retention_gap: policy(),
+                // The model recreates no topics.
+                on_recreated: LossPolicy::Continue,
+                on_truncated: policy(),
+                on_diverged: policy(),
+                on_refused: refusal_policies[executor.between(0, 3) as usize],
+            },
             chaos_ms: executor.between(6_000, 18_000),
         }
     }
@@ -88,6 +125,8 @@ pub(crate) struct World {
     pub(crate) readers: Cell<usize>,
     /// Nothing more is written, and nothing more fails.
     pub(crate) is_ending: Cell<bool>,
+    /// Applications write nothing for now.
+    pub(crate) is_idle: Cell<bool>,
     /// All operations have ended.
     pub(crate) has_operated: Cell<bool>,
 }
@@ -101,6 +140,14 @@ impl World {
             cluster.borrow_mut().is_open = side == 0 || plan.scene == Scene::BothWays;
             cluster
         });
+        if plan.has_refused_records {
+            clusters[1].borrow_mut().timestamp_after_max_ms = TIMESTAMP_AFTER_MAX_MS;
+        }
+        let line = Line {
+            answer_delay_ms: plan.acknowledgement_delay_ms,
+            // Assumed, not ensured by the product (README.md).
+            is_never_late: plan.has_unclean || plan.has_truncations,
+        };
         let mut places =
             vec![(TopicPartition::new("orders", 0), false), (TopicPartition::new("orders", 1), false)];
         places.extend(plan.has_compacted.then(|| (TopicPartition::new("stock", 0), true)));
@@ -128,6 +175,9 @@ impl World {
                 target_id: NAMES[to].to_owned(),
                 places: places.clone(),
                 groups: groups.clone(),
+                policies: Cell::new(plan.policies),
+                line,
+                skips: RefCell::default(),
                 is_wanted: Cell::new(!is_back || plan.scene == Scene::BothWays),
                 is_drained: Cell::new(false),
                 newest_writer: Cell::new(0),
@@ -154,6 +204,7 @@ impl World {
             groups_at: Cell::new(Some(0)),
             readers: Cell::new(0),
             is_ending: Cell::new(false),
+            is_idle: Cell::new(false),
             has_operated: Cell::new(plan.scene != Scene::Operated),
         })
     }
@@ -190,6 +241,12 @@ impl World {
         if self.plan.scene == Scene::OneWay {
             self.spawn(applications::wander(self.clone(), LATECOMER));
         }
+        if self.plan.has_foreign_writer {
+            self.spawn(applications::write_at_target(self.clone()));
+        }
+        for flow in &self.flows {
+            self.spawn(operator::attend(self.clone(), flow.clone()));
+        }
         faults::begin(self);
         if self.plan.scene == Scene::Operated {
             operations::begin(self);
@@ -205,7 +262,10 @@ impl World {
             }
         }
         self.is_ending.set(true);
-        let deadline = self.executor.now() + LEVEL_WITHIN_MS;
+        if self.plan.has_unclean || self.plan.has_truncations {
+            applications::write_last_records(self);
+        }
+        let deadline = self.executor.now() + self.level_within_ms();
         while !self.flows.iter().all(|flow| self.is_level(flow)) || self.unprocessed().is_some() {
             if self.executor.now() > deadline {
                 break;
@@ -215,7 +275,11 @@ impl World {
         self.check();
     }
 
-    fn is_level(&self, flow: &Flow) -> bool {
+    fn level_within_ms(&self) -> u64 {
+        LEVEL_WITHIN_MS + LEVEL_WITHIN_ANSWERS * self.plan.acknowledgement_delay_ms
+    }
+
+    pub(crate) fn is_level(&self, flow: &Flow) -> bool {
         self.unlevel(flow).is_none()
     }
 
@@ -233,6 +297,15 @@ impl World {
                 }
             }
         }
+        for (place, shown) in flow.shown.borrow().iter() {
+            if let Some(state) = shown.stopped_as {
+                return Some(format!("{} {place:?} has stopped as {state}", flow.id));
+            }
+            // A position at the end of the log proves nothing if the log was replaced.
+            if shown.source_epoch != flow.source.borrow().partition(place).leader_epoch {
+                return Some(format!("{} has not fetched {place:?} from its new leader", flow.id));
+            }
+        }
         let is_idle = flow.shown.borrow().values().all(|shown| shown.is_idle);
         let lag = lag(flow);
         (lag > 0 || !is_idle).then(|| format!("{} lags by {lag}, idle: {is_idle}", flow.id))
@@ -241,7 +314,7 @@ impl World {
     fn check(&self) {
         for flow in &self.flows {
             if let Some(text) = self.unlevel(flow) {
-                self.history.violate(format!("{LEVEL_WITHIN_MS} ms after the last fault: {text}"));
+                self.history.violate(format!("{} ms after the last fault: {text}", self.level_within_ms()));
             }
             self.history.check_copy(flow);
             flow.check_last_commits();

@@ -1,14 +1,11 @@
 //! What the planner tells the copy task: which partitions to copy, from whom, to whom.
 
 use strait_replicator_core::copy::{PartitionState, Position};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 
 /// A partition of the source.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct PartitionName {
-    pub topic: String,
-    pub partition: i32,
-}
+pub type PartitionName = TopicPartition;
 
 /// One end of a copied partition.
 #[derive(Clone, Debug, PartialEq, Eq)]

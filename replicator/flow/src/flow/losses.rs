@@ -1,45 +1,35 @@
-//! Losses of the partitions that a part copies, as far back as the state topic knows them. Decisions are taken from here;
-//! the status only shows them.
+//! The ledgers of the partitions that a shard copies, as far back as the state topic knows them. Decisions are based on these; the
+//! status only shows them.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{Loss, PartitionLedger, StateName};
 
 use super::assignment::PartitionName;
 use crate::clock::unix_ms;
 use crate::status::{DaemonStatus, LOSS_REASONS, LedgerEntry};
-
-/// A partition's lost ranges by their first offsets, as the state topic has them.
-type OfPartition = BTreeMap<i64, Lost>;
-
-#[derive(Clone, Copy, Debug)]
-struct Lost {
-    reason: StateName,
-    last_offset: i64,
-    at_ms: i64,
-}
 
 /// Shared by the tasks of a part.
 #[derive(Clone)]
 pub(super) struct Losses {
     flow: String,
     status: DaemonStatus,
-    lost: Rc<RefCell<BTreeMap<PartitionName, OfPartition>>>,
+    lost: Rc<RefCell<BTreeMap<PartitionName, PartitionLedger>>>,
 }
 
 impl Losses {
     /// Continues from what was lost before.
     pub(super) fn new(flow: String, status: DaemonStatus, before: &[LedgerEntry]) -> Self {
-        let mut lost: BTreeMap<PartitionName, OfPartition> = BTreeMap::new();
+        let mut lost: BTreeMap<PartitionName, PartitionLedger> = BTreeMap::new();
         for entry in before {
             let reason = LOSS_REASONS.into_iter().find(|reason| reason.as_str() == entry.reason);
             // A later version may know more reasons.
             let Some(reason) = reason else { continue };
             let name = PartitionName { topic: entry.topic.clone(), partition: entry.partition };
-            let found = Lost { reason, last_offset: entry.last_offset, at_ms: entry.at_ms };
-            lost.entry(name).or_default().insert(entry.first_offset, found);
+            let loss = Loss::new(reason, (entry.first_offset, entry.last_offset));
+            lost.entry(name).or_default().add(loss, entry.at_ms);
         }
         Self { flow, status, lost: Rc::new(RefCell::new(lost)) }
     }
@@ -47,14 +37,10 @@ impl Losses {
     /// Takes in a range; false when it was known. -1 stands for an end that is not known.
     pub(super) fn record(&self, name: &PartitionName, reason: StateName, range: (i64, i64)) -> bool {
         let (first_offset, last_offset) = range;
-        let mut lost_ranges = self.lost.borrow_mut();
-        let of_partition = lost_ranges.entry(name.clone()).or_default();
-        let known = of_partition.get(&first_offset);
-        if known.is_some_and(|known| (known.reason, known.last_offset) == (reason, last_offset)) {
+        let at_ms = unix_ms();
+        if !self.lost.borrow_mut().entry(name.clone()).or_default().add(Loss::new(reason, range), at_ms) {
             return false;
         }
-        let at_ms = unix_ms();
-        of_partition.insert(first_offset, Lost { reason, last_offset, at_ms });
         let entry = LedgerEntry {
             topic: name.topic.clone(),
             partition: name.partition,
@@ -67,22 +53,19 @@ impl Losses {
         true
     }
 
-    /// Ranges that the target refused and that are left out. Those of an earlier topic of the same name do not count.
+    /// Lends the ledger of a partition.
+    pub(super) fn with_ledger<T>(&self, name: &PartitionName, read: impl FnOnce(&PartitionLedger) -> T) -> T {
+        read(self.lost.borrow().get(name).unwrap_or(&PartitionLedger::default()))
+    }
+
+    /// Ranges that the target refused and that are left out.
     pub(super) fn refused(&self, name: &PartitionName) -> Vec<(i64, i64)> {
-        let lost = self.lost.borrow();
-        let Some(lost) = lost.get(name) else { return Vec::new() };
-        let recreated = lost.values().filter(|lost| lost.reason == StateName::Recreated);
-        let since_ms = recreated.map(|lost| lost.at_ms).max().unwrap_or(i64::MIN);
-        let refused = lost.iter().filter(|(first, lost)| {
-            lost.reason == StateName::Refused && lost.at_ms >= since_ms && lost.last_offset >= **first
-        });
-        refused.map(|(first, lost)| (*first, lost.last_offset)).collect()
+        self.with_ledger(name, |ledger| ledger.refused().collect())
     }
 
     /// The partition's topic was recreated after it was copied.
     pub(super) fn is_recreated(&self, name: &PartitionName) -> bool {
-        let lost = self.lost.borrow();
-        lost.get(name).into_iter().flatten().any(|(_, lost)| lost.reason == StateName::Recreated)
+        self.with_ledger(name, PartitionLedger::is_recreated)
     }
 }
 

@@ -6,4 +6,6 @@ mod consumers;
 mod producers;
 
 pub(crate) use consumers::{read, wander};
-pub(crate) use producers::{fill, write, write_in_transactions};
+pub(crate) use producers::{
+    fill, write, write_at_target, write_burst, write_in_transactions, write_last_records,
+};

@@ -13,8 +13,15 @@ use crate::world::World;
 const KEYS: u64 = 12;
 /// Older than any cluster remembers producers.
 const OLD_MS: i64 = 30 * 60 * 60 * 1_000;
+/// Further ahead than a target that checks timestamps accepts, even after an idle day.
+const AHEAD_MS: i64 = 100 * 60 * 60 * 1_000;
 
 impl World {
+    /// Whether applications write now.
+    pub(crate) fn is_writing(&self) -> bool {
+        !self.is_idle.get() && !self.is_ending.get()
+    }
+
     /// A cluster that takes writes now.
     fn open_cluster(&self) -> Option<ClusterRef> {
         let open: Vec<&ClusterRef> = self
@@ -22,26 +29,34 @@ impl World {
             .iter()
             .filter(|cluster| {
                 let cluster = cluster.borrow();
-                cluster.is_open && !cluster.is_down
+                cluster.is_open && !cluster.is_down && !self.is_idle.get()
             })
             .collect();
         let index = self.executor.between(0, open.len().max(1) as u64) as usize;
         open.get(index).map(|cluster| Rc::clone(cluster))
     }
 
-    fn any_place(&self) -> (TopicPartition, bool) {
+    pub(crate) fn any_place(&self) -> (TopicPartition, bool) {
         let index = self.executor.between(0, self.places.len() as u64) as usize;
         self.places[index].clone()
     }
 
-    fn batch(&self, ids: &[RecordId], stamp: Stamp, key_of: impl Fn(usize) -> u32) -> StampedBatch {
-        let is_old = self.plan.has_old_records && self.executor.one_in(4);
+    /// The record `refused`, if it is among the ids, gets a timestamp that the target refuses.
+    fn batch(
+        &self,
+        ids: &[RecordId],
+        refused: Option<RecordId>,
+        stamp: Stamp,
+        key_of: impl Fn(usize) -> u32,
+    ) -> StampedBatch {
+        let is_old = self.plan.has_old_records && refused.is_none() && self.executor.one_in(4);
         let timestamp = self.executor.unix_ms() - if is_old { OLD_MS } else { 0 };
         let codec = if self.executor.one_in(8) { Compression::Lz4 } else { Compression::None };
         let mut builder = BatchBuilder::new(codec, timestamp);
         for (index, id) in ids.iter().enumerate() {
             let (key, value) = encoded(key_of(index), *id);
-            builder.push(timestamp, Some(&key), Some(&value), &[]);
+            let ahead_ms = if refused == Some(*id) { AHEAD_MS } else { 0 };
+            builder.push(timestamp + ahead_ms, Some(&key), Some(&value), &[]);
         }
         builder.finish(Stamp::NONE, 0).expect("some records").restamp(stamp)
     }
@@ -53,9 +68,25 @@ impl World {
         stamp: Stamp,
         transactional_id: Option<&str>,
     ) -> bool {
-        let ids: Vec<RecordId> = (0..self.executor.between(1, 9)).map(|_| self.history.new_id()).collect();
+        let count = self.executor.between(1, 9);
+        self.append_records(cluster, place, (count, 25), stamp, transactional_id)
+    }
+
+    /// Appends a batch of `count` records. If the plan has refused records, one batch in `refused_in` has one.
+    fn append_records(
+        &self,
+        cluster: &ClusterRef,
+        place: &TopicPartition,
+        (count, refused_in): (u64, u64),
+        stamp: Stamp,
+        transactional_id: Option<&str>,
+    ) -> bool {
+        let ids: Vec<RecordId> = (0..count).map(|_| self.history.new_id()).collect();
+        let is_refused = self.plan.has_refused_records && self.executor.one_in(refused_in);
+        let refused = is_refused.then(|| ids[self.executor.between(0, count) as usize]);
+        self.history.refusable.borrow_mut().extend(refused);
         let key = self.executor.between(0, KEYS) as u32;
-        let batch = self.batch(&ids, stamp, |index| (key + index as u32) % KEYS as u32);
+        let batch = self.batch(&ids, refused, stamp, |index| (key + index as u32) % KEYS as u32);
         let written = cluster.borrow_mut().append(place, &batch, transactional_id);
         if let Ok((offset, _)) = written {
             self.history.write(&cluster.borrow().id, place, offset, &ids);
@@ -76,9 +107,43 @@ pub(crate) fn fill(world: &World, cluster: &ClusterRef, place: &TopicPartition) 
         let ids: Vec<RecordId> = (0..200).map(|_| world.history.new_id()).collect();
         let key_of =
             |index: usize| if index.is_multiple_of(2) { 0 } else { 1_000 + round * 200 + index as u32 };
-        let batch = world.batch(&ids, Stamp::NONE, key_of);
+        let batch = world.batch(&ids, None, Stamp::NONE, key_of);
         let (offset, _) = cluster.borrow_mut().append(place, &batch, None).expect("nobody is against it");
         world.history.write(&cluster.borrow().id, place, offset, &ids);
+    }
+}
+
+/// Writes several batches at once to the first cluster, too large to be combined.
+pub(crate) fn write_burst(world: &World, place: &TopicPartition) {
+    for _ in 0..world.executor.between(3, 9) {
+        world.append_records(
+            &world.clusters[0],
+            place,
+            (world.executor.between(8, 16), 6),
+            Stamp::NONE,
+            None,
+        );
+    }
+}
+
+/// One more record in each partition. A flow that has not seen a truncation notices it by the next record.
+pub(crate) fn write_last_records(world: &World) {
+    let open = world.clusters.iter().filter(|cluster| cluster.borrow().is_open);
+    for cluster in open {
+        for (place, _) in &world.places {
+            world.append_records(cluster, place, (1, u64::MAX), Stamp::NONE, None);
+        }
+    }
+}
+
+/// Writes records of its own between the copies in the remote partitions.
+pub(crate) async fn write_at_target(world: Rc<World>) {
+    while !world.is_ending.get() {
+        let pause_ms = world.executor.between(5, 600);
+        world.executor.sleep(pause_ms).await;
+        if world.is_writing() {
+            world.append(&world.clusters[1], &world.any_place().0, Stamp::NONE, None);
+        }
     }
 }
 

@@ -9,7 +9,7 @@ mod partition;
 mod transactions;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::{Rc, Weak};
 
 use bytes::Bytes;
@@ -33,7 +33,7 @@ pub(crate) type ClusterRef = Rc<RefCell<Cluster>>;
 /// The state topic, and its one partition.
 pub(crate) const STATE_TOPIC: &str = "__strait_state";
 /// `producer.id.expiration.ms`.
-const PRODUCER_EXPIRATION_MS: i64 = 24 * 60 * 60 * 1_000;
+pub(crate) const PRODUCER_EXPIRATION_MS: i64 = 24 * 60 * 60 * 1_000;
 
 /// The answer to a produced batch: its first offset.
 pub(crate) type Produced = Result<i64, ErrorCode>;
@@ -65,6 +65,10 @@ pub(crate) struct Cluster {
     pub(crate) is_slow: bool,
     /// Chunks of offset maps: flow, partition and first offset.
     pub(crate) map_chunks: BTreeMap<(String, TopicPartition, i64), Bytes>,
+    /// `message.timestamp.after.max.ms` of all topics.
+    pub(crate) timestamp_after_max_ms: i64,
+    /// The source partitions and offsets of the records in the dead-letter topic.
+    pub(crate) dead_letters: BTreeSet<(TopicPartition, i64)>,
     /// What operations keep.
     pub(crate) documents: BTreeMap<String, String>,
 }
@@ -88,6 +92,8 @@ impl Cluster {
                 is_open: true,
                 is_slow: false,
                 map_chunks: BTreeMap::new(),
+                timestamp_after_max_ms: i64::MAX,
+                dead_letters: BTreeSet::new(),
                 documents: BTreeMap::new(),
             })
         })
@@ -127,7 +133,8 @@ impl Cluster {
         transactional_id: Option<&str>,
     ) -> Result<(i64, i64), ErrorCode> {
         let now_ms = self.executor.unix_ms();
-        let settings = TopicSettings::default();
+        let settings =
+            TopicSettings { timestamp_after_max_ms: self.timestamp_after_max_ms, ..TopicSettings::default() };
         let validation = Validation {
             topic: &settings,
             depth: Depth::Full,
@@ -199,7 +206,7 @@ impl Cluster {
         let executor = self.executor.clone();
         let Some(partition) = self.partitions.get_mut(place) else { return Removed::default() };
         let lowest = match is_unclean {
-            true => partition.high_watermark - executor.between(1, 12) as i64,
+            true => partition.high_watermark - executor.between(1, 30) as i64,
             false => partition.high_watermark,
         };
         let mut ends = partition.bounds(lowest);

@@ -151,14 +151,16 @@ impl Partition {
             log_start_offset: self.start,
             ..PartitionData::default()
         };
-        if from < self.start || from > self.end() {
-            data.error_code = strait_wire::error_code::ErrorCode::OFFSET_OUT_OF_RANGE.0;
-            return data;
-        }
-        if let Some((epoch, end_offset)) = self.end_of_epoch(last_epoch).filter(|_| last_epoch >= 0)
+        // As in Kafka's `Partition.readRecords`, the epoch is compared before the offset is checked against the log's end.
+        if let Some((epoch, end_offset)) =
+            self.end_of_epoch(last_epoch).filter(|_| last_epoch >= 0 && from >= self.start)
             && (epoch < last_epoch || end_offset < from)
         {
             data.diverging_epoch = EpochEndOffset { epoch, end_offset };
+            return data;
+        }
+        if from < self.start || from > self.end() {
+            data.error_code = strait_wire::error_code::ErrorCode::OFFSET_OUT_OF_RANGE.0;
             return data;
         }
         let bound = if is_committed { last_stable_offset } else { high_watermark };

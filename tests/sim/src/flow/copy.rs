@@ -3,16 +3,20 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::rc::Rc;
 
-use strait_replicator_core::copy::{BatchOutcome, Identities, Outgoing, Wants};
+use strait_broker_core::topic_partition::TopicPartition;
+use strait_replicator_core::copy::{
+    BatchOutcome, EpochEnd, Identities, Outgoing, Policies, PositionPublisher, TransactionCycle, Wants,
+};
+use strait_replicator_core::offset_map::ChunkPlace;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
 
 use super::partition::{CopiedPartition, OLD_AFTER_MS};
 use super::positions::{Chunk, place_name};
 use super::provenance::{Verdict, classify};
-use super::transaction::Transaction;
 use super::{FlowContext, Shown};
 use crate::bug::Bug;
 use crate::executor::Signal;
@@ -46,8 +50,12 @@ pub(super) struct Copy {
     pub(super) generation: i64,
     pub(super) partitions: RefCell<Vec<CopiedPartition>>,
     pub(super) identities: RefCell<Identities>,
-    pub(super) transaction: RefCell<Transaction>,
-    pub(super) is_writing_positions: Cell<bool>,
+    pub(super) transaction: RefCell<TransactionCycle>,
+    pub(super) publisher: RefCell<PositionPublisher>,
+    /// The flow's policies, as this instance last saw them.
+    pub(super) policies: Cell<Policies>,
+    /// The chunks that were stored ahead of the transaction's positions.
+    pub(super) stored_in_transaction: RefCell<Vec<(usize, ChunkPlace)>>,
     /// Chunks of offset maps that are not stored yet.
     pub(super) unstored: RefCell<Vec<Chunk>>,
     pub(super) end: Cell<Option<CopyEnd>>,
@@ -71,7 +79,9 @@ impl Copy {
             partitions: RefCell::new(partitions),
             identities: RefCell::new(identities),
             transaction: RefCell::default(),
-            is_writing_positions: Cell::new(false),
+            publisher: RefCell::default(),
+            policies: Cell::new(context.flow.policies.get()),
+            stored_in_transaction: RefCell::default(),
             unstored: RefCell::default(),
             end: Cell::new(None),
             news: Signal::default(),
@@ -98,9 +108,9 @@ impl Copy {
             self.news.wait(&executor, TICK_MS).await;
             if executor.now() >= ticked_at + TICK_MS {
                 (ticked_at, ticks) = (executor.now(), ticks + 1);
-                self.do_resets();
+                self.follow_operator();
                 if ticks % POSITION_TICKS == 0 {
-                    self.publish_positions();
+                    self.publisher.borrow_mut().on_interval();
                 }
             }
             self.show();
@@ -116,6 +126,14 @@ impl Copy {
         self.context.executor.now()
     }
 
+    pub(super) fn indexes(&self) -> Range<usize> {
+        0..self.partitions.borrow().len()
+    }
+
+    pub(super) fn place(&self, index: usize) -> TopicPartition {
+        self.partitions.borrow()[index].place.clone()
+    }
+
     fn is_idle(&self) -> bool {
         let is_idle = |copied: &CopiedPartition| copied.replicator.is_idle();
         self.transaction.borrow().is_idle() && self.partitions.borrow().iter().all(is_idle)
@@ -123,7 +141,7 @@ impl Copy {
 
     /// Whether this instance may write now.
     pub(super) fn owns_flow(&self) -> bool {
-        let lease = &self.context.lease;
+        let Some(lease) = self.context.lease.get() else { return false };
         if self.context.flow.has(Bug::IgnoresLease) {
             return true;
         }
@@ -136,8 +154,10 @@ impl Copy {
     /// Starts everything that can start now.
     fn advance(self: &Rc<Self>) {
         if self.owns_flow() {
+            self.poll_loss_rules();
             self.read_target_ends();
             self.advance_transaction();
+            self.publish_positions();
             self.produce();
         }
         if !self.is_stopping.get() {
@@ -148,8 +168,16 @@ impl Copy {
     fn show(&self) {
         let partitions = self.partitions.borrow();
         let shown = partitions.iter().map(|copied| {
-            let position = copied.replicator.position().source_offset;
-            (copied.place.clone(), Shown { position, is_idle: copied.replicator.is_idle() })
+            let replicator = &copied.replicator;
+            let shown = Shown {
+                position: replicator.position().source_offset,
+                is_idle: replicator.is_idle() && !replicator.awaits_stored_position(),
+                source_epoch: copied.source_epoch,
+                stopped_as: Some(replicator.state())
+                    .filter(|state| state.is_stopped())
+                    .map(|state| state.name()),
+            };
+            (copied.place.clone(), shown)
         });
         self.context.flow.shown.borrow_mut().extend(shown);
     }
@@ -157,12 +185,12 @@ impl Copy {
     /// Does something with a partition, and lets the task see what follows.
     pub(super) fn with<T>(&self, index: usize, act: impl FnOnce(&mut CopiedPartition) -> T) -> T {
         self.news.notify();
+        self.publisher.borrow_mut().on_partition_changed();
         act(&mut self.partitions.borrow_mut()[index])
     }
 
     fn fetch(self: &Rc<Self>) {
-        let count = self.partitions.borrow().len();
-        for index in 0..count {
+        for index in self.indexes() {
             let (place, offset, epoch) = {
                 let copied = &mut self.partitions.borrow_mut()[index];
                 let Some(offset) = copied.replicator.fetch_offset() else { continue };
@@ -175,7 +203,8 @@ impl Copy {
             };
             let (copy, from) = (self.clone(), place.clone());
             let fetched = self.context.fetches.submit(move |cluster, reply| {
-                reply.send(cluster.fetch(&from, offset, epoch, true, FETCH_BYTES))
+                let data = cluster.fetch(&from, offset, epoch, true, FETCH_BYTES);
+                reply.send((data, cluster.partition(&from).leader_epoch));
             });
             self.context.spawn(async move {
                 let data = fetched.await;
@@ -184,16 +213,21 @@ impl Copy {
         }
     }
 
-    async fn on_fetched(self: &Rc<Self>, index: usize, offset: i64, data: Result<PartitionData, Lost>) {
+    async fn on_fetched(
+        self: &Rc<Self>,
+        index: usize,
+        offset: i64,
+        data: Result<(PartitionData, i32), Lost>,
+    ) {
         let is_stale =
             |copied: &CopiedPartition| copied.is_asking || copied.replicator.fetch_offset() != Some(offset);
         let has_news =
-            data.as_ref().is_ok_and(|data| data.records.as_ref().is_some_and(|found| !found.is_empty()));
+            data.as_ref().is_ok_and(|(data, _)| data.records.as_ref().is_some_and(|found| !found.is_empty()));
         if !has_news {
             // A broker holds a fetch open while there is nothing.
             self.context.executor.sleep(20).await;
         }
-        let Ok(data) = data else {
+        let Ok((data, leader_epoch)) = data else {
             self.with(index, |copied| copied.is_fetching = false);
             return;
         };
@@ -202,10 +236,13 @@ impl Copy {
             return;
         }
         if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE.0 {
-            self.ask_source_range(index, None).await;
+            self.ask_source_range(index, offset, None).await;
         } else if data.diverging_epoch.epoch >= 0 {
-            self.ask_source_range(index, Some(data.diverging_epoch.end_offset)).await;
+            let end =
+                EpochEnd { epoch: data.diverging_epoch.epoch, end_offset: data.diverging_epoch.end_offset };
+            self.ask_source_range(index, offset, Some(end)).await;
         } else {
+            self.with(index, |copied| copied.source_epoch = leader_epoch);
             self.take_in(index, offset, &data).await;
         }
         self.with(index, |copied| copied.is_fetching = false);
@@ -233,11 +270,10 @@ impl Copy {
     }
 
     fn produce(self: &Rc<Self>) {
-        let count = self.partitions.borrow().len();
         let mut has_sent = true;
         while has_sent {
             has_sent = false;
-            for index in 0..count {
+            for index in self.indexes() {
                 if self.in_flight.get() < MOST_IN_FLIGHT && self.produce_one(index) {
                     has_sent = true;
                 }
@@ -248,7 +284,14 @@ impl Copy {
     fn produce_one(self: &Rc<Self>, index: usize) -> bool {
         let mut partitions = self.partitions.borrow_mut();
         let replicator = &mut partitions[index].replicator;
-        replicator.set_old_before(self.context.executor.unix_ms() - OLD_AFTER_MS);
+        let ignores_age = [Bug::TrustsExpiredProducer, Bug::OldWithoutTransaction]
+            .into_iter()
+            .any(|bug| self.context.flow.has(bug));
+        replicator.set_old_before(if ignores_age {
+            i64::MIN
+        } else {
+            self.context.executor.unix_ms() - OLD_AFTER_MS
+        });
         let (wants, generation) = (replicator.wants(), replicator.generation());
         let in_transaction = self.transaction.borrow().takes(index, generation);
         if wants == Wants::Transaction && !in_transaction {
@@ -262,7 +305,7 @@ impl Copy {
             let end = partitions[index].replicator.map().end().source;
             format!("{} sends {records} records, {end} is acknowledged, {wants:?}", place_name(&place))
         });
-        let transactional_id = (wants == Wants::Transaction).then(|| self.transactional_id());
+        let transactional_id = (wants == Wants::Transaction).then(|| self.context.transactional_id());
         let produced = self.context.produces.submit(move |cluster, reply| {
             cluster.produce(place, &batch, transactional_id.as_deref(), reply);
         });
@@ -280,13 +323,19 @@ impl Copy {
         true
     }
 
-    fn on_outcome(&self, index: usize, outcome: BatchOutcome) {
+    fn on_outcome(self: &Rc<Self>, index: usize, outcome: BatchOutcome) {
         let now = self.now();
-        self.with(index, |copied| copied.replicator.on_outcome(outcome, now));
+        let has_stopped = self.with(index, |copied| {
+            let was_stopped = copied.replicator.state().is_stopped();
+            copied.replicator.on_outcome(outcome, now);
+            !was_stopped && copied.replicator.state().is_stopped()
+        });
         if !matches!(outcome, BatchOutcome::Acked { .. }) {
             self.transaction.borrow_mut().on_failure(index);
-            self.context
-                .note(|| format!("{}: {outcome:?}", place_name(&self.partitions.borrow()[index].place)));
+            self.context.note(|| format!("{}: {outcome:?}", place_name(&self.place(index))));
+        }
+        if has_stopped {
+            self.apply_loss_rules(index, |rules| rules.on_record_refused());
         }
     }
 }

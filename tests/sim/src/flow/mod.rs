@@ -1,10 +1,12 @@
-//! A flow as an instance of the daemon runs it. Rules are those of `strait-replicator-core`; steps with I/O are modelled after
-//! `replicator/flow/src/flow`, each file after the one that it names.
+//! A flow as an instance of the daemon runs it. The state machines of `strait-replicator-core` decide. This module only does their I/O
+//! with the model's clusters, and each file names its counterpart in `replicator/flow`.
 
 // The copy task.
 mod copy;
 // Groups at the target.
 mod groups;
+// Lost and refused records.
+mod losses;
 // Which instance writes.
 mod ownership;
 // One copied partition.
@@ -13,8 +15,6 @@ mod partition;
 mod positions;
 // Whose batches are copies.
 mod provenance;
-// Losses at the source.
-mod source_losses;
 // What the flow left, and where its partitions begin.
 mod start;
 // The end of remote partitions.
@@ -27,15 +27,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
+use strait_replicator_core::copy::{Policies, StateName};
+use strait_replicator_core::lease::Lease;
 
 use crate::bug::Bug;
 use crate::cluster::ClusterRef;
 use crate::executor::{Executor, ProcessId, Scope};
 use crate::history::{GroupCommit, History};
-use crate::network::{Link, Network};
+use crate::network::{Line, Link, Network};
 use crate::state_topic::StateTopic;
 use copy::{Copy, CopyEnd};
-use ownership::Lease;
 
 /// Until a flow that failed starts again.
 const RESTART_BACKOFF_MS: u64 = 1_000;
@@ -46,6 +47,9 @@ pub(crate) struct Shown {
     /// Next to copy.
     pub(crate) position: i64,
     pub(crate) is_idle: bool,
+    /// The leader epoch in which the source last accepted a fetch.
+    pub(crate) source_epoch: i32,
+    pub(crate) stopped_as: Option<StateName>,
 }
 
 /// A flow, the same for all instances.
@@ -58,6 +62,9 @@ pub(crate) struct Flow {
     /// Partitions to copy, and whether their topic is compacted.
     pub(crate) places: Vec<(TopicPartition, bool)>,
     pub(crate) groups: Vec<String>,
+    pub(crate) policies: Cell<Policies>,
+    /// How its batches travel to the target.
+    pub(crate) line: Line,
     /// Whether it is to run. A person pauses it.
     pub(crate) is_wanted: Cell<bool>,
     /// Everything was copied before it was paused, and nothing was written since.
@@ -68,6 +75,8 @@ pub(crate) struct Flow {
     pub(crate) runs_at: RefCell<BTreeSet<String>>,
     /// Where a person wants partitions to continue.
     pub(crate) resets: RefCell<BTreeMap<TopicPartition, i64>>,
+    /// Partitions that a person wants to continue without the record that the target refuses.
+    pub(crate) skips: RefCell<BTreeSet<TopicPartition>>,
     /// Rounds over all groups: how many began, and the last of which all was done.
     pub(crate) rounds_begun: Cell<u64>,
     pub(crate) complete_round: Cell<u64>,
@@ -100,7 +109,7 @@ pub(crate) struct FlowContext {
     instance: String,
     executor: Executor,
     scope: Scope,
-    lease: Lease,
+    lease: Cell<Option<Lease<u64>>>,
     state: StateTopic,
     source_state: StateTopic,
     fetches: Link,
@@ -125,11 +134,11 @@ impl FlowContext {
             instance: instance.to_owned(),
             executor: executor.clone(),
             scope: executor.scope(process),
-            lease: Lease::default(),
+            lease: Cell::new(None),
             state: StateTopic::new(executor, to(&flow.target), flow.bug),
             source_state: StateTopic::new(executor, to(&flow.source), flow.bug),
             fetches: to(&flow.source),
-            produces: to(&flow.target),
+            produces: to(&flow.target).over(flow.line),
             coordinator: to(&flow.target),
             groups_at_source: to(&flow.source),
             groups_at_target: to(&flow.target),
@@ -167,17 +176,18 @@ pub(crate) async fn run(
 }
 
 async fn attempt(context: &Rc<FlowContext>) -> Option<CopyEnd> {
-    let (generation, view) = context.acquire().await.ok()?;
+    let (owner, view) = context.acquire().await.ok()?;
+    let generation = owner.generation;
     context.note(|| format!("owns the flow in generation {generation}"));
     context.flow.runs_at.borrow_mut().insert(context.instance.clone());
-    let keeper = context.clone();
-    context.spawn(async move { keeper.keep_lease(generation, view).await });
+    let (keeper, kept) = (context.clone(), owner.clone());
+    context.spawn(async move { keeper.keep_lease(kept, view).await });
     let copy = Copy::start(context, generation).await.ok()?;
     let groups = copy.clone();
     context.spawn(async move { groups.sync_groups().await });
     let end = copy.run().await;
     if end == CopyEnd::Stopped {
-        context.release(generation).await;
+        context.release(&owner).await;
     }
     Some(end)
 }

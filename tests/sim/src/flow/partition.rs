@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::coalesce::{CoalesceRules, coalesce};
-use strait_replicator_core::copy::{Delivery, Origin, PartitionReplicator, Position, Settings, TargetEnd};
+use strait_replicator_core::copy::{
+    Delivery, Origin, PartitionLedger, PartitionReplicator, PartitionSlot, Position, Settings,
+};
 use strait_replicator_core::rewrite::{AbortedTransactions, Prepared, RewriteRules, Rewriter, SkipReason};
 use strait_wire::batch::{DecompressionLimit, Entry, closed_batches};
 use strait_wire::message::fetch::PartitionData;
@@ -29,18 +31,37 @@ pub(super) const OLD_AFTER_MS: i64 = 12 * 60 * 60 * 1_000;
 pub(super) struct CopiedPartition {
     pub(super) place: TopicPartition,
     pub(super) replicator: PartitionReplicator,
-    rewriter: Rewriter,
+    pub(super) rewriter: Rewriter,
+    pub(super) ledger: PartitionLedger,
     /// Compaction can remove what would have to be counted again.
     always_in_transaction: bool,
     /// Something is being asked about it before it can be fetched again.
     pub(super) is_asking: bool,
     pub(super) is_fetching: bool,
     pub(super) adopts_sequences: bool,
-    pub(super) last_target_end: TargetEnd,
+    pub(super) is_setting_aside: bool,
+    pub(super) is_resetting: bool,
+    /// The leader epoch in which the source last accepted a fetch.
+    pub(super) source_epoch: i32,
     /// End of what can be read at the source, as of the last fetch.
     pub(super) source_end: Option<i64>,
     /// Sequences of the position that was stored last, for a planted bug.
     pub(super) stored: Option<Position>,
+}
+
+impl PartitionSlot for CopiedPartition {
+    fn replicator(&self) -> Option<&PartitionReplicator> {
+        Some(&self.replicator)
+    }
+
+    fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
+        Some(&mut self.replicator)
+    }
+
+    fn is_behind(&self) -> bool {
+        self.replicator.queued_bytes() > 0
+            || self.replicator.next_offset().is_some_and(|next| Some(next) < self.source_end)
+    }
 }
 
 impl CopiedPartition {
@@ -53,7 +74,10 @@ impl CopiedPartition {
             is_asking: false,
             is_fetching: false,
             adopts_sequences: adopts,
-            last_target_end: TargetEnd::default(),
+            is_setting_aside: false,
+            is_resetting: false,
+            source_epoch: -1,
+            ledger: PartitionLedger::default(),
             source_end: None,
             stored: None,
         }

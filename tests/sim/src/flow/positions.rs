@@ -1,20 +1,20 @@
-//! Positions on their way to the state topic, and before them the chunks of offset maps that they no longer have
+//! Writes what the core's `PositionPublisher` asks for, and before it the chunks of offset maps that the positions no longer have
 //! (`flow/copy/publishing.rs`, `flow/copy/map_chunks.rs`).
 
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::copy::Position;
+use strait_replicator_core::copy::{AfterWrite, Position, PositionToStore, Publication, WriteResult};
 use strait_replicator_core::offset_map::{ChunkPlace, SealedChunk};
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 
-use super::copy::Copy;
+use super::copy::{Copy, CopyEnd};
 use super::{FlowContext, partition::CopiedPartition};
 use crate::bug::Bug;
 
 /// A chunk with its partition.
 pub(super) type Chunk = (usize, SealedChunk);
-type Record = (Key, Option<Value>);
+type Record = (Key, Value);
 
 pub(super) fn place_name(place: &TopicPartition) -> String {
     format!("{}-{}", place.topic, place.partition)
@@ -42,25 +42,30 @@ impl FlowContext {
             let StoredPosition { source_offset, target_offset, sequences, .. } = &stored;
             format!("{} position {source_offset} -> {target_offset}, next {sequences:?}", place_name(place))
         });
-        (self.position_key(place), Some(Value::Position(stored)))
+        (self.position_key(place), Value::Position(stored))
     }
 }
 
 impl Copy {
-    pub(super) fn position_record(&self, place: &TopicPartition, position: &Position) -> Record {
-        self.context.position_record(place, position, self.generation)
+    /// The records for positions. Their chunks join those that wait to be stored.
+    pub(super) fn position_records(&self, positions: Vec<PositionToStore>) -> Vec<Record> {
+        let record = |PositionToStore { index, position, chunks }| {
+            self.unstored.borrow_mut().extend(Vec::into_iter(chunks).map(|chunk| (index, chunk)));
+            self.context.position_record(&self.place(index), &position, self.generation)
+        };
+        positions.into_iter().map(record).collect()
     }
 
-    fn changed_positions(&self) -> Vec<Record> {
-        let (mut records, mut chunks) = (Vec::new(), Vec::new());
-        for (index, copied) in self.partitions.borrow_mut().iter_mut().enumerate() {
-            if let Some((position, sealed)) = copied.replicator.take_changed_position() {
-                let position = self.with_bugs(copied, position);
-                records.push(self.position_record(&copied.place, &position));
-                chunks.extend(sealed.into_iter().map(|chunk| (index, chunk)));
-            }
+    fn records_of(&self, publication: Publication) -> Vec<Record> {
+        let Publication { ledger: mut records, mut positions, .. } = publication;
+        if self.context.flow.has(Bug::LosesLedgerEntries) {
+            records.clear();
         }
-        self.unstored.borrow_mut().extend(chunks);
+        for stored in &mut positions {
+            stored.position =
+                self.with_bugs(&mut self.partitions.borrow_mut()[stored.index], stored.position.clone());
+        }
+        records.extend(self.position_records(positions));
         records
     }
 
@@ -76,33 +81,42 @@ impl Copy {
         position
     }
 
-    /// Writes changed positions to the state topic, unless it is still busy with the last ones or a transaction.
+    /// Starts the write that the publisher asks for, if any.
     pub(super) fn publish_positions(self: &Rc<Self>) {
-        if self.is_writing_positions.get() || self.transaction.borrow().is_committing() || !self.owns_flow() {
+        let Some(publication) = self.publisher.borrow_mut().poll(&mut self.partitions.borrow_mut()) else {
             return;
-        }
-        let records = self.changed_positions();
-        if records.is_empty() {
-            return;
-        }
-        self.is_writing_positions.set(true);
-        let copy = self.clone();
+        };
+        let (copy, records) = (self.clone(), self.records_of(publication));
         self.context.spawn(async move {
-            let stored = copy.store_chunks().await;
-            // A restart reads more of the source without it.
-            let _ = copy.context.state.write(&records).await;
-            copy.is_writing_positions.set(false);
-            copy.on_chunks_stored(stored);
+            let is_written = copy.write(&records).await;
+            let result = WriteResult {
+                is_written,
+                has_unanswered_position: copy.context.state.has_unanswered_position.get(),
+            };
+            let after = copy.publisher.borrow_mut().on_written(result, &mut copy.partitions.borrow_mut());
+            match after {
+                AfterWrite::Continue(indexes) => {
+                    indexes.into_iter().for_each(|index| copy.on_position_stored(index))
+                }
+                AfterWrite::Reload => copy.end.set(Some(CopyEnd::MustReload)),
+            }
             copy.news.notify();
         });
     }
 
     pub(super) async fn publish_positions_at_end(&self) {
-        let records = self.changed_positions();
-        self.store_chunks().await;
-        if !records.is_empty() {
-            let _ = self.context.state.write(&records).await;
+        let publication = self.publisher.borrow_mut().poll_last(&mut self.partitions.borrow_mut());
+        self.write(&self.records_of(publication)).await;
+    }
+
+    async fn write(&self, records: &[Record]) -> bool {
+        if records.is_empty() {
+            return true;
         }
+        let stored = self.store_chunks().await;
+        let is_written = self.context.state.write(records).await.is_ok();
+        self.on_chunks_stored(stored);
+        is_written
     }
 
     /// Gives the chunks that are stored; others are tried again.

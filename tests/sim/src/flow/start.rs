@@ -14,7 +14,7 @@ use super::copy::Copy;
 use super::partition::CopiedPartition;
 use super::positions::place_name;
 use crate::network::Lost;
-use crate::state_topic::{Isolation, StateView};
+use crate::state_topic::{Isolation, StateView, ledger_of};
 
 const REFRESH_MS: u64 = 300;
 
@@ -36,6 +36,10 @@ impl Copy {
             let (position, adopts) = context.begin(&view.state, place, generation).await?;
             let mut copied = CopiedPartition::new(place.clone(), position, adopts, *is_compacted);
             copied.replicator.restore_chunks(context.stored_chunks(place).await?);
+            copied.ledger = ledger_of(&view.state, &context.flow.id, place);
+            for (first, last) in copied.ledger.refused() {
+                copied.rewriter.left_out().add(first, last);
+            }
             partitions.push(copied);
         }
         let copy = Rc::new(Self::new(context, generation, partitions, identities));
@@ -66,35 +70,6 @@ impl Copy {
             self.context.executor.sleep(REFRESH_MS).await;
         }
     }
-
-    /// Resets that a person asked for, once nothing is on its way: each is done when its position is stored
-    /// (`flow/copy/requests.rs`).
-    pub(super) fn do_resets(self: &Rc<Self>) {
-        if self.is_writing_positions.get() || !self.owns_flow() {
-            return;
-        }
-        let (now, resets) = (self.now(), self.context.flow.resets.borrow().clone());
-        let mut partitions = self.partitions.borrow_mut();
-        let is_free = |copied: &&mut CopiedPartition| {
-            resets.contains_key(&copied.place) && copied.replicator.is_idle() && !copied.is_asking
-        };
-        // One at a time: the next follows when its position is written.
-        let Some(copied) = partitions.iter_mut().find(is_free) else { return };
-        let offset = resets[&copied.place];
-        copied.replicator.move_to(offset);
-        copied.replicator.resume(now);
-        let (place, (position, _)) = (copied.place.clone(), copied.replicator.position_to_store());
-        let record = self.position_record(&place, &position);
-        self.is_writing_positions.set(true);
-        let copy = self.clone();
-        self.context.spawn(async move {
-            if copy.context.state.write(&[record]).await.is_ok() {
-                copy.context.flow.resets.borrow_mut().remove(&place);
-            }
-            copy.is_writing_positions.set(false);
-            copy.news.notify();
-        });
-    }
 }
 
 impl FlowContext {
@@ -114,7 +89,7 @@ impl FlowContext {
             let producer_id = self.coordinator.call(|cluster| cluster.new_producer_id()).await?;
             let target_cluster_id = self.flow.target_id.clone();
             let value = Value::Producer { producer_id, producer_epoch: 0, target_cluster_id };
-            self.state.write(&[(key.clone(), Some(value))]).await?;
+            self.state.write(&[(key.clone(), value)]).await?;
             self.state.catch_up(view, Isolation::Committed).await?;
         }
     }

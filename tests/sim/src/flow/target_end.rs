@@ -5,7 +5,7 @@ use std::rc::Rc;
 use bytes::Bytes;
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::copy::{
-    Identities, Origin, PartitionState, Sequence, Sequences, Side, TargetEnd, WrittenBatch,
+    Identities, Origin, PartitionState, Sequence, Sequences, TargetEnd, WrittenBatch,
 };
 use strait_wire::batch::{Entry, closed_batches};
 
@@ -67,36 +67,24 @@ impl Copy {
         }
     }
 
-    fn on_target_end(&self, asked: &Asked, end: Result<TargetEnd, Lost>) {
+    fn on_target_end(self: &Rc<Self>, asked: &Asked, end: Result<TargetEnd, Lost>) {
         let now = self.now();
+        if self.partitions.borrow()[asked.index].replicator.generation() != asked.generation {
+            return;
+        }
+        let Ok(end) = end else {
+            let state = PartitionState::Unreachable { detail: "no answer".to_owned() };
+            return self.with(asked.index, |copied| copied.replicator.on_target_end_failed(now, state));
+        };
+        self.context
+            .note(|| format!("{} ends at {}, {:?}", place_name(&asked.place), end.log_end, end.sequences));
         self.with(asked.index, |copied| {
-            if copied.replicator.generation() != asked.generation {
-                return;
-            }
-            let Ok(end) = end else {
-                let state = PartitionState::Unreachable { detail: "no answer".to_owned() };
-                copied.replicator.on_target_end_failed(now, state);
-                return;
-            };
-            self.context.note(|| {
-                let (sequences, log_end) = (&end.sequences, end.log_end);
-                format!("{} ends at {log_end}, {sequences:?}", place_name(&copied.place))
-            });
             let repeated = copied.replicator.repeated();
             copied.replicator.on_target_end(&end, now);
             self.context.flow.report_repeats(&copied.place, copied.replicator.repeated() - repeated);
             copied.adopts_sequences = false;
-            copied.last_target_end = end;
-            let state = copied.replicator.state();
-            if matches!(state, PartitionState::Truncated { side: Side::Target, .. }) {
-                self.context.note(|| format!("{:?}: {state}", copied.place));
-                let position = copied.replicator.position().source_offset;
-                let end = copied.last_target_end.clone();
-                if copied.replicator.accept_truncated_target(&end, now).is_none() {
-                    self.context.flow.history.lose(&self.context.flow.id, &copied.place, 0, position - 1);
-                }
-            }
         });
+        self.apply_loss_rules(asked.index, |rules| rules.on_target_end(&end));
     }
 }
 

@@ -13,7 +13,7 @@ impl PartitionReplicator {
 
     /// The offset after what was fetched, however much is queued; `None` while the partition does not run.
     pub fn next_offset(&self) -> Option<i64> {
-        matches!(self.phase, Phase::Running).then_some(self.fetch_offset)
+        (matches!(self.phase, Phase::Running) && self.history_allows_fetch()).then_some(self.fetch_offset)
     }
 
     /// Leader epoch of the batch before the fetch offset, for the source to compare; -1 when it is not known.
@@ -35,9 +35,13 @@ impl PartitionReplicator {
                 }
             }
         }
+        self.rewind_to_admitted();
     }
 
     fn enqueue(&mut self, item: Prepared) {
+        if !self.history_admits(&item) {
+            return;
+        }
         let Some(batch) = data_of(&item) else {
             self.enqueue_skipped(item);
             return;

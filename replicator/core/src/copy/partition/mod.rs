@@ -14,6 +14,8 @@ mod outcome;
 mod recovery;
 // Stamping what is sent.
 mod send;
+// Truncation and divergence of the source's log.
+mod source_history;
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -25,6 +27,9 @@ use super::position::{Position, Sequence, Sequences, TargetEnd, WrittenBatch};
 use super::state::PartitionState;
 use crate::offset_map::{OffsetMap, Run, SealedChunk};
 use crate::rewrite::{Prepared, PreparedKind, SourceRun};
+use source_history::SourceHistory;
+pub use source_history::TargetRecord;
+pub(super) use source_history::{Truncation, TruncationKind};
 
 /// What a partition's machine is made with.
 #[derive(Clone, Copy, Debug)]
@@ -155,6 +160,7 @@ pub struct PartitionReplicator {
     fetch_offset: i64,
     /// Leader epoch of the last batch before `fetch_offset`.
     fetched_epoch: i32,
+    history: SourceHistory,
     /// Counts resets; an answer to a fetch of an earlier generation is dropped.
     generation: u64,
     queue: VecDeque<Prepared>,
@@ -203,6 +209,7 @@ impl PartitionReplicator {
             position_changed: false,
             fetch_offset: position.source_offset,
             fetched_epoch: position.leader_epoch,
+            history: SourceHistory::default(),
             generation: 0,
             queue: VecDeque::new(),
             queued_bytes: 0,

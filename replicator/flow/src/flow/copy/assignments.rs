@@ -1,11 +1,10 @@
 //! New, moved and ended partitions.
 
-use strait_replicator_core::copy::{PartitionState, StateName};
+use strait_replicator_core::copy::{Loss, PartitionState, StateName};
 use tracing::info;
 
 use super::CopyTask;
 use super::partition::CopiedPartition;
-use crate::configuration::OnLoss;
 use crate::flow::assignment::Assignment;
 
 impl CopyTask {
@@ -65,7 +64,7 @@ impl CopyTask {
             return Assignment { position: parked, adopt_sequences: false, ..assignment };
         }
         // What of the old topic was not copied has no known end.
-        self.record_loss(&assignment.name, StateName::Recreated, (parked.source_offset, -1));
+        self.record_loss(&assignment.name, Loss::new(StateName::Recreated, (parked.source_offset, -1)));
         Assignment { recreated_at: Some(parked.source_offset), ..assignment }
     }
 
@@ -120,17 +119,16 @@ impl CopyTask {
         if self.transaction.is_unavailable() {
             copied.without_transactions();
         }
-        if let Some(stopped_at) = copied.assignment.recreated_at
-            && copied.policies.on_recreated == OnLoss::Stop
-        {
-            copied.replicator.stop(PartitionState::Recreated { stopped_at });
-        }
+        let recreated_at = copied.assignment.recreated_at.filter(|_| copied.assignment.held.is_none());
         if let Some(state) = copied.assignment.held.clone() {
             copied.replicator.hold(state);
         }
         // It may have been asked for while the flow was paused.
         copied.request = self.context.live.borrow().requests.get(&copied.assignment.name).cloned();
         self.copied.push(Some(copied));
+        if let Some(stopped_at) = recreated_at {
+            self.apply_loss_rules(index, |rules| rules.on_recreated(stopped_at));
+        }
         self.touch(index);
         index
     }

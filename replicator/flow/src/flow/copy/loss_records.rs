@@ -1,40 +1,36 @@
-//! The ledger: ranges of the source that are not at the target, in log, status and state topic.
+//! Entries of the ledger on their way to the log, the status and the state topic.
 
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::Loss;
 use strait_replicator_core::state_record::{Key, Value};
 use tracing::error;
 
 use super::dead_letter::{DeadLetter, DeadLetterError};
 use super::{CopyTask, Event};
 use crate::clock::unix_ms;
-use crate::configuration::OnRefused;
 use crate::flow::assignment::PartitionName;
 
-/// A loss is in the ledger, and its partition may continue.
-pub(super) struct LossEvent {
+/// The result of setting refused records aside.
+pub(super) struct SetAside {
     index: usize,
-    range: (i64, i64),
+    loss: Loss,
     result: Result<(), DeadLetterError>,
 }
 
 impl CopyTask {
-    /// Puts the range into the ledger, and its records into the dead-letter topic where the flow has one.
-    pub(super) fn leave_out(&mut self, index: usize, range: (i64, i64), reason: String) {
-        let policies = self.policies(index);
+    /// Writes the records to the dead-letter topic if there is a `dead_letter_reason`, and then their range to the ledger.
+    pub(super) fn set_aside(&mut self, index: usize, loss: Loss, dead_letter_reason: Option<String>) {
         let Some(copied) = self.copied[index].as_mut() else { return };
         copied.is_setting_aside = true;
         let (name, source_topic_id) = (copied.assignment.name.clone(), copied.assignment.source.topic_id);
-        self.count_loss(&name, StateName::Refused, range);
-        let entry = self.loss_record(&name, StateName::Refused, range);
-        let state = self.context.state.clone();
-        let dead_letter = (policies.on_refused == OnRefused::DeadLetter).then(|| DeadLetter {
+        let (entry, state) = (self.ledger_entry(&name, loss), self.context.state.clone());
+        let dead_letter = dead_letter_reason.map(|reason| DeadLetter {
             source: self.context.source.clone(),
             target: self.context.target.clone(),
             topic: self.context.flow.dead_letter_topic(),
             replication_factor: self.context.flow.replication_factor,
             name,
             source_topic_id,
-            range,
+            range: (loss.first_offset, loss.last_offset),
             reason,
         });
         self.events.push(Box::pin(async move {
@@ -46,63 +42,36 @@ impl CopyTask {
                 Ok(()) => state.write(vec![entry]).await.map_err(DeadLetterError::from),
                 Err(error) => Err(error),
             };
-            Event::Loss(LossEvent { index, range, result })
+            Event::SetAside(SetAside { index, loss, result })
         }));
     }
 
-    pub(super) fn on_loss_event(&mut self, event: LossEvent) {
-        self.with_partition(event.index, |copied| copied.is_setting_aside = false);
-        if let Err(error) = event.result {
-            error!(flow = %self.context.flow.id(), %error, "a refused record can't be set aside, partition stays stopped");
-            self.report(error.to_string());
-            return;
-        }
-        let now_ms = self.now_ms();
-        self.with_partition(event.index, |copied| {
-            copied.rewriter.left_out().add(event.range.0, event.range.1);
-            copied.replicator.resume_without_refused(now_ms);
-        });
-    }
-
-    /// Writes a range that is not copied into log, ledger and state topic.
-    pub(super) fn record_loss(&mut self, name: &PartitionName, reason: StateName, range: (i64, i64)) {
-        self.count_loss(name, reason, range);
-        let state = self.context.state.clone();
-        let entry = self.loss_record(name, reason, range);
-        self.events.push(Box::pin(async move { Event::LossWritten(state.write(vec![entry]).await) }));
-    }
-
-    pub(super) fn record_loss_of(&mut self, index: usize, reason: StateName, range: (i64, i64)) {
-        if let Some(name) = self.copied[index].as_ref().map(|copied| copied.assignment.name.clone()) {
-            self.record_loss(&name, reason, range);
+    pub(super) fn on_set_aside(&mut self, SetAside { index, loss, result }: SetAside) {
+        self.with_partition(index, |copied| copied.is_setting_aside = false);
+        match result {
+            Ok(()) => self.apply_loss_rules(index, |rules| rules.on_set_aside(loss)),
+            Err(error) => {
+                error!(flow = %self.context.flow.id(), %error, "a refused record can't be set aside, partition stays stopped");
+                self.report(error.to_string());
+            }
         }
     }
 
-    /// Each range is counted and logged once, though it may be met again.
-    pub(super) fn count_loss(&self, name: &PartitionName, reason: StateName, range: (i64, i64)) {
-        if !self.context.losses.record(name, reason, range) {
-            return;
-        }
-        let (first_offset, last_offset) = range;
-        error!(
-            flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, %reason, first_offset,
-            last_offset, "records of the source are not at the target"
-        );
+    /// Adds a loss to the ledger, and has it published ahead of the next positions.
+    pub(super) fn record_loss(&mut self, name: &PartitionName, loss: Loss) {
+        let entry = self.ledger_entry(name, loss);
+        self.publisher.record_loss(entry);
     }
 
-    pub(super) fn loss_record(
-        &self,
-        name: &PartitionName,
-        reason: StateName,
-        (first_offset, last_offset): (i64, i64),
-    ) -> (Key, Value) {
-        let key = Key::Loss {
-            flow: self.context.flow.id(),
-            source_cluster_id: self.context.source_cluster_id.clone(),
-            topic: name.topic.clone(),
-            partition: name.partition,
-            first_offset,
-        };
-        (key, Value::Loss { reason: reason.to_string(), last_offset, at_ms: unix_ms() })
+    /// Counts and logs a loss, unless it is already known, and returns its record for the state topic.
+    fn ledger_entry(&self, name: &PartitionName, loss: Loss) -> (Key, Value) {
+        let (flow, Loss { reason, first_offset, last_offset }) = (self.context.flow.id(), loss);
+        if self.context.losses.record(name, reason, (first_offset, last_offset)) {
+            error!(
+                %flow, topic = %name.topic, partition = name.partition, %reason, first_offset, last_offset,
+                "records of the source are not at the target"
+            );
+        }
+        loss.record(&flow, &self.context.source_cluster_id, name, unix_ms())
     }
 }

@@ -1,7 +1,10 @@
-//! Records that are not copied: said in log and ledger, and the flow's policy decides whether the partition continues.
+//! Gives lost and refused records to the core's [`LossRules`], and carries out what those ask for.
 
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::copy::{PartitionState, Side, StateName};
+pub(super) use strait_replicator_core::copy::EpochEnd;
+use strait_replicator_core::copy::{
+    LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy, RejectedFetch, TargetRecord,
+};
 use strait_replicator_core::rewrite::Poison;
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
@@ -10,194 +13,224 @@ use tracing::warn;
 
 use super::{CopyTask, Event};
 use crate::configuration::{LossPolicies, OnLoss, OnRefused};
+use crate::partition_reader::{Leader, PartitionError, PartitionReader};
 
-/// Where a leader's epoch ended, as the source tells.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct EpochEnd {
-    pub(super) epoch: i32,
-    pub(super) end_offset: i64,
-}
-
-/// The ends of a partition's log at the source, asked for because a fetch was refused.
+/// The ends of a partition's log at the source, asked for because the source rejected a fetch.
 pub(super) struct SourceRange {
     index: usize,
+    fetch_offset: i64,
     epoch_end: Option<EpochEnd>,
     log_range: Result<(i64, i64), ClientError>,
 }
 
+/// The answer to [`LossAction::ReadTargetRecord`].
+pub(super) struct TargetRecordRead {
+    index: usize,
+    generation: u64,
+    record: Result<Option<TargetRecord>, PartitionError>,
+}
+
 impl CopyTask {
-    /// What the flow does when records of the partition are lost or refused.
-    pub(super) fn policies(&self, index: usize) -> LossPolicies {
-        let of_partition = self.copied.get(index).and_then(Option::as_ref).map(|copied| copied.policies);
-        of_partition.unwrap_or_else(|| self.context.flow.loss_policies(""))
+    /// Gives an event of a partition to the rules.
+    pub(super) fn apply_loss_rules(
+        &mut self,
+        index: usize,
+        event: impl FnOnce(&mut LossRules<'_>) -> Vec<LossAction>,
+    ) {
+        let (losses, now_ms) = (self.context.losses.clone(), self.now_ms());
+        let actions = self.with_partition(index, |copied| {
+            // The rules may move the fetch offset back, and ranges only go forward.
+            copied.end_ranges();
+            let (replicator, left_out) = (&mut copied.replicator, copied.rewriter.left_out());
+            let policies = policies(copied.policies);
+            losses.with_ledger(&copied.assignment.name, |ledger| {
+                event(&mut LossRules { replicator, left_out, ledger, policies, now_ms })
+            })
+        });
+        for action in actions.unwrap_or_default() {
+            self.carry_out(index, action);
+        }
     }
 
-    /// The position is outside the source's log, whose ends the answer does not report: they are asked for.
+    /// Lets the rules continue with the partitions that had to wait.
+    pub(super) fn poll_loss_rules(&mut self) {
+        while let Some(index) = self.needing_loss_rules.pop_first() {
+            self.apply_loss_rules(index, |rules| rules.poll());
+        }
+    }
+
+    fn carry_out(&mut self, index: usize, action: LossAction) {
+        let Some(copied) = self.copied[index].as_ref() else { return };
+        let (flow, name) = (self.context.flow.id(), copied.assignment.name.clone());
+        let (topic, partition) = (&name.topic, name.partition);
+        match action {
+            LossAction::Record(loss) => self.record_loss(&name, loss),
+            LossAction::StorePosition => {
+                self.publisher.store_position(index, &mut self.copied);
+                self.touch(index);
+            }
+            LossAction::SetAside { loss, to_dead_letter_topic, cause } => {
+                self.set_aside(index, loss, to_dead_letter_topic.then_some(cause));
+            }
+            LossAction::ReadTargetRecord { offset, generation } => {
+                self.read_target_record(index, offset, generation);
+            }
+            LossAction::ReportStop(cause) => self.say_stopped(index, cause),
+            LossAction::ReportRepeats(repeated) => warn!(
+                flow,
+                topic,
+                partition,
+                repeated,
+                "the source no longer has all records that were copied after the stored position, so they can't be counted: at most \
+                 this many records are written twice"
+            ),
+            LossAction::ReportCopiedAgain { first_offset, last_offset } => warn!(
+                flow,
+                topic,
+                partition,
+                from = first_offset,
+                to = last_offset,
+                "the target lost records, they are copied again"
+            ),
+            LossAction::RefreshMetadata => self.context.refresh.notify_one(),
+        }
+    }
+
+    /// The fetch offset is outside the source's log. The answer does not report the log's ends, so they are asked for.
     pub(super) fn on_out_of_range(&mut self, index: usize) {
         self.ask_source_range(index, None);
     }
 
-    /// The source's leader epoch of the batch before the position ended earlier: the log was cut, and may have grown.
+    /// The leader epoch of the last fetched batch ended earlier at the source: the log was truncated, and may have grown since.
     pub(super) fn on_epoch_ended(&mut self, index: usize, end: EpochEnd) {
         self.ask_source_range(index, Some(end));
     }
 
     fn ask_source_range(&mut self, index: usize, epoch_end: Option<EpochEnd>) {
         let Some(copied) = self.copied[index].as_mut() else { return };
+        let Some(fetch_offset) = copied.replicator.next_offset() else { return };
         copied.is_asking = true;
         let place = [(copied.assignment.name.topic.clone(), copied.assignment.name.partition)];
         self.touch(index);
         let source = self.context.source.clone();
         self.events.push(Box::pin(async move {
             let log_range = log_range(&source, &place).await;
-            Event::SourceRange(SourceRange { index, epoch_end, log_range })
+            Event::SourceRange(SourceRange { index, fetch_offset, epoch_end, log_range })
         }));
     }
 
-    /// Retention took records, or the log was truncated.
     pub(super) fn on_source_range(&mut self, range: SourceRange) {
-        let SourceRange { index, epoch_end, log_range } = range;
-        let offset = self.with_partition(index, |copied| {
-            copied.is_asking = false;
-            copied.replicator.fetch_offset()
-        });
-        let Some(offset) = offset.flatten() else { return };
+        let SourceRange { index, fetch_offset, epoch_end, log_range } = range;
+        self.with_partition(index, |copied| copied.is_asking = false);
         match log_range {
-            Ok((_, log_end)) if epoch_end.is_some_and(|end| log_end > end.end_offset) => {
-                self.on_source_diverged(index, epoch_end.unwrap_or_default());
+            Ok((log_start, log_end)) => {
+                if let Some(copied) = &self.copied[index]
+                    && (epoch_end.is_some() || log_end < fetch_offset)
+                {
+                    let name = &copied.assignment.name;
+                    warn!(
+                        flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, fetch_offset, log_end,
+                        "the source's log was truncated; the records that were already fetched are written first"
+                    );
+                }
+                let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end };
+                self.apply_loss_rules(index, |rules| rules.on_rejected_fetch(rejected));
             }
-            Ok((log_start, _)) if log_start > offset => self.on_retention_gap(index, log_start),
-            Ok((_, log_end)) if log_end < offset => self.on_source_truncated(index, log_end),
-            Ok(_) => self.context.refresh.notify_one(),
             Err(error) => self.report(format!("source: {error}")),
         }
     }
 
-    fn on_retention_gap(&mut self, index: usize, log_start: i64) {
-        let flow = self.context.flow.id();
-        let lost = self.with_partition(index, |copied| {
-            let before = copied.replicator.repeated();
-            let lost = copied.replicator.on_retention_gap(log_start);
-            let (name, repeated) = (&copied.assignment.name, copied.replicator.repeated() - before);
-            if repeated > 0 {
-                warn!(
-                    flow, topic = %name.topic, partition = name.partition, log_start, repeated,
-                    "retention deleted records that were copied after the stored position: if there were transactions or gaps among \
-                     them, records are written twice, at most this many"
-                );
+    fn read_target_record(&mut self, index: usize, offset: i64, generation: u64) {
+        let Some(assignment) = self.copied[index].as_ref().map(|copied| &copied.assignment) else { return };
+        let (target, partition) = (&assignment.target, assignment.name.partition);
+        let reader = PartitionReader::new(self.context.target.clone(), target.topic.clone(), partition);
+        let leader = Leader { id: target.leader, topic_id: target.topic_id };
+        self.events.push(Box::pin(async move {
+            let record = record_at(&reader, &leader, offset).await;
+            Event::TargetRecord(Box::new(TargetRecordRead { index, generation, record }))
+        }));
+    }
+
+    pub(super) fn on_target_record(&mut self, read: TargetRecordRead) {
+        let (TargetRecordRead { index, generation, record }, now_ms) = (read, self.now_ms());
+        match record {
+            Ok(record) => {
+                self.with_partition(index, |copied| {
+                    copied.replicator.on_target_record(generation, record.as_ref(), now_ms)
+                });
             }
-            lost
-        });
-        let Some((first_lost, last_lost)) = lost.flatten() else {
-            self.say_stopped(index, "retention took records");
-            return;
-        };
-        if last_lost < first_lost {
-            return;
+            Err(error) => {
+                let detail = format!("target: {error}");
+                self.report(&detail);
+                let state = PartitionState::Unreachable { detail };
+                self.with_partition(index, |copied| {
+                    copied.replicator.on_target_record_failed(generation, state, now_ms);
+                });
+            }
         }
-        self.record_loss_of(index, StateName::RetentionGap, (first_lost, last_lost));
-        if self.policies(index).on_retention_gap == OnLoss::Stop {
-            let state = PartitionState::RetentionGap { first_lost, last_lost };
-            self.with_partition(index, |copied| copied.replicator.stop(state));
-            self.say_stopped(index, "retention took records");
-        }
-    }
-
-    /// The source ends before the position: what it holds from there on will be other records.
-    fn on_source_truncated(&mut self, index: usize, source_end: i64) {
-        let Some(position) =
-            self.copied[index].as_ref().map(|copied| copied.replicator.position().source_offset)
-        else {
-            return;
-        };
-        if self.policies(index).on_truncated == OnLoss::Stop {
-            let (first_offset, last_offset) = (source_end, position - 1);
-            let state = PartitionState::Truncated { side: Side::Source, first_offset, last_offset };
-            self.with_partition(index, |copied| copied.replicator.stop(state));
-            self.say_stopped(index, "the source's log was truncated");
-            return;
-        }
-        self.record_loss_of(index, StateName::Truncated, (source_end, position - 1));
-        self.resume_at(index, source_end);
-    }
-
-    /// The source replaced what was copied by other records of a later leader.
-    fn on_source_diverged(&mut self, index: usize, EpochEnd { epoch, end_offset }: EpochEnd) {
-        let Some(copied) = self.copied[index].as_ref() else { return };
-        let position = copied.replicator.position().source_offset;
-        if self.policies(index).on_diverged == OnLoss::Stop {
-            let detail = format!(
-                "the source's leader epoch {epoch} ends at {end_offset}, and records up to {position} were copied: \
-                 {end_offset} to {} were replaced",
-                position - 1
-            );
-            self.with_partition(index, |copied| copied.replicator.stop(PartitionState::Diverged { detail }));
-            self.say_stopped(index, "the source's history changed");
-            return;
-        }
-        self.record_loss_of(index, StateName::Diverged, (end_offset, position - 1));
-        self.resume_at(index, end_offset);
-    }
-
-    fn resume_at(&mut self, index: usize, source_offset: i64) {
-        let now_ms = self.now_ms();
-        self.with_partition(index, |copied| {
-            copied.replicator.move_to(source_offset);
-            copied.replicator.resume(now_ms);
-        });
     }
 
     /// Called after the target's end was read.
     pub(super) fn on_target_truncated(&mut self, index: usize) {
-        let Some(copied) = self.copied[index].as_ref() else { return };
-        if !matches!(copied.replicator.state(), PartitionState::Truncated { side: Side::Target, .. }) {
-            return;
-        }
-        if self.policies(index).on_truncated == OnLoss::Stop {
-            self.say_stopped(index, "the target lost records");
-            return;
-        }
-        let now_ms = self.now_ms();
-        let position = copied.replicator.position().source_offset;
-        let copied_again_from = self
-            .with_partition(index, |copied| {
-                let tail = copied.last_target_end.clone();
-                copied.replicator.accept_truncated_target(&tail, now_ms)
-            })
-            .flatten();
-        match copied_again_from {
-            Some(from) => warn!(
-                flow = %self.context.flow.id(), from, to = position - 1,
-                "the target lost records, they are copied again"
-            ),
-            None => self.record_loss_of(index, StateName::Truncated, (-1, position - 1)),
+        let stopped = self.copied[index].as_ref().filter(|copied| copied.replicator.state().is_stopped());
+        if let Some(end) = stopped.map(|copied| copied.last_target_end.clone()) {
+            self.apply_loss_rules(index, |rules| rules.on_target_end(&end));
         }
     }
 
-    /// A single record of the source that the target does not take.
+    /// The target does not take a single record of the source.
     pub(super) fn on_record_refused(&mut self, index: usize) {
-        let refused = self.copied[index].as_ref().and_then(|copied| copied.replicator.refused());
-        match refused {
-            Some(refused) if self.policies(index).on_refused != OnRefused::Stop => {
-                let reason = format!("the target answers {}", refused.code);
-                self.leave_out(index, (refused.offset, refused.offset), reason);
-            }
-            Some(_) | None => self.say_stopped(index, "the target refuses a record"),
-        }
+        self.apply_loss_rules(index, |rules| rules.on_record_refused());
     }
 
-    /// Records that can't be read or rewritten.
+    /// Records can't be read or rewritten.
     pub(super) fn on_poison(&mut self, index: usize, poison: &Poison) {
-        self.with_partition(index, |copied| {
-            copied.poison = Some(poison.range());
-            copied.replicator.on_poison(poison);
-        });
-        if self.policies(index).on_refused == OnRefused::Stop {
-            self.say_stopped(index, "records can't be copied");
-        } else {
-            self.leave_out(index, poison.range(), poison.to_string());
-        }
+        self.with_partition(index, |copied| copied.poison = Some(poison.range()));
+        self.apply_loss_rules(index, |rules| rules.on_poison(poison));
     }
+}
+
+fn policies(configured: LossPolicies) -> Policies {
+    let policy = |configured| match configured {
+        OnLoss::Stop => LossPolicy::Stop,
+        OnLoss::Continue => LossPolicy::Continue,
+    };
+    Policies {
+        on_retention_gap: policy(configured.on_retention_gap),
+        on_recreated: policy(configured.on_recreated),
+        on_truncated: policy(configured.on_truncated),
+        on_diverged: policy(configured.on_diverged),
+        on_refused: match configured.on_refused {
+            OnRefused::Stop => RefusalPolicy::Stop,
+            OnRefused::Skip => RefusalPolicy::Skip,
+            OnRefused::DeadLetter => RefusalPolicy::DeadLetter,
+        },
+    }
+}
+
+/// The record at an offset of the target, or `None` if retention or compaction has removed it.
+async fn record_at(
+    reader: &PartitionReader,
+    leader: &Leader,
+    offset: i64,
+) -> Result<Option<TargetRecord>, PartitionError> {
+    let batch = match reader.batch_at(leader, offset).await {
+        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => None,
+        batch => batch?,
+    };
+    let found = batch.and_then(|batch| {
+        let record = batch.records.into_iter().find(|record| record.offset == offset)?;
+        Some(TargetRecord { record, has_append_time: batch.has_append_time })
+    });
+    if found.is_none() {
+        warn!(
+            topic = reader.topic,
+            partition = reader.partition,
+            offset,
+            "the target no longer has this record, so a truncation of the source just before its original would not be noticed"
+        );
+    }
+    Ok(found)
 }
 
 /// First offset of a partition's log and the one behind its last record.

@@ -53,7 +53,7 @@ mod target_end;
 // The flow's transaction, for batches that sequences can't protect.
 mod transaction;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -62,7 +62,10 @@ use std::time::Duration;
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
-use strait_replicator_core::copy::{Identities, Position, Settings, Side, Wants};
+use strait_replicator_core::copy::{
+    Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Settings, Side,
+    TransactionCycle, Wants,
+};
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::token_bucket::TokenBucket;
@@ -71,12 +74,14 @@ use strait_wire::message::fetch::FetchResponse;
 use strait_wire::message::produce::ProduceResponse;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::time::{Instant, sleep_until};
+use tracing::info;
 
 use super::assignment::{Assignment, PartitionName};
 use super::live::LiveFlow;
 use super::losses::Losses;
 use super::ownership::Lease;
 use super::provenance::{Provenance, Verdicts};
+use super::settings::Request;
 use crate::configuration::Flow;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::flow::offsets::question::Question;
@@ -86,20 +91,19 @@ use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
 use brokers::{Brokers, Connected};
 use connect_offsets::{HandOver, Handed};
 use fetch::{RangeFetch, SessionFetch, SourceSide};
-use loss_records::LossEvent;
-use losses::SourceRange;
+use loss_records::SetAside;
+use losses::{SourceRange, TargetRecordRead};
 use map_chunks::{MapChunks, Stored};
 use offset_syncs::OffsetSyncs;
 use partition::CopiedPartition;
 use produce::TargetSide;
-use requests::RequestDone;
 pub use target_end::records_beyond;
-pub(super) use transaction::state::{TransactionError, coordinator, initialize};
+pub(super) use transaction::coordinator::{TransactionError, coordinator, initialize};
 
 use open_transactions::OpenTransaction;
 use publishing::{Conditions, Totals};
 use target_end::EndsRead;
-use transaction::state::{Transaction, TransactionEvent};
+use transaction::{TransactionAnswer, TransactionClient};
 
 /// Between looks at what waits for time only.
 const TICK: Duration = Duration::from_millis(100);
@@ -177,26 +181,32 @@ enum Event {
     LeaseChanged,
     Tails(i32, EndsRead),
     Classified(usize, Result<super::provenance::Classified, StateError>),
-    Transaction(TransactionEvent),
-    Loss(LossEvent),
+    Transaction(TransactionAnswer),
+    SetAside(SetAside),
     PositionsWritten(Stored, Result<(), StateError>),
-    LossWritten(Result<(), StateError>),
     OffsetSyncsWritten(Result<(), InternalTopicError>),
     HandedOver(Handed, Result<(), InternalTopicError>),
     SourceRange(SourceRange),
     OpenTransactions(Vec<OpenTransaction>),
-    RequestDone(RequestDone),
+    TargetRecord(Box<TargetRecordRead>),
 }
 
 /// Whether partitions changed since each of these was published: what did not change is not looked through again.
 #[derive(Clone, Copy, Debug, Default)]
 struct News {
     status: bool,
-    positions: bool,
     offset_syncs: bool,
 }
 
-/// The task's state.
+/// Copies the partitions of one shard: it does the I/O for the state machines of `strait_replicator_core::copy`, which decide.
+///
+/// The task runs on one thread and never waits for a single broker. Each request is a future in `events`. After the events that are
+/// ready, `advance` starts whatever the machines ask for next, and it writes to the target only while the lease is valid. `touch` keeps
+/// fetch sessions and lists of ready partitions in step with a partition, so that the work for an event does not grow with their number.
+///
+/// A failed request or a lost connection resets only the partitions that it carried. A loss stops at most its own partition. The task
+/// itself ends when it is told to stop, when another instance has fenced it, or when only the state topic can tell how far it got
+/// ([`CopyTaskEnd`]). In the last case the flow starts it again under a new generation.
 pub(super) struct CopyTask {
     context: CopyContext,
     started: Instant,
@@ -209,7 +219,13 @@ pub(super) struct CopyTask {
     targets: Brokers<TargetSide>,
     events: FuturesUnordered<LocalBoxFuture<'static, Event>>,
     verdicts: Verdicts,
-    transaction: Transaction,
+    transaction: TransactionCycle,
+    transaction_client: TransactionClient,
+    publisher: PositionPublisher,
+    /// Partitions for which the loss rules can continue.
+    needing_loss_rules: BTreeSet<usize>,
+    /// Requests of operators that were carried out, until the state topic has their result.
+    requests_in_write: BTreeMap<usize, Request>,
     budget: Budget,
     usage: Usage,
     /// Counts requests for ranges.
@@ -221,7 +237,6 @@ pub(super) struct CopyTask {
     topic_rate_limits: Vec<TokenBucket>,
     totals: Totals,
     traffic: Arc<FlowTraffic>,
-    positions_in_write: bool,
     offset_syncs: OffsetSyncs,
     hand_over: HandOver,
     map_chunks: MapChunks,
@@ -246,6 +261,7 @@ impl CopyTask {
         Self {
             traffic: context.status.traffic(&context.flow.id()),
             budget: Budget::new(context.bounds),
+            transaction_client: TransactionClient::new(&context),
             context,
             started: Instant::now(),
             copied: Vec::new(),
@@ -256,14 +272,16 @@ impl CopyTask {
             targets: Brokers::default(),
             events: FuturesUnordered::new(),
             verdicts: Verdicts::default(),
-            transaction: Transaction::default(),
+            transaction: TransactionCycle::default(),
+            publisher: PositionPublisher::default(),
+            needing_loss_rules: BTreeSet::new(),
+            requests_in_write: BTreeMap::new(),
             usage: Usage::default(),
             range_requests: 0,
             has_topic_without_id: false,
             rate_limit: TokenBucket::default(),
             topic_rate_limits: Vec::new(),
             totals: Totals::default(),
-            positions_in_write: false,
             offset_syncs: OffsetSyncs::default(),
             hand_over: HandOver::default(),
             map_chunks: MapChunks::default(),
@@ -350,12 +368,22 @@ impl CopyTask {
         lease.is_valid_at(Instant::now())
     }
 
+    /// Ends the task, so that the flow restarts it from the state topic.
+    fn reload(&mut self, reason: &str) {
+        if self.end.is_none() {
+            info!(flow = %self.context.flow.id(), "{reason}, state is loaded again");
+            self.end = Some(CopyTaskEnd::MustReload);
+        }
+    }
+
     /// Starts everything that can start now.
     fn advance(&mut self) {
         let now_ms = self.now_ms();
         if self.owns_flow() {
+            self.poll_loss_rules();
             self.read_target_ends();
             self.advance_transaction(now_ms);
+            self.publish_positions();
             self.produce(now_ms);
         }
         if !self.stopping {
@@ -388,16 +416,14 @@ impl CopyTask {
             Event::LeaseChanged => self.watch_lease(),
             Event::Tails(id, read) => self.on_target_ends(id, read),
             Event::Classified(index, result) => self.on_classified(index, result),
-            Event::Transaction(event) => self.on_transaction_event(event),
-            Event::Loss(event) => self.on_loss_event(event),
+            Event::Transaction(answer) => self.on_transaction_answer(answer),
+            Event::SetAside(set_aside) => self.on_set_aside(set_aside),
             Event::SourceRange(range) => self.on_source_range(range),
-            Event::LossWritten(Ok(())) => {}
-            Event::LossWritten(Err(error)) => self.report(format!("ledger: {error}")),
             Event::PositionsWritten(stored, result) => self.on_positions_written(stored, result),
             Event::OffsetSyncsWritten(result) => self.on_offset_syncs_written(result),
             Event::HandedOver(handed, result) => self.on_handed_over(handed, result),
             Event::OpenTransactions(found) => self.on_open_transactions(found),
-            Event::RequestDone(done) => self.on_request_done(done),
+            Event::TargetRecord(read) => self.on_target_record(*read),
         }
     }
 
@@ -407,8 +433,8 @@ impl CopyTask {
 
     /// Nothing waits for time, but for looks at brokers that have nothing new.
     fn is_quiet(&mut self) -> bool {
-        let News { status, positions, offset_syncs } = self.news;
-        let has_news = status || positions || offset_syncs || self.usage.held > 0;
+        let News { status, offset_syncs } = self.news;
+        let has_news = status || offset_syncs || self.publisher.has_changes() || self.usage.held > 0;
         !has_news
             && !self.stopping
             && !self.rate_limit.is_in_debt()
@@ -429,7 +455,11 @@ impl CopyTask {
     /// Brings everything that is derived from a partition up to date with it.
     fn touch(&mut self, index: usize) {
         let Some(copied) = self.copied[index].as_mut() else { return };
-        self.news = News { status: true, positions: true, offset_syncs: true };
+        self.news = News { status: true, offset_syncs: true };
+        self.publisher.on_partition_changed();
+        if copied.replicator.needs_loss_rules() {
+            self.needing_loss_rules.insert(index);
+        }
         let (_, source) = self.sources.get(copied.assignment.source.leader);
         if source.wanted(index).is_some() {
             copied.on_answered(source.answered_at_ms);
@@ -493,6 +523,20 @@ impl CopyTask {
         for index in recovering.collect::<Vec<usize>>() {
             self.touch(index);
         }
+    }
+}
+
+impl PartitionSlot for CopiedPartition {
+    fn replicator(&self) -> Option<&PartitionReplicator> {
+        Some(&self.replicator)
+    }
+
+    fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
+        Some(&mut self.replicator)
+    }
+
+    fn is_behind(&self) -> bool {
+        self.has_unsent_records()
     }
 }
 

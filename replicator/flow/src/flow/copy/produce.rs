@@ -95,7 +95,7 @@ impl CopyTask {
         let version = version(highest, assignments());
         let mut request = build_request(assignments().zip(batches).collect(), version, PRODUCE_TIMEOUT_MS);
         if transactional {
-            request.transactional_id = self.transaction.id();
+            request.transactional_id = Some(self.transaction_client.id().to_owned());
         }
         connection.submit(&request, version)
     }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use strait_replicator_core::copy::{Position, Progress, StateName};
+use strait_replicator_core::copy::{
+    AfterWrite, PositionToStore, Progress, Publication, StateName, WriteResult,
+};
 use strait_replicator_core::state_record::{Key, Value};
 use tracing::{info, warn};
 
@@ -12,8 +14,6 @@ use super::partition::CopiedPartition;
 use super::rate::Rate;
 use super::reachability::Unreachable;
 use super::{CopyTask, Event, TICK};
-use crate::clock::unix_ms;
-use crate::flow::assignment::PartitionName;
 use crate::state_topic::StateError;
 use crate::status::{Link, PartitionStatus, Subject};
 
@@ -63,7 +63,7 @@ impl CopyTask {
         let interval_ticks = u64::try_from(interval_ms / TICK.as_millis()).unwrap_or(u64::MAX).max(1);
         if self.is_due(interval_ticks) {
             self.store_again_if_lost();
-            self.publish_positions();
+            self.publisher.on_interval();
             self.publish_hand_over();
         }
     }
@@ -80,88 +80,102 @@ impl CopyTask {
         info!(flow = %self.context.shard, records, records_per_second, lag_records, "progress");
     }
 
-    pub(super) fn is_writing_positions(&self) -> bool {
-        self.positions_in_write
-    }
-
-    /// The target lost state: what was written again of positions is not the newest.
+    /// If the target lost the state topic, the positions that were written again from a copy are not the newest.
     fn store_again_if_lost(&mut self) {
         let restored = self.context.lease.borrow().restored;
         if std::mem::replace(&mut self.restored, restored) != restored {
-            self.news.positions = true;
-            self.copied.iter_mut().flatten().for_each(|copied| copied.replicator.store_again());
+            self.publisher.on_state_lost(&mut self.copied);
         }
     }
 
-    /// Writes changed positions to the state topic, unless it is still busy with the last ones or a transaction.
-    fn publish_positions(&mut self) {
-        if self.positions_in_write || self.transaction.is_committing() || !self.owns_flow() {
-            return;
+    /// Starts the write that the publisher asks for, if any.
+    pub(super) fn publish_positions(&mut self) {
+        let Some(publication) = self.publisher.poll(&mut self.copied) else { return };
+        let forgotten = self.forgotten_chunks();
+        if publication.is_empty() && forgotten.is_empty() {
+            return self.end_write(true);
         }
-        let (records, forgotten) = (self.changed_positions(), self.forgotten_chunks());
-        if records.is_empty() && forgotten.is_empty() {
-            return;
-        }
-        self.positions_in_write = true;
-        let chunks = self.unstored_chunks();
-        let (state, map_topic) = (self.context.state.clone(), self.context.map_topic.clone());
+        let (write, map_topic) = (self.write(publication), self.context.map_topic.clone());
         self.events.push(Box::pin(async move {
-            let stored = map_chunks::store(map_topic.clone(), chunks).await;
-            let written = if records.is_empty() { Ok(()) } else { state.write(records).await };
+            let (stored, written) = write.await;
             if !forgotten.is_empty()
                 && let Err(error) = map_topic.forget(&forgotten).await
             {
-                warn!(%error, "chunks that are no longer needed are not removed");
+                warn!(%error, "failed to delete obsolete offset map chunks");
             }
             Event::PositionsWritten(stored, written)
         }));
     }
 
+    /// Stores the waiting chunks of offset maps, and then the publication.
+    fn write(
+        &mut self,
+        publication: Publication,
+    ) -> impl Future<Output = (Stored, Result<(), StateError>)> + use<> {
+        let Publication { ledger: mut records, positions, removals } = publication;
+        for PositionToStore { index, position, .. } in &positions {
+            if let Some(copied) = self.copied[*index].as_mut() {
+                copied.rewriter.left_out().forget_below(position.source_offset);
+            }
+        }
+        records.extend(self.position_records(positions));
+        let (state, map_topic, chunks) =
+            (self.context.state.clone(), self.context.map_topic.clone(), self.unstored_chunks());
+        async move {
+            let stored = map_chunks::store(map_topic, chunks).await;
+            (stored, state.write_and_remove(&records, &removals).await)
+        }
+    }
+
     pub(super) fn on_positions_written(&mut self, stored: Stored, result: Result<(), StateError>) {
-        self.positions_in_write = false;
         self.on_chunks_stored(stored);
-        if let Err(error) = result {
+        if let Err(error) = &result {
             warn!(flow = %self.context.flow.id(), %error, "positions are not written, a restart reads more of the source");
+        }
+        self.end_write(result.is_ok());
+    }
+
+    fn end_write(&mut self, is_written: bool) {
+        let result =
+            WriteResult { is_written, has_unanswered_position: self.context.state.has_unanswered_position() };
+        match self.publisher.on_written(result, &mut self.copied) {
+            AfterWrite::Continue(indexes) => {
+                indexes.into_iter().for_each(|index| self.on_position_stored(index))
+            }
+            AfterWrite::Reload => self.reload("an older position may still reach the state topic"),
         }
     }
 
     pub(super) async fn publish_positions_at_end(&mut self) {
         self.store_again_if_lost();
-        let records = self.changed_positions();
-        let stored = map_chunks::store(self.context.map_topic.clone(), self.unstored_chunks()).await;
+        let publication = self.publisher.poll_last(&mut self.copied);
+        let (stored, written) = self.write(publication).await;
         self.on_chunks_stored(stored);
-        if !records.is_empty()
-            && let Err(error) = self.context.state.write(records).await
-        {
+        if let Err(error) = written {
             warn!(flow = %self.context.flow.id(), %error, "last positions are not written, the next start reads more of the source");
         }
     }
 
-    fn changed_positions(&mut self) -> Vec<(Key, Value)> {
-        if !std::mem::take(&mut self.news.positions) {
-            return Vec::new();
+    /// The records for positions. Their chunks join those that wait to be stored.
+    pub(super) fn position_records(&mut self, positions: Vec<PositionToStore>) -> Vec<(Key, Value)> {
+        let mut records = Vec::with_capacity(positions.len());
+        for PositionToStore { index, position, chunks } in positions {
+            let Some(name) = self.copied[index].as_ref().map(|copied| &copied.assignment.name) else {
+                continue;
+            };
+            let key = Key::Position {
+                flow: self.context.flow.id(),
+                source_cluster_id: self.context.source_cluster_id.clone(),
+                topic: name.topic.clone(),
+                partition: name.partition,
+            };
+            records.push((
+                key,
+                Value::Position(position.to_stored(&self.context.origins, self.context.generation)),
+            ));
+            self.keep_chunks(index, chunks);
         }
-        let mut changed = Vec::new();
-        for index in 0..self.copied.len() {
-            let Some(copied) = self.copied[index].as_mut() else { continue };
-            if let Some((position, chunks)) = copied.replicator.take_changed_position() {
-                copied.rewriter.left_out().forget_below(position.source_offset);
-                changed.push((copied.assignment.name.clone(), position));
-                self.keep_chunks(index, chunks);
-            }
-        }
-        changed.iter().map(|(name, position)| self.position_record(name, position)).collect()
-    }
-
-    /// A position as the state topic keeps it.
-    pub(super) fn position_record(&self, name: &PartitionName, position: &Position) -> (Key, Value) {
-        let key = Key::Position {
-            flow: self.context.flow.id(),
-            source_cluster_id: self.context.source_cluster_id.clone(),
-            topic: name.topic.clone(),
-            partition: name.partition,
-        };
-        (key, Value::Position(position.to_stored(&self.context.origins, self.context.generation)))
+        records
     }
 
     pub(super) fn show_status(&mut self) {

@@ -17,8 +17,9 @@ impl CopyTask {
                 self.touch(index);
             }
         }
-        if changed.iter().any(|key| ["on_refused", "topic_settings"].contains(&key.name())) {
+        if changed.iter().any(|key| key.name().starts_with("on_") || key.name() == "topic_settings") {
             for index in 0..self.copied.len() {
+                self.apply_loss_rules(index, |rules| rules.on_policies_changed());
                 self.retry_refused_partition(index);
             }
         }

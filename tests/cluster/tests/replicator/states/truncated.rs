@@ -1,11 +1,13 @@
 //! A broker comes back with an earlier state of its log.
 
-use strait_cluster_tests::bridge::Bridge;
+use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::kafka::Kafka;
 use strait_cluster_tests::numbered::{expected, fill};
+use strait_cluster_tests::strait::Strait;
+use strait_cluster_tests::wait::Attempt;
 
 use crate::states::flow::{
-    SOON, assert_names, assert_target, copied_hundred, stop, wait_position, wait_state,
+    SOON, assert_losses, assert_names, assert_target, copied_hundred, stop, wait_position, wait_state,
 };
 
 pub(crate) fn at_the_source(bridge: &Bridge) {
@@ -54,6 +56,77 @@ pub(crate) fn at_the_target_while_stopped(bridge: &Bridge) {
     fill(&bridge.east, name, "old", 150..160);
     assert_target(bridge, &mut strait, name, &expected("old", 0..160));
     wait_state(&mut strait, name, "running", SOON);
+}
+
+#[test]
+fn records_that_wait_for_the_target_survive_a_truncation_of_the_source() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let mut strait = copied_hundred(&bridge, "orders", "on_truncated = \"continue\"");
+    let copy = bridge.folder("source-data");
+    bridge.west.signal("STOP").expect("suspended");
+    fill(&bridge.east, "orders", "old", 100..150);
+    wait_for_fetch(&mut strait, 150);
+    save(&bridge.east, &copy);
+    fill(&bridge.east, "orders", "old", 150..200);
+    wait_for_fetch(&mut strait, 200);
+    load(&bridge.east, &copy);
+    strait.wait_log("the source's log was truncated", SOON).expect("noticed");
+    // The log grows beyond its old end, so that the source could not report the truncation a second time.
+    fill(&bridge.east, "orders", "new", 0..80);
+    bridge.west.signal("CONT").expect("resumed");
+    assert_target(
+        &bridge,
+        &mut strait,
+        "orders",
+        &[expected("old", 0..200), expected("new", 0..80)].concat(),
+    );
+    assert_losses(&mut strait, "orders", &[("truncated", (150, 199))]);
+}
+
+/// The stored position is before the truncation, so the source has no reason to report it.
+#[test]
+fn a_truncation_between_the_stored_position_and_the_end_of_the_copy_is_found() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let mut strait = copied_hundred(&bridge, "orders", "position_interval_ms = 3600000");
+    // The data of a running broker looks like that after a crash, so the broker begins a new leader epoch on it.
+    let copy = bridge.folder("source-data");
+    bridge.east.save_data(&copy).expect("saved");
+    fill(&bridge.east, "orders", "old", 100..150);
+    wait_position(&mut strait, "orders", 150);
+    strait.kill().expect("killed");
+    load(&bridge.east, &copy);
+    fill(&bridge.east, "orders", "new", 0..80);
+    strait.restart().expect("started");
+    assert_names(&wait_state(&mut strait, "orders", "diverged", SOON), &[100, 149]);
+
+    let accepted = serde_json::json!({ "on_diverged": "continue" });
+    strait.change("PATCH", &format!("/v1/flows/{FLOW}"), &accepted).expect("changed");
+    let wanted = [expected("old", 0..150), expected("new", 0..80)].concat();
+    assert_target(&bridge, &mut strait, "orders", &wanted);
+    assert_losses(&mut strait, "orders", &[("diverged", (100, 149))]);
+
+    // This time the count enters a leader epoch whose records the target does have.
+    strait.kill().expect("killed");
+    fill(&bridge.east, "orders", "new", 80..90);
+    strait.restart().expect("started");
+    assert_target(&bridge, &mut strait, "orders", &[wanted, expected("new", 80..90)].concat());
+    assert_eq!(strait.losses(FLOW, "orders", 0).expect("the ledger").len(), 1);
+}
+
+/// Waits until the flow holds the records from 100 up to `end`. It has no metric for its fetch offset, so their bytes are counted.
+fn wait_for_fetch(strait: &mut Strait, end: i64) {
+    const FRAMING_BYTES: usize = 7;
+    let values = expected("old", 100..end);
+    let record_bytes: usize = values.iter().map(|value| FRAMING_BYTES + "key".len() + value.len()).sum();
+    let look = |strait: &Strait| {
+        let held = strait.metric("strait_buffer_bytes", &[])?;
+        Ok(if held >= record_bytes as f64 {
+            Attempt::Done(())
+        } else {
+            Attempt::NotYet(format!("{held} bytes"))
+        })
+    };
+    strait.wait(&format!("records up to {end} are fetched"), SOON, look).expect("fetched");
 }
 
 fn save(kafka: &Kafka, copy: &std::path::Path) {

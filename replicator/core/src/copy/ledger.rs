@@ -1,0 +1,73 @@
+//! The ledger: ranges of source offsets whose records are not at the target as the source has them.
+
+use std::collections::BTreeMap;
+
+use super::state_name::StateName;
+use crate::state_record::{Key, Value};
+use crate::topic_partition::TopicPartition;
+
+/// One entry of the ledger. An offset of -1 stands for an end of the range that is unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Loss {
+    pub reason: StateName,
+    pub first_offset: i64,
+    pub last_offset: i64,
+}
+
+impl Loss {
+    pub fn new(reason: StateName, (first_offset, last_offset): (i64, i64)) -> Self {
+        Self { reason, first_offset, last_offset }
+    }
+
+    /// The entry as the state topic keeps it.
+    pub fn record(
+        self,
+        flow: &str,
+        source_cluster_id: &str,
+        of: &TopicPartition,
+        at_ms: i64,
+    ) -> (Key, Value) {
+        let key = Key::Loss {
+            flow: flow.to_owned(),
+            source_cluster_id: source_cluster_id.to_owned(),
+            topic: of.topic.clone(),
+            partition: of.partition,
+            first_offset: self.first_offset,
+        };
+        (key, Value::Loss { reason: self.reason.to_string(), last_offset: self.last_offset, at_ms })
+    }
+}
+
+/// The losses of one partition. As in the state topic, an entry replaces an earlier one with the same first offset.
+#[derive(Clone, Debug, Default)]
+pub struct PartitionLedger(BTreeMap<i64, (Loss, i64)>);
+
+impl PartitionLedger {
+    /// Adds an entry with its time. Returns false if the ledger already had it.
+    pub fn add(&mut self, loss: Loss, at_ms: i64) -> bool {
+        let is_new = self.0.get(&loss.first_offset).is_none_or(|(known, _)| *known != loss);
+        if is_new {
+            self.0.insert(loss.first_offset, (loss, at_ms));
+        }
+        is_new
+    }
+
+    pub fn losses(&self) -> impl Iterator<Item = Loss> {
+        self.0.values().map(|(loss, _)| *loss)
+    }
+
+    /// The ranges that are left out because the target refused them. Those of an earlier topic of the same name do not count.
+    pub fn refused(&self) -> impl Iterator<Item = (i64, i64)> {
+        let recreated = self.0.values().filter(|(loss, _)| loss.reason == StateName::Recreated);
+        let since_ms = recreated.map(|(_, at_ms)| *at_ms).max().unwrap_or(i64::MIN);
+        let refused = self.0.values().filter(move |(loss, at_ms)| {
+            loss.reason == StateName::Refused && *at_ms >= since_ms && loss.last_offset >= loss.first_offset
+        });
+        refused.map(|(loss, _)| (loss.first_offset, loss.last_offset))
+    }
+
+    /// Whether the partition's topic was recreated after it had been copied.
+    pub fn is_recreated(&self) -> bool {
+        self.losses().any(|loss| loss.reason == StateName::Recreated)
+    }
+}

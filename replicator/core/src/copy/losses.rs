@@ -1,0 +1,297 @@
+//! How a partition reacts when records are lost or refused: the `on_*` policies of a flow.
+
+use super::ledger::{Loss, PartitionLedger};
+use super::partition::{PartitionReplicator, Truncation, TruncationKind};
+use super::position::TargetEnd;
+use super::state::{PartitionState, Side};
+use super::state_name::StateName;
+use crate::rewrite::{LeftOut, Poison};
+
+/// Whether a partition continues after a loss.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LossPolicy {
+    Stop,
+    Continue,
+}
+
+/// Whether a partition continues without a record that can't be written to the target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RefusalPolicy {
+    Stop,
+    Skip,
+    DeadLetter,
+}
+
+/// The `on_*` keys as they apply to one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Policies {
+    pub on_retention_gap: LossPolicy,
+    pub on_recreated: LossPolicy,
+    pub on_truncated: LossPolicy,
+    pub on_diverged: LossPolicy,
+    pub on_refused: RefusalPolicy,
+}
+
+/// The source's answer to a fetch whose last leader epoch does not reach the fetch offset in its log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EpochEnd {
+    /// The latest epoch in the source's log that is not later than the one in the fetch.
+    pub epoch: i32,
+    pub end_offset: i64,
+}
+
+/// What is known about the source's log after it rejected a fetch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RejectedFetch {
+    pub fetch_offset: i64,
+    /// `None` if the answer was `OFFSET_OUT_OF_RANGE`.
+    pub epoch_end: Option<EpochEnd>,
+    pub log_start: i64,
+    pub log_end: i64,
+}
+
+/// What the rules ask their caller to do. The actions of one call are carried out in order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LossAction {
+    /// Add the entry to the ledger, and to the next publication of positions.
+    Record(Loss),
+    /// Publish the position now. The partition fetches nothing until that has succeeded.
+    StorePosition,
+    /// Write the records to the dead-letter topic if asked to, then the entry to the state topic, then call
+    /// [`LossRules::on_set_aside`]. The partition stays stopped if any of that fails.
+    SetAside { loss: Loss, to_dead_letter_topic: bool, cause: String },
+    /// Read the target's record at this offset for [`PartitionReplicator::on_target_record`].
+    ReadTargetRecord { offset: i64, generation: u64 },
+    /// Tell the operator that the partition has stopped, and why.
+    ReportStop(&'static str),
+    /// Warn that up to so many records may reach the target twice.
+    ReportRepeats(u64),
+    /// Warn that the target lost these source offsets, which are copied again.
+    ReportCopiedAgain { first_offset: i64, last_offset: i64 },
+    /// The answer contradicts the rejection, so the broker that gave it is probably not the leader any more.
+    RefreshMetadata,
+}
+
+/// The reaction of one partition to lost and refused records.
+///
+/// Each method takes an event, changes the partition, and returns what the caller must do. Every source offset that the partition
+/// passes over without copying it is in a [`LossAction::Record`] or [`LossAction::SetAside`], and the entry reaches the state topic
+/// before the position that is beyond it. A crash in between therefore meets the same loss again and never hides it. With a policy of
+/// `stop` the partition stops instead, and continues when the policy is changed or an operator resets it.
+pub struct LossRules<'a> {
+    pub replicator: &'a mut PartitionReplicator,
+    /// The ranges that the partition's rewriter drops.
+    pub left_out: &'a mut LeftOut,
+    pub ledger: &'a PartitionLedger,
+    pub policies: Policies,
+    pub now_ms: u64,
+}
+
+impl LossRules<'_> {
+    /// Continues with what had to wait. Call it whenever [`PartitionReplicator::needs_loss_rules`] is true.
+    pub fn poll(&mut self) -> Vec<LossAction> {
+        if let Some(offset) = self.replicator.poll_comparison() {
+            return vec![LossAction::ReadTargetRecord { offset, generation: self.replicator.generation() }];
+        }
+        self.replicator.due_truncation().map(|due| self.on_drained(due)).unwrap_or_default()
+    }
+
+    /// The source rejected a fetch: retention has overtaken the partition, or the log was truncated.
+    pub fn on_rejected_fetch(&mut self, rejected: RejectedFetch) -> Vec<LossAction> {
+        let RejectedFetch { fetch_offset, epoch_end, log_start, log_end } = rejected;
+        let (offset, leader_epoch, kind) = match epoch_end {
+            // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
+            Some(end) if end.end_offset >= fetch_offset => {
+                (fetch_offset, end.epoch, TruncationKind::ReplacedEarlier)
+            }
+            Some(end) if log_end > end.end_offset => (end.end_offset, end.epoch, TruncationKind::Replaced),
+            Some(end) => (end.end_offset, end.epoch, TruncationKind::Shortened),
+            None if log_start > fetch_offset => return self.on_retention_gap(log_start),
+            None if log_end < fetch_offset => (log_end, -1, TruncationKind::Shortened),
+            None => return vec![LossAction::RefreshMetadata],
+        };
+        self.replicator.on_truncation(Truncation { offset, leader_epoch, kind });
+        Vec::new()
+    }
+
+    /// A partition that still holds batches does nothing here: it writes them, and its next fetch is rejected again.
+    fn on_retention_gap(&mut self, log_start: i64) -> Vec<LossAction> {
+        const CAUSE: &str = "retention deleted records at the source before they were copied";
+        if self.replicator.next_offset().is_none() {
+            return Vec::new();
+        }
+        let repeated_before = self.replicator.repeated();
+        let Some((first_lost, last_lost)) = self.replicator.on_retention_gap(log_start) else {
+            return self.report_if_stopped(CAUSE);
+        };
+        let mut actions = self.repeats_since(repeated_before);
+        if first_lost <= last_lost {
+            actions.push(LossAction::Record(Loss::new(StateName::RetentionGap, (first_lost, last_lost))));
+            if self.policies.on_retention_gap == LossPolicy::Stop {
+                self.replicator.stop(PartitionState::RetentionGap { first_lost, last_lost });
+                actions.push(LossAction::ReportStop(CAUSE));
+            }
+        }
+        actions.push(LossAction::StorePosition);
+        actions
+    }
+
+    /// Everything that was fetched before a truncation is at the target or was dropped, so it is known what the target has of it.
+    fn on_drained(&mut self, truncation: Truncation) -> Vec<LossAction> {
+        let Truncation { offset, kind, .. } = truncation;
+        let position = self.replicator.position().source_offset;
+        let (first_offset, last_offset) =
+            (offset.min(position), position + self.replicator.uncounted_records() - 1);
+        if last_offset < first_offset && kind != TruncationKind::ReplacedEarlier {
+            // None of the lost records reached the target, so the copy still agrees with the source.
+            self.replicator.forget_truncation();
+            return Vec::new();
+        }
+        let (reason, policy) = match kind {
+            TruncationKind::Shortened => (StateName::Truncated, self.policies.on_truncated),
+            TruncationKind::Replaced | TruncationKind::ReplacedEarlier => {
+                (StateName::Diverged, self.policies.on_diverged)
+            }
+        };
+        let known_first = if kind == TruncationKind::ReplacedEarlier { -1 } else { first_offset };
+        let loss = Loss::new(reason, (known_first, last_offset));
+        if policy == LossPolicy::Stop {
+            self.replicator.stop(stopped_for(loss));
+            return vec![LossAction::ReportStop("the source lost records that were already copied")];
+        }
+        let repeated_before = self.replicator.repeated();
+        self.replicator.move_back_to(truncation, self.now_ms);
+        let mut actions = self.repeats_since(repeated_before);
+        // The offsets of records that were refused now belong to other records, which must not be left out.
+        let replaced = self.ledger.refused().filter(|(first, _)| *first >= first_offset);
+        actions.extend(replaced.map(|range| LossAction::Record(Loss::new(reason, range))));
+        self.leave_out_refused_below(first_offset);
+        actions.extend([LossAction::Record(loss), LossAction::StorePosition]);
+        actions
+    }
+
+    /// Call this after the partition has taken in the target's end, which may show that the target lost records.
+    pub fn on_target_end(&mut self, end: &TargetEnd) -> Vec<LossAction> {
+        if !matches!(self.replicator.state(), PartitionState::Truncated { side: Side::Target, .. }) {
+            return Vec::new();
+        }
+        if self.policies.on_truncated == LossPolicy::Stop {
+            return vec![LossAction::ReportStop("the target lost records that were already copied")];
+        }
+        let last_offset = self.replicator.position().source_offset - 1;
+        match self.replicator.accept_truncated_target(end, self.now_ms) {
+            Some(first_offset) => {
+                self.leave_out_refused_below(i64::MAX);
+                vec![LossAction::ReportCopiedAgain { first_offset, last_offset }]
+            }
+            None => {
+                let loss = Loss::new(StateName::Truncated, (-1, last_offset));
+                vec![LossAction::Record(loss), LossAction::StorePosition]
+            }
+        }
+    }
+
+    /// The source topic was deleted and created again, and the old one had been copied up to `stopped_at`.
+    pub fn on_recreated(&mut self, stopped_at: i64) -> Vec<LossAction> {
+        if self.policies.on_recreated == LossPolicy::Stop {
+            self.replicator.stop(PartitionState::Recreated { stopped_at });
+        }
+        Vec::new()
+    }
+
+    /// Call this when a refusal by the target has stopped the partition.
+    pub fn on_record_refused(&mut self) -> Vec<LossAction> {
+        const CAUSE: &str = "the target refuses a record";
+        let Some(refused) = self.replicator.refused() else { return self.report_if_stopped(CAUSE) };
+        self.set_aside(
+            (refused.offset, refused.offset),
+            format!("the target answers {}", refused.code),
+            CAUSE,
+        )
+    }
+
+    /// Records of the source can't be read, or can't be rewritten for the target.
+    pub fn on_poison(&mut self, poison: &Poison) -> Vec<LossAction> {
+        self.replicator.on_poison(poison);
+        self.set_aside(poison.range(), poison.to_string(), "records can't be copied")
+    }
+
+    fn set_aside(&self, range: (i64, i64), cause: String, stop: &'static str) -> Vec<LossAction> {
+        if self.policies.on_refused == RefusalPolicy::Stop {
+            return vec![LossAction::ReportStop(stop)];
+        }
+        let to_dead_letter_topic = self.policies.on_refused == RefusalPolicy::DeadLetter;
+        vec![LossAction::SetAside { loss: Loss::new(StateName::Refused, range), to_dead_letter_topic, cause }]
+    }
+
+    /// The state topic has the entry of a [`LossAction::SetAside`], so the partition continues without those records.
+    pub fn on_set_aside(&mut self, loss: Loss) -> Vec<LossAction> {
+        self.left_out.add(loss.first_offset, loss.last_offset);
+        self.replicator.resume_without_refused(self.now_ms);
+        Vec::new()
+    }
+
+    /// The policies have changed. A partition that has stopped for a loss that they now accept continues.
+    pub fn on_policies_changed(&mut self) -> Vec<LossAction> {
+        let policy = match self.replicator.state() {
+            _ if self.replicator.is_held() => LossPolicy::Stop,
+            PartitionState::RetentionGap { .. } => self.policies.on_retention_gap,
+            PartitionState::Truncated { .. } => self.policies.on_truncated,
+            PartitionState::Diverged { .. } => self.policies.on_diverged,
+            _ => LossPolicy::Stop,
+        };
+        if policy == LossPolicy::Stop {
+            return Vec::new();
+        }
+        self.replicator.resume(self.now_ms);
+        vec![LossAction::StorePosition]
+    }
+
+    /// An operator moves the partition to another source offset. The partition must be idle.
+    pub fn reset(&mut self, offset: i64) -> Vec<LossAction> {
+        let position = self.replicator.position().source_offset;
+        self.replicator.forget_truncation();
+        self.replicator.move_to(offset);
+        self.replicator.resume(self.now_ms);
+        self.leave_out_refused_below(i64::MAX);
+        let skipped = (offset > position).then(|| Loss::new(StateName::Skipped, (position, offset - 1)));
+        skipped.map(LossAction::Record).into_iter().chain([LossAction::StorePosition]).collect()
+    }
+
+    /// An operator has a range of records left out. A partition that has stopped at them continues. The partition must be idle.
+    pub fn skip(&mut self, range: (i64, i64)) -> Vec<LossAction> {
+        let loss = Loss::new(StateName::Refused, range);
+        self.on_set_aside(loss);
+        vec![LossAction::Record(loss), LossAction::StorePosition]
+    }
+
+    /// After a move back the partition must leave out exactly what it would after a restart, or a later count would be wrong.
+    fn leave_out_refused_below(&mut self, end: i64) {
+        *self.left_out = LeftOut::default();
+        for (first, last) in self.ledger.refused().filter(|(first, _)| *first < end) {
+            self.left_out.add(first, last);
+        }
+    }
+
+    fn repeats_since(&self, before: u64) -> Vec<LossAction> {
+        let repeated = self.replicator.repeated() - before;
+        (repeated > 0).then_some(LossAction::ReportRepeats(repeated)).into_iter().collect()
+    }
+
+    fn report_if_stopped(&self, cause: &'static str) -> Vec<LossAction> {
+        self.replicator.state().is_stopped().then_some(LossAction::ReportStop(cause)).into_iter().collect()
+    }
+}
+
+fn stopped_for(Loss { reason, first_offset, last_offset }: Loss) -> PartitionState {
+    if reason == StateName::Truncated {
+        return PartitionState::Truncated { side: Side::Source, first_offset, last_offset };
+    }
+    let from = if first_offset < 0 { "an unknown offset".to_owned() } else { first_offset.to_string() };
+    let detail =
+        format!("the source replaced records that were copied: source offsets {from} to {last_offset}");
+    PartitionState::Diverged { detail }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,248 @@
+use strait_wire::batch::Record;
+use strait_wire::error_code::ErrorCode;
+
+use super::*;
+use crate::copy::testing::{batch, fetch, running, send, target_with, write_all};
+use crate::copy::{BatchOutcome, TargetRecord};
+use crate::rewrite::{Prepared, SkipReason};
+
+struct Partition {
+    replicator: PartitionReplicator,
+    ledger: PartitionLedger,
+    policy: LossPolicy,
+    on_refused: RefusalPolicy,
+}
+
+impl Partition {
+    fn new(replicator: PartitionReplicator, policy: LossPolicy) -> Self {
+        Self { replicator, ledger: PartitionLedger::default(), policy, on_refused: RefusalPolicy::Stop }
+    }
+
+    fn apply(&mut self, event: impl FnOnce(&mut LossRules<'_>) -> Vec<LossAction>) -> Vec<LossAction> {
+        let Self { replicator, ledger, policy, on_refused } = self;
+        let policies = Policies {
+            on_retention_gap: *policy,
+            on_recreated: *policy,
+            on_truncated: *policy,
+            on_diverged: *policy,
+            on_refused: *on_refused,
+        };
+        event(&mut LossRules { replicator, left_out: &mut LeftOut::default(), ledger, policies, now_ms: 0 })
+    }
+
+    fn poll(&mut self) -> Vec<LossAction> {
+        self.apply(|rules| rules.poll())
+    }
+
+    /// The source answers that epoch 0 ended at `end_offset`.
+    fn truncate(&mut self, end_offset: i64, log_end: i64) {
+        let fetch_offset = self.replicator.next_offset().expect("it fetches");
+        let epoch_end = Some(EpochEnd { epoch: 0, end_offset });
+        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start: 0, log_end };
+        assert_eq!(self.apply(|rules| rules.on_rejected_fetch(rejected)), []);
+    }
+
+    fn position(&self) -> i64 {
+        self.replicator.position().source_offset
+    }
+}
+
+/// At position 100, with the records up to 140 fetched and none of them sent.
+fn with_backlog(policy: LossPolicy) -> Partition {
+    let mut replicator = running(100, 100);
+    fetch(&mut replicator, [100, 110, 120, 130].map(|base| batch(base, 0, "old")).into());
+    Partition::new(replicator, policy)
+}
+
+fn continues_after(reason: StateName, range: (i64, i64)) -> [LossAction; 2] {
+    [LossAction::Record(Loss::new(reason, range)), LossAction::StorePosition]
+}
+
+fn copy_of(value: &'static str) -> TargetRecord {
+    let record =
+        Record { offset: 0, timestamp: 0, key: None, value: Some(value.into()), headers: Vec::new() };
+    TargetRecord { record, has_append_time: false }
+}
+
+#[test]
+fn a_truncated_partition_writes_what_it_holds_before_it_moves_back() {
+    for (log_end, reason) in [(120, StateName::Truncated), (200, StateName::Diverged)] {
+        let mut partition = with_backlog(LossPolicy::Continue);
+        partition.truncate(120, log_end);
+        assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], None));
+        assert_eq!(partition.position(), 100, "it never moves forward");
+        write_all(&mut partition.replicator, 100);
+        assert!(partition.replicator.needs_loss_rules());
+        assert_eq!(partition.poll(), continues_after(reason, (120, 139)));
+        partition.replicator.on_target_end(&target_with(140), 0);
+        fetch(&mut partition.replicator, vec![batch(120, 1, "new")]);
+        assert!(send(&mut partition.replicator), "new records are not taken for written ones");
+    }
+}
+
+#[test]
+fn a_failure_during_the_drain_does_not_let_new_records_be_counted_off() {
+    let mut partition = with_backlog(LossPolicy::Continue);
+    partition.truncate(120, 200);
+    send(&mut partition.replicator);
+    partition.replicator.on_outcome(BatchOutcome::Ambiguous, 0);
+    partition.replicator.on_target_end(&target_with(130), 0);
+    // This source kept its leader epoch.
+    fetch(&mut partition.replicator, vec![batch(100, 0, "old"), batch(110, 0, "old"), batch(120, 0, "new")]);
+    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (120, 129)));
+    assert_eq!(partition.position(), 120);
+}
+
+#[test]
+fn a_truncation_of_records_that_never_reached_the_target_is_no_loss() {
+    let mut partition = with_backlog(LossPolicy::Stop);
+    partition.truncate(120, 200);
+    partition.replicator.reset(0);
+    partition.replicator.on_target_end(&target_with(100), 0);
+    fetch(&mut partition.replicator, vec![batch(100, 0, "old"), batch(110, 0, "old"), batch(120, 1, "new")]);
+    write_all(&mut partition.replicator, 100);
+    assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], Some(120)));
+}
+
+#[test]
+fn a_partition_that_stopped_names_the_range_and_continues_when_the_policy_changes() {
+    let mut partition = with_backlog(LossPolicy::Stop);
+    partition.truncate(120, 120);
+    write_all(&mut partition.replicator, 100);
+    assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_)]));
+    let stopped = PartitionState::Truncated { side: Side::Source, first_offset: 120, last_offset: 139 };
+    assert_eq!(partition.replicator.state(), &stopped);
+    assert_eq!(partition.apply(|rules| rules.on_policies_changed()), []);
+    partition.policy = LossPolicy::Continue;
+    partition.apply(|rules| rules.on_policies_changed());
+    partition.replicator.on_target_end(&target_with(140), 0);
+    assert_eq!(partition.poll(), continues_after(StateName::Truncated, (120, 139)));
+}
+
+#[test]
+fn an_epoch_that_ends_beyond_the_fetch_offset_does_not_move_the_partition_forward() {
+    let mut partition = Partition::new(running(100, 100), LossPolicy::Continue);
+    partition.truncate(150, 200);
+    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (-1, 99)));
+    assert_eq!(partition.position(), 100);
+}
+
+/// Restarted at position 100 with 40 more records at the target. The source's next epoch begins with a marker at 110.
+fn counted_up_to_a_later_epoch() -> (Partition, u64) {
+    let mut partition = Partition::new(running(100, 140), LossPolicy::Continue);
+    let marker = Prepared::skipped(110, 111, 1, SkipReason::Control);
+    fetch(&mut partition.replicator, vec![batch(100, 0, "old"), marker, batch(111, 1, "new")]);
+    assert_eq!((partition.position(), partition.replicator.position().leader_epoch), (110, 0));
+    let generation = partition.replicator.generation();
+    assert_eq!(partition.poll(), [LossAction::ReadTargetRecord { offset: 110, generation }]);
+    assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], None));
+    (partition, generation)
+}
+
+#[test]
+fn after_a_restart_the_count_stops_at_an_epoch_whose_records_the_target_does_not_have() {
+    let (mut partition, generation) = counted_up_to_a_later_epoch();
+    partition.replicator.on_target_record(generation, Some(&copy_of("old")), 0);
+    assert!(partition.replicator.is_recovering(), "it looks a second time");
+    partition.replicator.on_target_end(&target_with(140), 0);
+    fetch(&mut partition.replicator, vec![batch(111, 1, "new")]);
+    let generation = partition.replicator.generation();
+    assert_eq!(partition.poll(), [LossAction::ReadTargetRecord { offset: 110, generation }]);
+    partition.replicator.on_target_record(generation, Some(&copy_of("old")), 0);
+    assert_eq!(partition.poll(), continues_after(StateName::Diverged, (110, 139)));
+    assert_eq!(partition.position(), 110);
+}
+
+#[test]
+fn after_a_clean_leader_change_the_count_continues() {
+    for copy in [Some(copy_of("new")), None] {
+        let (mut partition, generation) = counted_up_to_a_later_epoch();
+        partition.replicator.on_target_record(generation, copy.as_ref(), 0);
+        assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], Some(111)));
+        fetch(&mut partition.replicator, vec![batch(111, 1, "new")]);
+        assert_eq!((partition.position(), partition.replicator.is_idle()), (121, true));
+    }
+}
+
+#[test]
+fn an_offset_that_was_refused_is_not_left_out_once_another_record_has_it() {
+    let mut partition = Partition::new(running(100, 100), LossPolicy::Continue);
+    for offset in [50, 95] {
+        partition.ledger.add(Loss::new(StateName::Refused, (offset, offset)), 0);
+    }
+    partition.truncate(90, 200);
+    for action in partition.poll() {
+        if let LossAction::Record(loss) = action {
+            partition.ledger.add(loss, 1);
+        }
+    }
+    assert_eq!(Vec::from_iter(partition.ledger.refused()), [(50, 50)]);
+}
+
+#[test]
+fn a_retention_gap_is_recorded_under_both_policies() {
+    for (policy, is_stopped) in [(LossPolicy::Continue, false), (LossPolicy::Stop, true)] {
+        let mut partition = with_backlog(policy);
+        let rejected = RejectedFetch { fetch_offset: 140, epoch_end: None, log_start: 150, log_end: 200 };
+        assert_eq!(
+            partition.apply(|rules| rules.on_rejected_fetch(rejected)),
+            [],
+            "it writes its queue first"
+        );
+        write_all(&mut partition.replicator, 100);
+        let actions = partition.apply(|rules| rules.on_rejected_fetch(rejected));
+        let [recorded, stored] = continues_after(StateName::RetentionGap, (140, 149));
+        assert_eq!((actions.first(), actions.last()), (Some(&recorded), Some(&stored)));
+        assert_eq!((partition.position(), partition.replicator.state().is_stopped()), (150, is_stopped));
+    }
+}
+
+#[test]
+fn a_target_that_lost_records_gets_them_again_unless_the_policy_is_stop() {
+    let mut partition = Partition::new(running(100, 80), LossPolicy::Stop);
+    let actions = partition.apply(|rules| rules.on_target_end(&target_with(80)));
+    assert!(matches!(actions[..], [LossAction::ReportStop(_)]));
+    partition.policy = LossPolicy::Continue;
+    let actions = partition.apply(|rules| rules.on_target_end(&target_with(80)));
+    assert_eq!(actions, [LossAction::ReportCopiedAgain { first_offset: 80, last_offset: 99 }]);
+}
+
+#[test]
+fn a_recreated_topic_stops_the_partition_only_if_the_policy_says_so() {
+    for (policy, is_stopped) in [(LossPolicy::Continue, false), (LossPolicy::Stop, true)] {
+        let mut partition = Partition::new(running(0, 0), policy);
+        partition.apply(|rules| rules.on_recreated(70));
+        assert_eq!(partition.replicator.state() == &PartitionState::Recreated { stopped_at: 70 }, is_stopped);
+    }
+}
+
+#[test]
+fn each_refusal_policy_has_its_action() {
+    let policies = [
+        (RefusalPolicy::Stop, None),
+        (RefusalPolicy::Skip, Some(false)),
+        (RefusalPolicy::DeadLetter, Some(true)),
+    ];
+    for (on_refused, expected) in policies {
+        let mut partition = Partition { on_refused, ..Partition::new(running(100, 100), LossPolicy::Stop) };
+        while !partition.replicator.state().is_stopped() {
+            partition.replicator.on_target_end(&target_with(100), 0);
+            fetch(&mut partition.replicator, vec![batch(100, 0, "old")]);
+            send(&mut partition.replicator);
+            partition.replicator.on_outcome(BatchOutcome::Refused { code: ErrorCode::INVALID_RECORD }, 0);
+        }
+        let set_aside = match &partition.apply(|rules| rules.on_record_refused())[..] {
+            [LossAction::SetAside { loss, to_dead_letter_topic, .. }] => Some((*loss, *to_dead_letter_topic)),
+            [LossAction::ReportStop(_)] => None,
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(set_aside, expected.map(|letter| (Loss::new(StateName::Refused, (100, 100)), letter)));
+    }
+}
+
+#[test]
+fn a_reset_is_a_loss_only_if_it_goes_forward() {
+    let mut partition = Partition::new(running(100, 100), LossPolicy::Stop);
+    assert_eq!(partition.apply(|rules| rules.reset(150)), continues_after(StateName::Skipped, (100, 149)));
+    assert_eq!(partition.apply(|rules| rules.reset(20)), [LossAction::StorePosition]);
+}

@@ -1,0 +1,74 @@
+//! Partitions and batches for the tests of the machines around a partition.
+
+use bytes::Bytes;
+use strait_wire::batch::{BatchBuilder, Compression, DecompressionLimit, Stamp};
+use strait_wire::ids::Uuid;
+
+use super::identity::{Identities, Identity};
+use super::partition::{BatchOutcome, Delivery, PartitionReplicator, Settings};
+use super::position::{Position, Sequences, TargetEnd};
+use super::slot::PartitionSlot;
+use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
+
+pub(super) const TRANSACTIONAL: Identity = Identity { producer_id: 9, producer_epoch: 0 };
+
+impl PartitionSlot for PartitionReplicator {
+    fn replicator(&self) -> Option<&PartitionReplicator> {
+        Some(self)
+    }
+
+    fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
+        Some(self)
+    }
+
+    fn is_behind(&self) -> bool {
+        self.queued_bytes() > 0
+    }
+}
+
+/// A target partition with so many records, all of them ours.
+pub(super) fn target_with(records: i64) -> TargetEnd {
+    TargetEnd { sequences: Sequences::beginning_at(records), log_end: records, batches: None }
+}
+
+/// A partition at `offset` in leader epoch 0, whose target has `at_target` records.
+pub(super) fn running(offset: i64, at_target: i64) -> PartitionReplicator {
+    let decompression_limit = DecompressionLimit(1 << 20);
+    let settings =
+        Settings { window: 5, queue_bytes: 1 << 20, decompression_limit, delivery: Delivery::Once };
+    let position = Position { leader_epoch: 0, ..Position::resuming_at(Uuid::ZERO, offset, offset) };
+    let mut replicator = PartitionReplicator::new(settings, position, false);
+    replicator.on_target_end(&target_with(at_target), 0);
+    replicator
+}
+
+/// Ten records with this value, from `base` on.
+pub(super) fn batch(base: i64, leader_epoch: i32, value: &'static str) -> Prepared {
+    let mut builder = BatchBuilder::new(Compression::None, 0);
+    for _ in 0..10 {
+        builder.push(0, None, Some(&Bytes::from(value)), &[]);
+    }
+    let batch = builder.finish(Stamp::NONE, base).expect("a small batch");
+    let kind = PreparedKind::Data { batch, offsets: SourceOffsets::Contiguous, opened: false };
+    Prepared::new(base, base + 10, leader_epoch, kind)
+}
+
+pub(super) fn fetch(replicator: &mut PartitionReplicator, batches: Vec<Prepared>) {
+    let next = batches.last().expect("a batch").source_next;
+    replicator.on_fetched(batches, next);
+}
+
+/// Sends the next batch, and returns whether there was one.
+pub(super) fn send(replicator: &mut PartitionReplicator) -> bool {
+    let mut identities = Identities::new(Identity { producer_id: 7, producer_epoch: 0 });
+    identities.set_transactional(TRANSACTIONAL);
+    replicator.take_outgoing(&identities, true).is_some()
+}
+
+/// Sends all queued batches, which the target acknowledges from `base_offset` on.
+pub(super) fn write_all(replicator: &mut PartitionReplicator, mut base_offset: i64) {
+    while send(replicator) {
+        replicator.on_outcome(BatchOutcome::Acked { base_offset }, 0);
+        base_offset += 10;
+    }
+}

@@ -1,0 +1,389 @@
+//! The cycle of a shard's transaction, for batches that sequences can't protect.
+//!
+//! A target forgets a producer according to the timestamps of its records, so a batch of old records could be written twice. The records
+//! of a compacted source can't be counted a second time. A transaction solves both: its coordinator fences what an earlier instance left
+//! behind, and a position that is committed together with the records needs no counting.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strait_wire::error_code::ErrorCode;
+
+use super::identity::Identity;
+use super::partition::{PartitionReplicator, Progress, Wants};
+use super::position::Sequence;
+use super::publishing::{PositionPublisher, PositionToStore};
+use super::slot::PartitionSlot;
+use super::state::PartitionState;
+
+/// How long a transaction takes batches before it is committed. It bounds the delay for readers of committed records.
+const OPEN_MS: u64 = 200;
+/// Ending one transaction and beginning the next takes four round trips. While partitions are behind, a transaction stays open for so
+/// many round trips, which keeps that pause at about a tenth of the time.
+const BUSY_ROUND_TRIPS: u64 = 30;
+/// The limit of that, which is well below the transaction's timeout.
+const LONGEST_OPEN_MS: u64 = 4_000;
+
+/// What the cycle asks its caller to send. Each request is answered by one [`TransactionEvent`].
+#[derive(Clone, Debug)]
+pub enum TransactionRequest {
+    /// Get a new producer epoch, which aborts an open transaction, and publish the producer id in the state topic. Partitions may have
+    /// been reset.
+    Initialize,
+    AddPartitions {
+        identity: Identity,
+        partitions: Vec<usize>,
+        with_state_topic: bool,
+    },
+    /// Store the chunks, then write the positions within the transaction, without a retry.
+    WritePositions {
+        identity: Identity,
+        sequence: Sequence,
+        positions: Vec<PositionToStore>,
+    },
+    /// Send EndTxn: exactly once at first, and until there is an answer if this `is_retry`.
+    Commit {
+        identity: Identity,
+        is_retry: bool,
+    },
+    /// Only the state topic can tell how far the shard got, for this reason. The shard must restart, and nothing answers this request.
+    Reload(&'static str),
+}
+
+/// The answer to a [`TransactionRequest`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TransactionEvent {
+    Initialized(Identity),
+    InitializationFailed,
+    /// The target does not authorize the transactional id. `is_required` says whether the flow's `delivery` insists on transactions.
+    InitializationForbidden {
+        is_required: bool,
+    },
+    PartitionsAdded,
+    PartitionsNotAdded,
+    PositionsWritten,
+    Committed,
+    /// The request to write the positions or to commit failed.
+    CommitFailed,
+}
+
+/// How an event changed the partitions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TransactionEffect {
+    Nothing,
+    /// These partitions may now send batches in the transaction.
+    Joined(Vec<usize>),
+    /// These partitions have moved their positions.
+    Committed(Vec<(usize, Progress)>),
+    /// Any partition may have been reset, or may want a transaction again.
+    AllChanged,
+    /// All partitions were reset, and must not mark batches as transactional from now on.
+    Unavailable,
+}
+
+/// What the cycle's timing and safety depend on.
+#[derive(Clone, Copy, Debug)]
+pub struct TransactionConditions {
+    pub now_ms: u64,
+    pub target_round_trip_ms: u64,
+    pub is_stopping: bool,
+    /// See [`WriteResult`](super::WriteResult).
+    pub has_unanswered_position: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Phase {
+    #[default]
+    Idle,
+    Initializing,
+    Open {
+        /// When its first partitions had joined.
+        since_ms: Option<u64>,
+    },
+    /// It takes no more batches, and waits for those in flight.
+    Draining,
+    WritingPositions,
+    ReadyToCommit {
+        is_retry: bool,
+    },
+    Committing {
+        is_retry: bool,
+    },
+    MustReload(&'static str),
+    Unavailable,
+}
+
+/// The transaction of one shard, as a state machine: `poll` gives the next request, and `on_event` takes its answer.
+///
+/// ```text
+/// Idle ─▶ Open ─▶ Draining ─▶ WritingPositions ─▶ Committing ─▶ Idle
+///  ▲                 │ a batch failed, or a member was reset
+///  └─ Initializing ◀─┘
+/// ```
+///
+/// A transaction is aborted by asking for a new producer epoch, which also refuses batches that are still on their way. Its members go
+/// back to their committed positions. When the result of a commit is unknown, the cycle asks for a reload and never guesses.
+#[derive(Debug, Default)]
+pub struct TransactionCycle {
+    phase: Phase,
+    identity: Option<Identity>,
+    /// The partitions in the transaction, each with the generation in which it joined.
+    members: BTreeMap<usize, u64>,
+    joining: BTreeMap<usize, u64>,
+    wanting: BTreeSet<usize>,
+    has_failed: bool,
+    /// Counts the records that the transactional producer wrote to the state topic in its epoch.
+    state_records: i64,
+}
+
+impl TransactionCycle {
+    pub fn is_idle(&self) -> bool {
+        matches!(self.phase, Phase::Idle | Phase::Unavailable)
+    }
+
+    /// Whether a transaction is under way, or a partition wants one.
+    pub fn is_needed(&self) -> bool {
+        !self.is_idle() || !self.wanting.is_empty()
+    }
+
+    /// Whether the target has refused transactions for good.
+    pub fn is_unavailable(&self) -> bool {
+        self.phase == Phase::Unavailable
+    }
+
+    /// Whether a partition may send batches in the transaction now.
+    pub fn takes(&self, index: usize, generation: u64) -> bool {
+        matches!(self.phase, Phase::Open { .. })
+            && !self.has_failed
+            && self.members.get(&index) == Some(&generation)
+    }
+
+    /// A partition has batches for a transaction.
+    pub fn want(&mut self, index: usize) {
+        self.wanting.insert(index);
+    }
+
+    /// A batch of a partition failed, or the partition is gone. If it is a member, nothing of the transaction may be committed.
+    pub fn on_failure(&mut self, index: usize) {
+        self.wanting.remove(&index);
+        self.has_failed |= self.members.contains_key(&index) || self.joining.contains_key(&index);
+    }
+
+    /// The request to send now. The caller must hold a valid lease.
+    pub fn poll(
+        &mut self,
+        partitions: &mut [impl PartitionSlot],
+        publisher: &mut PositionPublisher,
+        conditions: TransactionConditions,
+    ) -> Option<TransactionRequest> {
+        match self.phase {
+            Phase::Idle if self.wanting.is_empty() => return None,
+            Phase::Idle if self.identity.is_none() => return Some(self.initialize()),
+            Phase::Idle => {
+                self.phase = Phase::Open { since_ms: None };
+                return self.join(partitions);
+            }
+            Phase::Open { since_ms: None } if self.joining.is_empty() => {
+                self.phase = Phase::Open { since_ms: Some(conditions.now_ms) };
+            }
+            Phase::Open { since_ms } if self.must_close(since_ms, partitions, conditions) => {
+                self.phase = Phase::Draining;
+            }
+            Phase::Open { .. } => return self.join(partitions),
+            Phase::Draining if !self.is_drained(partitions) => return None,
+            Phase::Draining if self.has_failed || !self.are_members_unchanged(partitions) => {
+                return Some(self.abort(partitions, conditions.now_ms));
+            }
+            // The partitions that wanted it were removed before they joined.
+            Phase::Draining if self.members.is_empty() => self.phase = Phase::Idle,
+            Phase::Draining if !publisher.begin_commit() => return None,
+            // No sequence shows what a transaction has copied, so its position must stay the last one in the state topic.
+            Phase::Draining if conditions.has_unanswered_position => {
+                self.phase = Phase::MustReload("an older position may still reach the state topic");
+            }
+            Phase::Draining => return self.write_positions(partitions),
+            Phase::ReadyToCommit { is_retry } => {
+                self.phase = Phase::Committing { is_retry };
+                return Some(TransactionRequest::Commit { identity: self.identity?, is_retry });
+            }
+            Phase::MustReload(reason) => return Some(TransactionRequest::Reload(reason)),
+            Phase::Initializing | Phase::WritingPositions | Phase::Committing { .. } | Phase::Unavailable => {
+                return None;
+            }
+        }
+        self.poll(partitions, publisher, conditions)
+    }
+
+    /// Why the shard must restart, if it must. Unlike `poll`, this needs no lease.
+    pub fn reload_reason(&self) -> Option<&'static str> {
+        if let Phase::MustReload(reason) = self.phase { Some(reason) } else { None }
+    }
+
+    fn must_close(
+        &self,
+        since_ms: Option<u64>,
+        partitions: &[impl PartitionSlot],
+        conditions: TransactionConditions,
+    ) -> bool {
+        let longest_ms = (conditions.target_round_trip_ms * BUSY_ROUND_TRIPS).min(LONGEST_OPEN_MS);
+        let is_busy = || self.members.keys().any(|index| has_more_for_transaction(&partitions[*index]));
+        let open_ms = since_ms.map_or(0, |since_ms| conditions.now_ms.saturating_sub(since_ms));
+        conditions.is_stopping
+            || self.has_failed
+            || open_ms >= OPEN_MS && (open_ms >= longest_ms || !is_busy())
+    }
+
+    fn is_drained(&self, partitions: &[impl PartitionSlot]) -> bool {
+        let mut members = self.members.keys().filter_map(|index| partitions[*index].replicator());
+        self.joining.is_empty() && !members.any(PartitionReplicator::has_transactional_in_flight)
+    }
+
+    /// No member was reset or removed since it joined.
+    fn are_members_unchanged(&self, partitions: &[impl PartitionSlot]) -> bool {
+        self.members.iter().all(|(index, generation)| {
+            partitions[*index].replicator().is_some_and(|member| member.generation() == *generation)
+        })
+    }
+
+    fn initialize(&mut self) -> TransactionRequest {
+        self.phase = Phase::Initializing;
+        TransactionRequest::Initialize
+    }
+
+    fn join(&mut self, partitions: &[impl PartitionSlot]) -> Option<TransactionRequest> {
+        if !self.joining.is_empty() || self.has_failed {
+            return None;
+        }
+        for index in std::mem::take(&mut self.wanting) {
+            let Some(generation) = partitions[index].replicator().map(PartitionReplicator::generation) else {
+                continue;
+            };
+            // A member that was reset writes its records again, and those from before the reset would be committed too.
+            self.has_failed |= self.members.get(&index).is_some_and(|before| *before != generation);
+            self.joining.insert(index, generation);
+        }
+        let identity = self.identity.filter(|_| !self.joining.is_empty())?;
+        let partitions = self.joining.keys().copied().collect();
+        Some(TransactionRequest::AddPartitions {
+            identity,
+            partitions,
+            with_state_topic: self.members.is_empty(),
+        })
+    }
+
+    fn abort(&mut self, partitions: &mut [impl PartitionSlot], now_ms: u64) -> TransactionRequest {
+        for index in std::mem::take(&mut self.members).into_keys() {
+            if let Some(member) = partitions[index].replicator_mut() {
+                member.on_aborted(now_ms);
+            }
+        }
+        (self.has_failed, self.identity) = (false, None);
+        self.initialize()
+    }
+
+    fn write_positions(&mut self, partitions: &mut [impl PartitionSlot]) -> Option<TransactionRequest> {
+        let identity = self.identity?;
+        let uncommitted = self.members.keys().filter_map(|index| {
+            let (position, chunks) = partitions[*index].replicator_mut()?.uncommitted_position()?;
+            Some(PositionToStore { index: *index, position, chunks })
+        });
+        let positions: Vec<PositionToStore> = uncommitted.collect();
+        let sequence = Sequence::from_offset(self.state_records);
+        self.state_records += positions.len() as i64;
+        self.phase = Phase::WritingPositions;
+        Some(TransactionRequest::WritePositions { identity, sequence, positions })
+    }
+
+    /// Takes the answer to the last request. Check `reload_reason` afterwards.
+    pub fn on_event(
+        &mut self,
+        event: TransactionEvent,
+        partitions: &mut [impl PartitionSlot],
+        publisher: &mut PositionPublisher,
+        now_ms: u64,
+    ) -> TransactionEffect {
+        match event {
+            TransactionEvent::Initialized(identity) => {
+                replicators(partitions).for_each(PartitionReplicator::on_transactional_identity);
+                (self.identity, self.state_records, self.phase) = (Some(identity), 0, Phase::Idle);
+                return TransactionEffect::AllChanged;
+            }
+            TransactionEvent::InitializationFailed => self.phase = Phase::Idle,
+            TransactionEvent::InitializationForbidden { is_required: true } => {
+                self.await_permission(partitions, now_ms);
+                return TransactionEffect::AllChanged;
+            }
+            TransactionEvent::InitializationForbidden { is_required: false } => {
+                self.phase = Phase::Unavailable;
+                self.wanting.clear();
+                replicators(partitions).for_each(|replicator| replicator.reset(now_ms));
+                return TransactionEffect::Unavailable;
+            }
+            TransactionEvent::PartitionsAdded => {
+                let joined = self.joining.keys().copied().collect();
+                self.members.append(&mut self.joining);
+                return TransactionEffect::Joined(joined);
+            }
+            TransactionEvent::PartitionsNotAdded => {
+                self.members.append(&mut self.joining);
+                self.has_failed = true;
+            }
+            TransactionEvent::PositionsWritten => self.phase = Phase::ReadyToCommit { is_retry: false },
+            TransactionEvent::Committed => return self.on_committed(partitions, publisher),
+            TransactionEvent::CommitFailed if self.phase == (Phase::Committing { is_retry: false }) => {
+                self.phase = Phase::ReadyToCommit { is_retry: true };
+            }
+            TransactionEvent::CommitFailed => {
+                self.phase = Phase::MustReload("it is unknown whether a transaction was committed");
+            }
+        }
+        TransactionEffect::Nothing
+    }
+
+    /// The partitions that want a transaction show why they wait, and ask again after their backoff.
+    fn await_permission(&mut self, partitions: &mut [impl PartitionSlot], now_ms: u64) {
+        self.phase = Phase::Idle;
+        let code = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        for index in std::mem::take(&mut self.wanting) {
+            if let Some(replicator) = partitions[index].replicator_mut() {
+                replicator.on_target_end_failed(now_ms, PartitionState::Unauthorized { code });
+            }
+        }
+    }
+
+    fn on_committed(
+        &mut self,
+        partitions: &mut [impl PartitionSlot],
+        publisher: &mut PositionPublisher,
+    ) -> TransactionEffect {
+        if !self.are_members_unchanged(partitions) {
+            // That member has forgotten the committed position, and would copy its records again.
+            self.phase = Phase::MustReload("a partition was reset while its transaction was being committed");
+            return TransactionEffect::Nothing;
+        }
+        if self.phase == (Phase::Committing { is_retry: true }) {
+            // The first EndTxn may still arrive, and would end the next transaction of this epoch before its positions are in it.
+            self.identity = None;
+        }
+        self.phase = Phase::Idle;
+        publisher.end_commit();
+        let members = std::mem::take(&mut self.members).into_keys();
+        let progress =
+            members.filter_map(|index| Some((index, partitions[index].replicator_mut()?.on_committed())));
+        TransactionEffect::Committed(progress.collect())
+    }
+}
+
+/// A member whose next batch is not transactional is waiting for the commit, so its backlog must not keep the transaction open.
+fn has_more_for_transaction(member: &impl PartitionSlot) -> bool {
+    let awaits_commit = |one: &PartitionReplicator| {
+        one.queued_bytes() > 0 && !one.has_transactional_in_flight() && one.wants() != Wants::Transaction
+    };
+    member.is_behind() && !member.replicator().is_some_and(awaits_commit)
+}
+
+fn replicators(partitions: &mut [impl PartitionSlot]) -> impl Iterator<Item = &mut PartitionReplicator> {
+    partitions.iter_mut().filter_map(PartitionSlot::replicator_mut)
+}
+
+#[cfg(test)]
+mod tests;
