@@ -102,6 +102,11 @@ fn known(state: &str) -> Known {
         ),
         "fenced" => (Tone::Bad, "Another instance took the flow over.", "Restart this instance."),
         "skipped" => (Tone::Off, "A person had records left out.", ""),
+        "missed_tombstones" => (
+            Tone::Bad,
+            "The source may have removed tombstones before the flow read them.",
+            "Verify the topic to find keys that only the target has.",
+        ),
         "standby" => (Tone::Off, "Another instance runs the flow.", ""),
         "paused" => (Tone::Warning, "Paused by a person.", "Resume it when the reason is gone."),
         "failed" | "conflict" | "failure" | "not_ready" => (Tone::Bad, "", ""),

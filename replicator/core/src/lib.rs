@@ -26,6 +26,10 @@ pub mod copy;
 pub mod distance;
 // Which source offset became which target offset.
 pub mod offset_map;
+// Recognizing a copy that the target already has.
+pub mod existing_copy;
+// Tombstones that the source removed before the flow read them.
+pub mod missed_tombstones;
 // Resuming where MirrorMaker 2 stopped.
 pub mod mirror_maker;
 // Groups of consumers on both sides.

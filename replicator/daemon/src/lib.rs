@@ -28,8 +28,8 @@ pub mod status {
         AclRuleState, AclStatus, AclsState, AclsStatus, BrokerStatus, ClusterStatus, ConfigState,
         ConfigStatus, ConfigsStatus, DaemonStatus, ErrorStatus, FlowState, FlowStatus, GroupPartitionStatus,
         GroupState, GroupStatus, GroupSync, GroupTranslation, LedgerEntry, PartitionStatus, PrincipalRow,
-        PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, Subject, TopicNotCopied,
-        TopicState, TopicStatus,
+        PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, Subject, TargetLimit,
+        TopicNotCopied, TopicState, TopicStatus,
     };
 }
 

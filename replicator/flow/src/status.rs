@@ -28,6 +28,8 @@ mod parts;
 mod principals;
 // Names of states, for the schemas of REST.
 mod schemas;
+// Limits that the target has revealed.
+mod target_limits;
 // Threads that run or hang.
 mod threads;
 // A value over the last minute.
@@ -63,8 +65,8 @@ pub(crate) use groups::{
     GroupSnapshot, Outcomes, TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups,
 };
 pub(crate) use leaders::WithoutLeader;
-pub use losses::LedgerEntry;
 pub(crate) use losses::{LOSS_REASONS, LossStatus};
+pub use losses::{LedgerEntry, MISSED_TOMBSTONES};
 pub(crate) use partitions::{BehindTransaction, SourceEnd};
 pub use partitions::{PartitionStatus, TopicStatus};
 pub(crate) use parts::ShardStatus;
@@ -72,6 +74,7 @@ pub use principals::{PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsSt
 pub use rpo::{ByTopic, Rpo};
 pub use samples::Sampled;
 pub use schemas::{FlowState, GroupState, GroupSync, GroupTranslation};
+pub use target_limits::TargetLimit;
 pub use topics::{TopicNotCopied, TopicState};
 pub(crate) use traffic::{Counts, FlowTraffic, Link, PartitionTraffic, SentBatch};
 pub use workers::WorkerStatus;
@@ -137,6 +140,8 @@ pub struct FlowStatus {
     pub checkpoints_error: Option<String>,
     pub acls: AclsStatus,
     pub configs: ConfigsStatus,
+    /// Limits of the target that the flow has learned from refused requests.
+    pub target_limits: Vec<TargetLimit>,
     pub client_quotas: PrincipalsStatus,
     pub scram_users: PrincipalsStatus,
     /// What the flow may be behind by its configuration.
@@ -210,6 +215,7 @@ impl DaemonStatus {
             checkpoints_error: None,
             acls: AclsStatus::default(),
             configs: ConfigsStatus::default(),
+            target_limits: Vec::new(),
             client_quotas: PrincipalsStatus::default(),
             scram_users: PrincipalsStatus::default(),
             rpo_target_ms: None,

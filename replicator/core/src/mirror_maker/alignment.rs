@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-/// Distinguishes records: a hash of key, value, names of headers, and time.
+/// Distinguishes records: a hash of key, value and timestamp.
 pub type Fingerprint = u64;
 
 /// Where to resume at the source.

@@ -15,25 +15,55 @@ pub struct ClusterTopic {
     pub topic: String,
 }
 
-/// Topics of one cluster with those that they are copies of under another name, at any number of hops.
+/// The topics of one cluster that are copies, each with the topics that it was copied from, over any number of hops.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TopicOrigins(BTreeMap<String, BTreeSet<ClusterTopic>>);
+pub struct TopicOrigins {
+    /// Origins that were copied under another name.
+    renamed: BTreeMap<String, BTreeSet<ClusterTopic>>,
+    /// The ids of the clusters from which a topic was copied under its own name.
+    same_name: BTreeMap<String, BTreeSet<String>>,
+}
 
 impl TopicOrigins {
     /// The origins that a cluster's state topic records for that cluster's topics.
     pub fn of_state(state: &State) -> Self {
         let mut origins = Self::default();
-        for (key, value) in state.iter() {
-            if let (Key::RemoteTopic { remote_topic, .. }, Value::RemoteTopic(remote)) = (key, value) {
-                origins.0.entry(remote_topic.clone()).or_default().extend(remote.origins.iter().cloned());
+        for record in state.iter() {
+            let (Key::RemoteTopic { remote_topic, source_cluster_id, .. }, Value::RemoteTopic(remote)) =
+                record
+            else {
+                continue;
+            };
+            origins.renamed.entry(remote_topic.clone()).or_default().extend(remote.origins.iter().cloned());
+            if remote.origins.iter().all(|origin| origin.cluster_id != *source_cluster_id) {
+                origins.same_name.entry(remote_topic.clone()).or_default().insert(source_cluster_id.clone());
             }
         }
         origins
     }
 
+    /// Whether `topic` is a copy of the topic `original` of another cluster. A flow that copies records back into an
+    /// original must leave its configs and its partitions as they are.
+    pub fn is_copy_of(&self, topic: &str, cluster_id: &str, original: &str) -> bool {
+        let mut renamed = self.renamed.get(topic).into_iter().flatten();
+        renamed.any(|origin| origin.cluster_id == cluster_id && origin.topic == original)
+            || topic == original && self.clusters_with_same_name(topic).any(|id| id == cluster_id)
+    }
+
+    /// The ids of the clusters from which `topic` was copied under its own name.
+    pub fn clusters_with_same_name(&self, topic: &str) -> impl Iterator<Item = &str> {
+        self.same_name.get(topic).into_iter().flatten().take(MOST_ORIGINS).map(String::as_str)
+    }
+
+    /// The ids of all clusters from which `topic` was copied, under any name.
+    pub fn upstream_clusters(&self, topic: &str) -> impl Iterator<Item = &str> {
+        let renamed = self.renamed.get(topic).into_iter().flatten();
+        renamed.map(|origin| origin.cluster_id.as_str()).chain(self.clusters_with_same_name(topic))
+    }
+
     /// The topic of the target that `topic` is a copy of, where `remote_topic` would be another one than that.
     pub fn original_at(&self, target_cluster_id: &str, topic: &str, remote_topic: &str) -> Option<&str> {
-        let origins = self.0.get(topic)?;
+        let origins = self.renamed.get(topic)?;
         let mut at_target = origins.iter().filter(|origin| origin.cluster_id == target_cluster_id).peekable();
         let first = at_target.peek().map(|origin| origin.topic.as_str());
         // Back into the topic that it came from: producer ids distinguish the records that are new there.
@@ -47,7 +77,7 @@ impl TopicOrigins {
         topic: &str,
         remote_topic: &str,
     ) -> BTreeSet<ClusterTopic> {
-        let mut origins = self.0.get(topic).cloned().unwrap_or_default();
+        let mut origins = self.renamed.get(topic).cloned().unwrap_or_default();
         if remote_topic != topic && origins.len() < MOST_ORIGINS {
             let (cluster_id, topic) = (source_cluster_id.to_owned(), topic.to_owned());
             origins.insert(ClusterTopic { cluster_id, topic });

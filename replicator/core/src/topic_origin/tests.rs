@@ -120,3 +120,34 @@ fn chains_and_rings_have_a_copy_for_each_way() {
     assert_eq!(topics["a"], names(&["orders", "c.orders", "c.b.orders"]));
     assert_eq!(topics["b"], names(&["orders", "a.orders", "a.c.orders"]));
 }
+
+#[test]
+fn a_copy_knows_its_original_under_any_name() {
+    let mut state = State::default();
+    for (source, topic, remote_topic) in
+        [("a", "orders", "orders"), ("a", "users", "a.users"), ("z", "orders", "orders")]
+    {
+        let origins = TopicOrigins::default().of_copy(source, topic, remote_topic);
+        let (flow, source_cluster_id) = ("a--b".to_owned(), source.to_owned());
+        let key = Key::RemoteTopic { flow, source_cluster_id, remote_topic: remote_topic.to_owned() };
+        state.apply(key, Some(Value::RemoteTopic(RemoteTopic { origins, ..RemoteTopic::default() })));
+    }
+    let origins = TopicOrigins::of_state(&state);
+    for (topic, cluster_id, original, expected) in [
+        ("orders", "a", "orders", true),
+        ("orders", "z", "orders", true),
+        ("orders", "c", "orders", false),
+        ("orders", "a", "b.orders", false),
+        ("a.users", "a", "users", true),
+        ("a.users", "a", "a.users", false),
+        ("created-here", "a", "created-here", false),
+    ] {
+        assert_eq!(
+            origins.is_copy_of(topic, cluster_id, original),
+            expected,
+            "{topic}, {original} at {cluster_id}"
+        );
+    }
+    assert_eq!(origins.upstream_clusters("orders").collect::<Vec<_>>(), ["a", "z"]);
+    assert_eq!(origins.upstream_clusters("a.users").collect::<Vec<_>>(), ["a"]);
+}

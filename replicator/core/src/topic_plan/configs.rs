@@ -52,6 +52,10 @@ impl ConfigRules {
             .expect("the defaults are regular expressions")
     }
 
+    pub(super) fn defaults_from(&self) -> DefaultsFrom {
+        self.defaults_from
+    }
+
     /// The settings of a new remote topic.
     pub(super) fn at_creation(&self, source: &[ConfigEntry]) -> BTreeMap<String, String> {
         // Most settings have their defaults: patterns are held against the others only.

@@ -9,6 +9,10 @@ mod drift;
 mod refusals;
 // Replicas of topics that are not copies.
 mod internal_replicas;
+// How many topics a target accepts in one request.
+mod request_limit;
+// Inherited configs that decide whether records survive.
+mod survival;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +20,8 @@ pub use configs::{ConfigRules, DEFAULT_CONFIG_EXCLUDES, DefaultsFrom, is_of_one_
 pub use drift::{ConfigDrift, DriftKind};
 pub use internal_replicas::internal_replicas;
 pub use refusals::{Attempt, Trial, UnmadeChanges, Verdict};
+pub use request_limit::RequestLimit;
+pub use survival::{BrokerDefaults, RemoteConfigs};
 
 /// A topic's setting as a cluster describes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

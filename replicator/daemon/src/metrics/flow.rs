@@ -120,7 +120,7 @@ fn collect_partition_states(flow: &FlowStatus, families: &mut Families) {
 
 fn collect_losses(flow: &FlowStatus, families: &mut Families) {
     for count in &flow.losses.counts {
-        let labels = [("flow", flow.id.as_str()), ("reason", count.reason.as_str())];
+        let labels = [("flow", flow.id.as_str()), ("reason", count.reason)];
         let help = "Ranges of the source found lost since the start.";
         families.add("strait_flow_lost_ranges_total", help, Kind::Counter, &labels, count.ranges as f64);
         let help = "Offsets in those ranges; a range with an unknown end counts none.";

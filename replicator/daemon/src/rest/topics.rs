@@ -4,9 +4,13 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::status::{
-    DaemonStatus, FlowState, LedgerEntry, PartitionStatus, TopicNotCopied, TopicState, TopicStatus,
+    DaemonStatus, FlowState, LedgerEntry, MISSED_TOMBSTONES, PartitionStatus, TopicNotCopied, TopicState,
+    TopicStatus,
 };
+use strum::VariantNames;
+use utoipa::openapi::schema::{Object, ObjectBuilder, Type};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -122,8 +126,15 @@ struct OfLedger {
     /// Only this partition.
     partition: Option<i32>,
     /// Only ranges that were lost for this reason.
-    #[param(value_type = Option<FlowState>)]
+    #[param(schema_with = loss_reason)]
     reason: Option<String>,
+}
+
+/// Most reasons are the name of the state in which a partition stops for them.
+fn loss_reason() -> Object {
+    let reasons = StateName::VARIANTS.iter().copied().chain([MISSED_TOMBSTONES]);
+    let schema = ObjectBuilder::new().schema_type(Type::String).enum_values(Some(reasons));
+    schema.description(Some("Only ranges that were lost for this reason.")).build()
 }
 
 /// Ranges of source offsets that were not copied.

@@ -1,13 +1,17 @@
 //! The end of a copy among the records of the source: only what the target holds proves how far a partition was copied.
 
-use std::collections::{HashSet, VecDeque};
-use std::hash::{DefaultHasher, Hash, Hasher};
+// The comparison of both partitions record by record.
+mod overlap;
+
+use std::collections::VecDeque;
 
 use strait_client::ListOffsetsAt;
+use strait_replicator_core::existing_copy::{self, Resemblance, Sample, Timestamps};
 use strait_replicator_core::mirror_maker::{Aligner, Alignment, Fingerprint};
 use strait_wire::batch::Record;
 
 use crate::partition_reader::{Leader, PartitionError, PartitionReader};
+pub(super) use overlap::prove_end;
 
 /// Records at the copy's end that are looked for at the source.
 const TAIL: usize = 32;
@@ -56,6 +60,11 @@ impl RemoteLog {
     /// The same for a copier that did not keep the times of records.
     pub(super) fn with_other_times(&self) -> Self {
         Self { has_other_times: true, ..self.clone() }
+    }
+
+    /// Whether its records have the timestamps of their originals, as far as is known.
+    pub(super) fn has_original_times(&self) -> bool {
+        !self.has_other_times
     }
 
     /// Whether records were there that were deleted.
@@ -204,55 +213,79 @@ pub(super) async fn is_copied(
         is_before
     };
     source.read(&leader, begin.max(offset - BEFORE), take).await?;
-    remote.has_any(target, &newest, most_records).await
+    Ok(remote.resemblance(target, &newest, true, most_records).await? == Some(Resemblance::Equal))
 }
 
-/// Whether a remote partition has records of the source somewhere: its last ones, and the first of each part of it, are
-/// looked for there.
-pub(super) async fn has_copies(
+/// Whether the remote partition may hold a copy of the source, and why. Its last records and the first records of each quarter
+/// are looked for at the source, and the first records of the source are looked for in it. `is_shared` says that applications
+/// write to the remote topic too.
+pub(super) async fn resemblance(
     source: &PartitionReader,
     target: &PartitionReader,
     remote: &RemoteLog,
+    is_shared: bool,
     most_records: u64,
-) -> Result<bool, PartitionError> {
-    if remote.has_any(source, &remote.tail, most_records).await? {
-        return Ok(true);
+) -> Result<Option<Resemblance>, PartitionError> {
+    if let Some(found) = remote.resemblance(source, &remote.tail, is_shared, most_records).await? {
+        return Ok(Some(found));
     }
-    let Some(leader) = target.leader().await? else { return Ok(false) };
     let length = remote.end - remote.begin;
     for part in 0..SAMPLES {
-        let mut sample = Vec::with_capacity(TAIL);
-        let take = |record| {
-            sample.push(record);
-            sample.len() < TAIL
-        };
-        target.read(&leader, remote.begin + length / SAMPLES * part, take).await?;
-        if remote.has_any(source, &sample, most_records).await? {
-            return Ok(true);
+        let sample = first_records(target, remote.begin + length / SAMPLES * part, TAIL).await?;
+        if let Some(found) = remote.resemblance(source, &sample, is_shared, most_records).await? {
+            return Ok(Some(found));
         }
     }
-    Ok(false)
+    let sample = first_records(source, source.offset(ListOffsetsAt::Earliest).await?, TAIL).await?;
+    remote.resemblance(target, &sample, is_shared, most_records).await
+}
+
+async fn first_records(
+    reader: &PartitionReader,
+    from: i64,
+    count: usize,
+) -> Result<Vec<Record>, PartitionError> {
+    let leader = reader.leader().await?.ok_or_else(|| reader.no_leader())?;
+    let mut records = Vec::with_capacity(count);
+    let take = |record| {
+        records.push(record);
+        records.len() < count
+    };
+    reader.read(&leader, from, take).await?;
+    Ok(records)
 }
 
 impl RemoteLog {
-    /// Whether a partition has one of these records, which it is looked through for from their time on.
-    async fn has_any(
+    /// Whether a partition has counterparts of these records.
+    async fn resemblance(
+        &self,
+        reader: &PartitionReader,
+        records: &[Record],
+        is_shared: bool,
+        most_records: u64,
+    ) -> Result<Option<Resemblance>, PartitionError> {
+        let mut sample = Sample::new(records, self.timestamps(), is_shared);
+        self.search(reader, records, most_records, |record| sample.compare(record)).await
+    }
+
+    /// Reads a partition from the time of these records on, until `find` returns something.
+    async fn search<T>(
         &self,
         reader: &PartitionReader,
         records: &[Record],
         most_records: u64,
-    ) -> Result<bool, PartitionError> {
-        let wanted: HashSet<Fingerprint> = self.fingerprints(records).into_iter().collect();
-        let Some(from) = self.first_of(reader, records).await? else { return Ok(false) };
-        let Some(leader) = reader.leader().await? else { return Ok(false) };
-        let (mut left, mut is_found) = (most_records, false);
+        mut find: impl FnMut(&Record) -> Option<T>,
+    ) -> Result<Option<T>, PartitionError> {
+        let Some(from) = self.first_of(reader, records).await? else { return Ok(None) };
+        let leader = reader.leader().await?.ok_or_else(|| reader.no_leader())?;
+        let (mut left, mut found) = (most_records, None);
         let take = |record: Record| {
-            is_found = wanted.contains(&self.fingerprint(&record));
+            found = find(&record);
             left -= 1;
-            !is_found && left > 0
+            found.is_none() && left > 0
         };
         reader.read(&leader, from, take).await?;
-        Ok(is_found)
+        Ok(found)
     }
 
     /// From where on one of these records may be in a partition; nothing where none can be.
@@ -272,18 +305,11 @@ impl RemoteLog {
         records.iter().map(|record| self.fingerprint(record)).collect()
     }
 
-    /// The same for equal records in every run of the program. Values of headers do not count: Connect's default converter
-    /// of headers, SimpleHeaderConverter, writes some in another way.
     fn fingerprint(&self, record: &Record) -> Fingerprint {
-        let mut hasher = DefaultHasher::new();
-        record.key.hash(&mut hasher);
-        record.value.hash(&mut hasher);
-        for header in &record.headers {
-            header.key.hash(&mut hasher);
-        }
-        if !self.has_other_times {
-            record.timestamp.hash(&mut hasher);
-        }
-        hasher.finish()
+        existing_copy::fingerprint(record, self.timestamps())
+    }
+
+    fn timestamps(&self) -> Timestamps {
+        if self.has_other_times { Timestamps::Replaced } else { Timestamps::Kept }
     }
 }

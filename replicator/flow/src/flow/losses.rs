@@ -49,7 +49,7 @@ impl Losses {
             last_offset,
             at_ms,
         };
-        self.status.record_loss(&self.flow, reason, entry);
+        self.status.record_loss(&self.flow, entry);
         true
     }
 
@@ -98,7 +98,7 @@ mod tests {
         assert!(losses.is_recreated(&name(1)) && !losses.is_recreated(&name(0)));
         let shown = status.flow("a--b").expect("the flow");
         let ranges: Vec<u64> = shown.losses.counts.iter().map(|count| count.ranges).collect();
-        assert_eq!(ranges, [0, 1, 0, 0, 14_995, 0]);
+        assert_eq!(ranges, [0, 1, 0, 0, 14_995, 0, 0]);
     }
 
     #[test]

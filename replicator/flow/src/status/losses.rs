@@ -16,6 +16,9 @@ pub(crate) const LOSS_REASONS: [StateName; 6] = [
     StateName::Refused,
     StateName::Skipped,
 ];
+/// The reason of a range in which the source may have removed tombstones before the flow read them. The other records of
+/// the range were copied, and no partition stops for this reason, so it is not the name of a state.
+pub const MISSED_TOMBSTONES: &str = "missed_tombstones";
 /// Entries of the ledger kept in memory, newest last.
 const LEDGER_ENTRIES: usize = 10_000;
 
@@ -46,7 +49,7 @@ impl LedgerEntry {
 /// Losses for one reason since the daemon started; these numbers only grow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LossCount {
-    pub reason: StateName,
+    pub reason: &'static str,
     pub ranges: u64,
     pub offsets: u64,
 }
@@ -55,12 +58,13 @@ pub struct LossCount {
 #[derive(Clone, Debug)]
 pub struct LossStatus {
     pub(super) ledger: Vec<LedgerEntry>,
-    pub counts: [LossCount; LOSS_REASONS.len()],
+    pub counts: Vec<LossCount>,
 }
 
 impl Default for LossStatus {
     fn default() -> Self {
-        let counts = LOSS_REASONS.map(|reason| LossCount { reason, ranges: 0, offsets: 0 });
+        let reasons = LOSS_REASONS.into_iter().map(StateName::as_str).chain([MISSED_TOMBSTONES]);
+        let counts = reasons.map(|reason| LossCount { reason, ranges: 0, offsets: 0 }).collect();
         Self { ledger: Vec::new(), counts }
     }
 }
@@ -81,9 +85,9 @@ impl LossStatus {
 
 impl DaemonStatus {
     /// A range was lost now.
-    pub(crate) fn record_loss(&self, flow: &str, reason: StateName, entry: LedgerEntry) {
+    pub(crate) fn record_loss(&self, flow: &str, entry: LedgerEntry) {
         self.update(flow, |flow| {
-            if let Some(count) = flow.losses.counts.iter_mut().find(|count| count.reason == reason) {
+            if let Some(count) = flow.losses.counts.iter_mut().find(|count| count.reason == entry.reason) {
                 count.ranges += 1;
                 count.offsets += entry.offsets();
             }
@@ -119,7 +123,7 @@ mod tests {
         };
         let count = || {
             let losses = status.flow("a--b").expect("the flow").losses;
-            let refused = losses.counts.iter().find(|count| count.reason == StateName::Refused);
+            let refused = losses.counts.iter().find(|count| count.reason == "refused");
             (losses.ledger.len(), refused.map(|count| (count.ranges, count.offsets)))
         };
         assert_eq!(count(), (0, Some((0, 0))));
@@ -127,7 +131,7 @@ mod tests {
         assert_eq!(count(), (5, Some((0, 0))));
         let many = LEDGER_ENTRIES as u64 + 1;
         for offset in 0..many {
-            status.record_loss("a--b", StateName::Refused, entry(offset as i64));
+            status.record_loss("a--b", entry(offset as i64));
         }
         assert_eq!(count(), (LEDGER_ENTRIES, Some((many, 2 * many))));
         status.remove_shard(&shard);

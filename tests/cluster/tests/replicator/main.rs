@@ -8,6 +8,7 @@ mod control;
 mod copy;
 mod delivery;
 mod distance;
+mod existing_copies;
 mod failover;
 mod failover_killed;
 mod kill;

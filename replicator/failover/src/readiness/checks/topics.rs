@@ -88,7 +88,8 @@ impl Retention {
     /// Of a topic with these settings.
     pub fn of(cleanup_policy: Option<&str>, ms: Option<&str>, bytes: Option<&str>) -> Self {
         if cleanup_policy.is_some_and(|policy| !policy.contains("delete")) {
-            return Self::default();
+            // Such a topic keeps its records whatever its limits say, which a remote topic must match.
+            return Self { ms: Some(-1), bytes: Some(-1) };
         }
         let number = |text: Option<&str>| text.and_then(|text| text.parse().ok());
         Self { ms: number(ms), bytes: number(bytes) }

@@ -96,7 +96,8 @@ keys! {
             /// Topic configs that are not copied.
             topic_configs_exclude: Vec<String> = texts(DEFAULT_CONFIG_EXCLUDES), kind: Kind::Patterns,
                 example: r"['retention\..*']", is_live: true;
-            /// Whose default applies where a source topic does not set a config.
+            /// Whose default applies where a source topic does not set a config. With `target`, the source's default still
+            /// applies to `cleanup.policy` and retention if the target's would remove records that the source keeps.
             topic_defaults_from: DefaultsOf = DefaultsOf::Target, example: "\"source\"", is_live: true;
         }
 

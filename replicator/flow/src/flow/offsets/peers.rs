@@ -20,6 +20,7 @@ use super::question::{Answer, Asked, Direction, Location, answer};
 use crate::flow::assignment::PartitionName;
 use crate::flow::provenance::FlowClusters;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
+use crate::status::MISSED_TOMBSTONES;
 
 /// Between readings of all chunks, where one is asked for.
 const CHUNKS_INTERVAL: Duration = Duration::from_secs(30);
@@ -130,6 +131,10 @@ impl PeerOffsets {
                 continue;
             };
             if *flow != self.shard.flow || *source_cluster_id != self.source_cluster_id {
+                continue;
+            }
+            if reason == MISSED_TOMBSTONES {
+                // Every record that the source still has in such a range was copied.
                 continue;
             }
             let name = PartitionName { topic: topic.clone(), partition: *partition };

@@ -41,11 +41,12 @@ impl Planner {
                     .iter()
                     .filter_map(|(topic, wanted)| wanted.request(topic, validate_only))
                     .collect();
-                if asked.is_empty() {
-                    continue;
-                }
-                let results = self.context.target.incremental_alter_configs(&asked, validate_only).await;
-                for (topic, result) in results.map_err(PlanError::Target)? {
+                let weight = |change: &TopicConfigChange| change.set.len() + change.delete.len();
+                let request = async |changes: Vec<TopicConfigChange>| {
+                    self.context.target.incremental_alter_configs(&changes, validate_only).await
+                };
+                let results = self.requests.alter_configs.send(&self.context, asked, weight, request).await?;
+                for (topic, result) in results {
                     self.on_altered(&mut wanted, &topic, result, validate_only);
                 }
             }

@@ -9,7 +9,7 @@ use strait_wire::error_code::ErrorCode;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
-use super::requests::{MOST_ROUNDS, count, in_requests};
+use super::requests::{MOST_ROUNDS, count};
 use super::{PlanError, Planner};
 use crate::create_topic::is_about_settings;
 
@@ -47,12 +47,11 @@ impl Planner {
             for validate_only in [false, true] {
                 let asked = wanted.values().filter_map(|wanted| wanted.request(validate_only)).collect();
                 let weight = |topic: &NewTopic| topic.configs.len() + count(topic.partitions);
-                for topics in in_requests(asked, weight) {
-                    let results = self.context.target.create_topics(topics, validate_only).await;
-                    for (topic, result) in results.map_err(PlanError::Target)? {
-                        if self.on_created(&mut wanted, &topic, result, validate_only) {
-                            created.push(topic);
-                        }
+                let request = async |topics| self.context.target.create_topics(topics, validate_only).await;
+                let results = self.requests.create_topics.send(&self.context, asked, weight, request).await?;
+                for (topic, result) in results {
+                    if self.on_created(&mut wanted, &topic, result, validate_only) {
+                        created.push(topic);
                     }
                 }
             }
@@ -109,28 +108,25 @@ impl Planner {
     /// Widens topics; gives those that have more partitions now.
     pub(super) async fn widen(&mut self, topics: Vec<NewPartitions>) -> Result<Vec<String>, PlanError> {
         let mut widened = Vec::new();
-        for topics in in_requests(topics, |topic| count(topic.total)) {
-            let results = self.context.target.create_partitions(topics).await.map_err(PlanError::Target)?;
-            for (topic, result) in results {
-                match result {
-                    Ok(()) => {
-                        info!(flow = %self.context.flow.id(), topic, "partitions added to remote topic");
-                        self.refused.remove(&topic);
-                        widened.push(topic);
-                    }
-                    Err(error) => {
-                        self.refuse_topic(
-                            &topic,
-                            format!("the target can't add partitions to {topic}: {error}"),
-                        );
-                    }
+        let weight = |topic: &NewPartitions| count(topic.total);
+        let request = async |topics| self.context.target.create_partitions(topics).await;
+        let results = self.requests.create_partitions.send(&self.context, topics, weight, request).await?;
+        for (topic, result) in results {
+            match result {
+                Ok(()) => {
+                    info!(flow = %self.context.flow.id(), topic, "partitions added to remote topic");
+                    self.refused.remove(&topic);
+                    widened.push(topic);
+                }
+                Err(error) => {
+                    self.refuse_topic(&topic, format!("the target can't add partitions to {topic}: {error}"));
                 }
             }
         }
         Ok(widened)
     }
 
-    fn refuse_topic(&mut self, topic: &str, reason: String) {
+    pub(super) fn refuse_topic(&mut self, topic: &str, reason: String) {
         if self.said.insert(format!("{topic}: {reason}")) {
             error!(flow = %self.context.flow.id(), topic, reason, "topic is not copied");
         }

@@ -12,6 +12,8 @@ use crate::status::{ConfigState, ConfigStatus, ConfigsStatus};
 /// Rows kept in memory; the totals count all.
 const ROWS: usize = 10_000;
 
+const ORIGINAL: &str = "the topic at the target is the original, and a flow never changes its configs";
+
 /// What was found before settings are written.
 pub(super) struct Found {
     topics: usize,
@@ -31,9 +33,13 @@ impl Planner {
             let sides = (settings.at_source(topic), settings.at_target(remote));
             let (Some(source), Some(target)) = sides else { continue };
             found.topics += 1;
-            let drift = self.context.rules.configs.drift(source, target, self.set_by_flow(remote));
+            let source = self.protecting_records(settings, source, remote);
+            let is_original = self.is_original(listing, topic, remote);
+            let drift = self.context.rules.configs.drift(&source, target, self.set_by_flow(remote));
             let room = ROWS.saturating_sub(found.rows.len());
-            found.rows.extend(drift.into_iter().take(room).map(|drift| self.row(topic, remote, drift)));
+            found.rows.extend(
+                drift.into_iter().take(room).map(|drift| self.row(topic, remote, drift, is_original)),
+            );
         }
         Some(found)
     }
@@ -47,8 +53,9 @@ impl Planner {
         }
     }
 
-    fn row(&self, topic: &str, remote: &str, drift: ConfigDrift) -> ConfigStatus {
+    fn row(&self, topic: &str, remote: &str, drift: ConfigDrift, is_original: bool) -> ConfigStatus {
         let state = match drift.kind {
+            DriftKind::Unsettled if is_original => ConfigState::Excluded,
             DriftKind::Unsettled if !self.context.flow.sync_topic_configs => ConfigState::Off,
             DriftKind::Unsettled => ConfigState::Written,
             DriftKind::Excluded => ConfigState::Excluded,
@@ -62,7 +69,7 @@ impl Planner {
             source_value: drift.source,
             target_value: drift.target,
             state,
-            reason: String::new(),
+            reason: if is_original { ORIGINAL.to_owned() } else { String::new() },
         }
     }
 

@@ -1,16 +1,24 @@
-//! New partitions whose remote partitions are not empty: copied by MirrorMaker 2, or by this flow before its positions were
-//! lost, or filled by others. They continue where the target proves that a copy ends. Where it has records of the source and
-//! that place is not clear they are not begun, since those would come twice.
+//! Partitions without a position whose remote partitions are not empty.
+//!
+//! The records there may be a copy by another replicator, by another flow, or by this flow before its positions were lost. They
+//! may also be unrelated. A copy is continued where it ends, and unrelated records are ignored. If the records may be a copy
+//! and its end can't be found, the partition is held until an operator resets it, because it would be copied twice otherwise.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream;
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::PartitionState;
+use strait_replicator_core::existing_copy::{OverlapEnd, OverlapRules, Predecessors};
 use strait_replicator_core::mirror_maker::Alignment;
+use strait_replicator_core::state_record::State;
+use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use super::listing::Listing;
 use super::positions::Fresh;
 use super::{PlanError, Planner};
 use crate::configuration::{Delivery, Timestamps};
@@ -19,12 +27,17 @@ use crate::flow::copy_end;
 use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
 use crate::flow::mm2::take_over::TakeOverError;
 use crate::flow::provenance::WritersBeside;
+use crate::flow::settings::RequestKind;
 use crate::partition_reader::{PartitionError, PartitionReader};
+use crate::state_topic::{Isolation, StateView};
 
 /// Records that are looked through for the end of a copy of which nothing is known.
 const MOST_RECORDS: u64 = 200_000;
 /// Partitions that are looked at concurrently.
 const AT_ONCE: usize = 8;
+/// If the target is ahead of the source, the end of the copy must stay the same for this long. Otherwise the source is still
+/// receiving records that the target already has.
+const SETTLED_AFTER: Duration = Duration::from_secs(5);
 
 /// A partition that is not begun.
 #[derive(Clone, Debug)]
@@ -33,36 +46,101 @@ pub(super) struct Held {
     pub(super) state: PartitionState,
     /// First and last offset of the remote partition at that time.
     remote: (i64, i64),
+    /// The source offset at which the copy ended when it was last looked at, and when it is looked at again.
+    unsettled: Option<(i64, Instant)>,
 }
 
 impl Held {
     /// Whether the reason may be gone: a transaction ends, and records are deleted, by a person or with their topic.
     fn is_due(&self, (begin, end): (i64, i64)) -> bool {
-        !self.state.is_stopped() || begin == end || end < self.remote.1
+        match self.unsettled {
+            Some((_, at)) => Instant::now() >= at,
+            None => !self.state.is_stopped() || begin == end || end < self.remote.1,
+        }
     }
+}
+
+/// The result of comparing a remote partition with its source.
+struct Comparison {
+    name: PartitionName,
+    /// First and last offset of the remote partition.
+    log: (i64, i64),
+    predecessors: BTreeSet<String>,
+    /// The end of the copy, and whether the target has further records that the source lacks.
+    end: Result<(CopyEnd, bool), TakeOverError>,
+    started_at: Instant,
 }
 
 impl Planner {
     /// Where new partitions continue whose remote partitions hold records. Those that can't be begun are taken out of `fresh`.
     pub(super) async fn find_earlier_copies(
         &mut self,
+        listing: &Listing,
         fresh: &mut BTreeMap<PartitionName, Fresh>,
     ) -> Result<BTreeMap<PartitionName, Resumed>, PlanError> {
+        let mut found = BTreeMap::new();
+        let filled = self.filled_partitions(fresh).await?;
+        if filled.is_empty() {
+            return Ok(found);
+        }
+        let beside = self.context.provenance.lock().await.writers_beside().await?;
+        let mut view = StateView::default();
+        self.context.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
+        let comparisons =
+            filled.into_iter().map(|(name, log)| self.compare(listing, (name, log), &beside, &view.state));
+        let comparisons: Vec<_> = stream::iter(comparisons).buffer_unordered(AT_ONCE).collect().await;
+        for comparison in comparisons {
+            let unsettled = self.unsettled_end(listing, &comparison).await?;
+            let Comparison { name, log, end, .. } = comparison;
+            let begin = match unsettled {
+                Some(_) => Err(PartitionState::Waiting),
+                None => self.begins_at(&name, end.map(|(end, _)| end)),
+            };
+            match begin {
+                Ok(resumed) => {
+                    self.held.remove(&name);
+                    found.extend(resumed.map(|resumed| (name, resumed)));
+                }
+                Err(state) => {
+                    fresh.remove(&name);
+                    self.hold(name, Held { state, remote: log, unsettled });
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// The new partitions whose remote partitions have to be compared now, each with the remote partition's first and last
+    /// offset. Partitions that have to wait are taken out of `fresh`.
+    async fn filled_partitions(
+        &mut self,
+        fresh: &mut BTreeMap<PartitionName, Fresh>,
+    ) -> Result<Vec<(PartitionName, (i64, i64))>, PlanError> {
         let new: Vec<PartitionName> =
             fresh.keys().filter(|name| !self.was_begun(name, fresh)).cloned().collect();
-        let mut found = BTreeMap::new();
         if new.is_empty() {
-            return Ok(found);
+            return Ok(Vec::new());
         }
         let remote_logs = self.remote_logs(&new).await?;
         let (mut filled, mut disproved) = (Vec::new(), 0);
         for name in new {
-            let Some(log) = remote_logs.get(&self.remote(&name)).copied() else {
+            let remote = self.remote(&name);
+            let Some(log) = remote_logs.get(&remote).copied() else {
                 // What the target did not report is asked again with the next plan.
                 fresh.remove(&name);
                 continue;
             };
-            if self.held.get(&name).is_some_and(|held| !held.is_due(log)) {
+            let (held, successor) = (self.held.get(&name), self.succession.successor(&remote));
+            if (successor.is_some() || held.is_some_and(|held| held.state.is_stopped()))
+                && self.is_reset(&name)
+            {
+                // The copy task carries out the reset before it fetches anything.
+                self.held.remove(&name);
+            } else if let Some(successor) = successor {
+                let state = self.continued_state(&name, successor);
+                fresh.remove(&name);
+                self.hold(name, Held { state, remote: log, unsettled: None });
+            } else if held.is_some_and(|held| !held.is_due(log)) {
                 fresh.remove(&name);
             } else if log.1 > 0 {
                 filled.push((name, log));
@@ -78,31 +156,55 @@ impl Planner {
                 "remote partitions are empty: what MirrorMaker 2 stored of them does not count, they are copied from their beginning"
             );
         }
-        if filled.is_empty() {
-            return Ok(found);
-        }
-        let beside = self.context.provenance.lock().await.writers_beside().await?;
-        let looks = filled.into_iter().map(|(name, log)| {
-            let (planner, beside) = (&*self, &beside);
-            async move {
-                let end = planner.copy_end(&name, beside).await;
-                (name, log, end)
+        Ok(filled)
+    }
+
+    /// Whether an operator has decided where the partition continues.
+    fn is_reset(&self, name: &PartitionName) -> bool {
+        let live = self.context.live.borrow();
+        live.requests.get(name).is_some_and(|request| matches!(request.kind, RequestKind::Reset { .. }))
+    }
+
+    fn reset_command(&self, name: &PartitionName) -> String {
+        format!(
+            "strait flow topic reset {} {} --partition {}",
+            self.context.flow.id(),
+            name.topic,
+            name.partition
+        )
+    }
+
+    fn continued_state(&self, name: &PartitionName, successor: &str) -> PartitionState {
+        let (flow, reset) = (self.context.flow.id(), self.reset_command(name));
+        let detail = format!(
+            "the flow {successor} has continued this copy, and both flows would bring the same records. To keep it that way, \
+             exclude the topic from {flow}. To copy from this source again, run `strait flow delete {successor}` and then \
+             `strait flow restart {flow}`, or name the offset with `{reset} --to-offset OFFSET`"
+        );
+        PartitionState::Diverged { detail }
+    }
+
+    /// If the end of the copy may still move: where it is now, and when to look again.
+    async fn unsettled_end(
+        &mut self,
+        listing: &Listing,
+        comparison: &Comparison,
+    ) -> Result<Option<(i64, Instant)>, PlanError> {
+        let Comparison { name, predecessors, end, started_at, .. } = comparison;
+        let Ok((CopyEnd::Found(Resumed { source_offset, .. }), is_ahead)) = end else { return Ok(None) };
+        if !predecessors.is_empty() {
+            let (remote_topic, _) = self.remote(name);
+            let partitions =
+                listing.target.topics.get(&remote_topic).map_or(0, |topic| topic.partitions.len());
+            let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
+            let stopped_at = self.stop_predecessors(predecessors, &remote_topic, partitions).await?;
+            if *started_at < stopped_at {
+                return Ok(Some((*source_offset, stopped_at)));
             }
-        });
-        let ends: Vec<_> = stream::iter(looks).buffer_unordered(AT_ONCE).collect().await;
-        for (name, log, end) in ends {
-            match self.begins_at(&name, end) {
-                Ok(resumed) => {
-                    self.held.remove(&name);
-                    found.extend(resumed.map(|resumed| (name, resumed)));
-                }
-                Err(state) => {
-                    fresh.remove(&name);
-                    self.hold(name, log, state);
-                }
-            }
         }
-        Ok(found)
+        let before = self.held.get(name).and_then(|held| held.unsettled).map(|(offset, _)| offset);
+        Ok((*is_ahead && before != Some(*source_offset))
+            .then(|| (*source_offset, Instant::now() + SETTLED_AFTER)))
     }
 
     /// Where a partition continues; nothing where it begins as configured, and an error where it does not begin.
@@ -129,7 +231,12 @@ impl Planner {
                 Ok(None)
             }
             Ok(CopyEnd::Unclear { said }) => {
-                let detail = format!("its position is lost, and it is not copied: {said}");
+                let reset = self.reset_command(name);
+                let detail = format!(
+                    "the partition is held so that no record is copied twice: its position is lost or was never stored, and \
+                     {said}. Run `{reset}` with `--to-offset OFFSET` to continue at the first source offset that the target \
+                     lacks, or with `--to-earliest` to copy all records"
+                );
                 Err(PartitionState::Diverged { detail })
             }
             Ok(CopyEnd::Hidden { from }) => Err(PartitionState::BehindTransaction { first_offset: from }),
@@ -141,67 +248,122 @@ impl Planner {
         }
     }
 
-    /// Does not begin a partition, and says why as often as the reason is another one.
-    fn hold(&mut self, name: PartitionName, remote: (i64, i64), state: PartitionState) {
-        if self.held.get(&name).is_none_or(|held| held.state != state) {
+    /// Does not begin a partition, and logs the reason whenever it changes.
+    fn hold(&mut self, name: PartitionName, held: Held) {
+        if self.held.get(&name).is_none_or(|known| known.state != held.state) {
             let (flow, state_topic) = (self.context.flow.id(), self.context.state.name());
-            let (topic, partition, detail) = (&name.topic, name.partition, state.to_string());
-            match state.is_stopped() {
-                true => error!(flow, topic, partition, state_topic, "{detail}"),
-                false => warn!(flow, topic, partition, "{detail}"),
+            let (topic, partition, detail) = (&name.topic, name.partition, held.state.to_string());
+            if let Some((source_offset, _)) = held.unsettled {
+                info!(
+                    flow,
+                    topic,
+                    partition,
+                    source_offset,
+                    "found an existing copy, waiting until its end no longer moves"
+                );
+            } else if held.state.is_stopped() {
+                error!(flow, topic, partition, state_topic, "{detail}");
+            } else {
+                warn!(flow, topic, partition, "{detail}");
             }
         }
-        self.held.insert(name, Held { state, remote });
+        self.held.insert(name, held);
     }
 
-    async fn copy_end(&self, name: &PartitionName, beside: &WritersBeside) -> Result<CopyEnd, TakeOverError> {
-        let (remote_topic, _) = self.remote(name);
-        match &self.context.take_over {
-            Some(take_over) => take_over.copy_end(name, &remote_topic).await,
-            None => Ok(self.lost_copy_end(name, remote_topic, beside).await?),
-        }
-    }
-
-    /// Where a copy of this flow ends of which no position is left.
-    async fn lost_copy_end(
+    async fn compare(
         &self,
-        name: &PartitionName,
-        remote_topic: String,
+        listing: &Listing,
+        (name, log): (PartitionName, (i64, i64)),
         beside: &WritersBeside,
-    ) -> Result<CopyEnd, PartitionError> {
-        // Others write to a topic that keeps its name, so that its end says little.
-        let is_own = remote_topic != name.topic;
+        target_state: &State,
+    ) -> Comparison {
+        let (started_at, (remote_topic, _)) = (Instant::now(), self.remote(&name));
+        let upstream =
+            listing.origins.upstream_clusters(&name.topic).filter(|id| *id != self.context.target_cluster_id);
+        let clusters = upstream.chain([self.context.source_cluster_id.as_str()]).collect();
+        let predecessors =
+            Predecessors::find(target_state, &self.context.flow.id(), &remote_topic, &clusters);
+        let end = match &self.context.take_over {
+            Some(take_over) if predecessors.flows.is_empty() => {
+                take_over.copy_end(&name, &remote_topic).await.map(|end| (end, false))
+            }
+            Some(_) | None => {
+                self.copy_end(listing, &name, beside, &predecessors).await.map_err(TakeOverError::from)
+            }
+        };
+        Comparison { name, log, predecessors: predecessors.flows, end, started_at }
+    }
+
+    /// Where a copy ends of which no position is known, and whether the target has further records that the source lacks.
+    async fn copy_end(
+        &self,
+        listing: &Listing,
+        name: &PartitionName,
+        beside: &WritersBeside,
+        predecessors: &Predecessors,
+    ) -> Result<(CopyEnd, bool), PartitionError> {
+        let (remote_topic, _) = self.remote(name);
+        // Applications write to an original and to a topic that keeps its name, so that its last records alone prove nothing.
+        let is_shared = remote_topic == name.topic || self.is_original(listing, &name.topic, &remote_topic);
+        let has_predecessors = !predecessors.flows.is_empty();
+        let unrelated = beside.at_target.difference(&predecessors.producer_ids).copied().collect();
         let source = PartitionReader::new(self.context.source.clone(), name.topic.clone(), name.partition);
         let target = PartitionReader::new(self.context.target.clone(), remote_topic, name.partition);
         let source = source.without(beside.at_source.clone());
-        let target = target.committed().without(beside.at_target.clone());
+        let target = target.committed().without(Arc::new(unrelated));
         let remote = RemoteLog::read(&target).await?;
         if remote.is_open {
-            return Ok(CopyEnd::Hidden { from: remote.end });
+            return Ok((CopyEnd::Hidden { from: remote.end }, false));
         }
-        let nothing = |said: &str| Ok(CopyEnd::Nothing { said: said.to_owned() });
+        let nothing = |said: &str| Ok((CopyEnd::Nothing { said: said.to_owned() }, false));
+        let unclear = |said| Ok((CopyEnd::Unclear { said }, false));
+        let found =
+            |source_offset, said| CopyEnd::Found(Resumed { source_offset, target_offset: remote.end, said });
         if !remote.has_records() {
-            return nothing("it holds no committed record");
+            return nothing(
+                "it holds no committed record, apart from any that flows brought from other sources",
+            );
         }
         let search = Search { known: None, most_records: MOST_RECORDS };
-        if is_own && let Alignment::At(source_offset) = copy_end::align(&source, &remote, search).await? {
+        if !is_shared
+            && !has_predecessors
+            && let Alignment::At(offset) = copy_end::align(&source, &remote, search).await?
+        {
             let said = "no position is stored, but the target ends with records of the source".to_owned();
-            return Ok(CopyEnd::Found(Resumed { source_offset, target_offset: remote.end, said }));
+            return Ok((found(offset, said), false));
         }
-        let remote = match self.context.flow.timestamps_of(&name.topic) {
-            Timestamps::Source => remote,
+        let sampled = match self.context.flow.timestamps_of(&name.topic) {
+            Timestamps::Source => remote.clone(),
             Timestamps::Producer => remote.with_other_times(),
         };
-        if self.context.has_lost_positions
-            || copy_end::has_copies(&source, &target, &remote, MOST_RECORDS).await?
-        {
-            let said = format!("the target has records of it up to offset {}", remote.end);
-            return Ok(CopyEnd::Unclear { said });
+        let Some(resemblance) =
+            copy_end::resemblance(&source, &target, &sampled, is_shared, MOST_RECORDS).await?
+        else {
+            return match self.context.has_lost_positions {
+                true => unclear(format!("the remote partition has records up to offset {}", remote.end)),
+                false => nothing("none of its records is of the source"),
+            };
+        };
+        let allows_other_writers = !is_shared || has_predecessors;
+        if !allows_other_writers && !remote.has_original_times() {
+            return unclear(format!(
+                "{resemblance}, but without their timestamps they may be equal by chance"
+            ));
         }
-        nothing("none of its records is of the source")
+        let is_compacted = listing.settings.delete_retention_ms(&name.topic).is_some();
+        let rules = OverlapRules { is_compacted, allows_other_writers, ..OverlapRules::default() };
+        match copy_end::prove_end(&source, &target, &remote, rules).await? {
+            Ok(OverlapEnd { source_offset, surplus, .. }) => {
+                let said = format!(
+                    "the target has a copy up to there, followed by {surplus} records that the source lacks"
+                );
+                Ok((found(source_offset, said), surplus > 0))
+            }
+            Err(obstacle) => unclear(format!("{resemblance}, but {obstacle}")),
+        }
     }
 
-    fn remote(&self, name: &PartitionName) -> (String, i32) {
+    pub(super) fn remote(&self, name: &PartitionName) -> (String, i32) {
         let policy = &self.context.selection.policy;
         (policy.remote_topic(self.context.flow.name_of_source(), &name.topic), name.partition)
     }

@@ -12,6 +12,8 @@ mod earlier_copies;
 mod leaders;
 // Metadata of both clusters.
 mod listing;
+// What planners keep in the state topic between runs.
+mod notes;
 // How often clusters are asked.
 mod pacing;
 // First positions of partitions, and recreated topics.
@@ -22,6 +24,10 @@ mod remote_topics;
 mod requests;
 // Which topics are copied.
 mod selection;
+// Continuing the copy of another flow.
+mod succession;
+// Tombstones that the flow can have missed.
+mod tombstones;
 // Settings of topics on both sides.
 mod topic_configs;
 // What remote topics lack.
@@ -36,7 +42,7 @@ use strait_client::{ClientError, Cluster, Topic};
 use strait_replicator_core::copy::Position;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::RemoteTopic;
+use strait_replicator_core::state_record::{Key, RemoteTopic};
 use strait_replicator_core::topic_plan::{TopicRules, UnmadeChanges};
 use strait_wire::ids::Uuid;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
@@ -56,6 +62,10 @@ use creation::RefusedTopic;
 use earlier_copies::Held;
 use listing::Listing;
 pub use listing::Listings;
+use notes::Notes;
+use requests::TopicRequests;
+use succession::Succession;
+use tombstones::TombstoneWatches;
 
 /// Between two looks at the clusters that were asked for, and while something is on its way.
 const SOONEST: Duration = Duration::from_millis(100);
@@ -173,6 +183,15 @@ pub(super) struct Planner {
     compared_version: Option<u64>,
     /// Settings written since the start.
     written: u64,
+    requests: TopicRequests,
+    /// The records of upstream clusters that were written since the start.
+    recorded_upstream: BTreeSet<Key>,
+    /// Whether the notes of earlier runs were read.
+    has_notes: bool,
+    /// Whether an operation has ever moved the clients of this flow.
+    has_operation: bool,
+    succession: Succession,
+    tombstones: TombstoneWatches,
 }
 
 /// A selected topic of the source and its name at the target.
@@ -196,6 +215,12 @@ impl Planner {
             compared: None,
             compared_version: None,
             written: 0,
+            requests: TopicRequests::default(),
+            recorded_upstream: BTreeSet::new(),
+            has_notes: false,
+            has_operation: false,
+            succession: Succession::default(),
+            tombstones: TombstoneWatches::default(),
         }
     }
 
@@ -214,6 +239,7 @@ impl Planner {
                         complete_at = Instant::now();
                     }
                     self.context.status.end_error_before(&self.context.shard, Subject::Topics, begun_ms);
+                    self.watch_tombstones().await;
                 }
                 Err(PlanError::CopyTaskGone) => return,
                 Err(error) => self.fail(&error),
@@ -265,8 +291,21 @@ impl Planner {
         }
     }
 
+    /// Takes in what earlier runs and other flows left in the state topic, once.
+    async fn read_notes(&mut self) -> Result<(), PlanError> {
+        if !self.has_notes {
+            let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
+            self.has_operation = notes.has_operation(&flow);
+            self.succession = Succession::of(&notes, &flow);
+            self.tombstones = TombstoneWatches::of(&notes, &flow);
+            self.has_notes = true;
+        }
+        Ok(())
+    }
+
     /// Plans by the newest listing, unless that was done.
     async fn plan(&mut self, is_urgent: bool) -> Result<Progress, PlanError> {
+        self.read_notes().await?;
         let mut listing = self.context.listings.get(&self.context, is_urgent).await?;
         let is_compared = !self.context.shard.is_first() || self.compared_version == Some(listing.version);
         if let Some(Planned { listing: planned, is_complete, at }) = &mut self.planned
@@ -283,20 +322,33 @@ impl Planner {
         }
         self.context.source.adopt(&listing.source).await;
         self.context.target.adopt(&listing.target).await;
-        let touched = self.apply(&listing).await?;
-        if !touched.is_empty() {
+        let mut has_changed = false;
+        // A new topic reveals which defaults it inherits. The second pass corrects them before any record is copied.
+        for _ in 0..2 {
+            let touched = self.apply(&listing).await?;
+            if touched.is_empty() {
+                break;
+            }
+            let has_created = touched.iter().any(|topic| !listing.target.topics.contains_key(topic));
             listing = self.context.listings.look_again(&self.context, &touched).await?;
+            has_changed = true;
+            if !has_created {
+                break;
+            }
         }
         let mut selected = listing.selected();
         self.show_topics(&listing, &selected);
         selected.retain(|topic| !self.conflicts.contains_key(&topic.remote));
-        self.begin_new(&selected, &listing.target).await?;
+        self.begin_new(&selected, &listing).await?;
         let (assignments, is_complete) = self.assignments(&listing, &selected);
         self.show_without_leader(&selected, &listing.target);
         self.context.assignments.send(assignments).await.map_err(|_| PlanError::CopyTaskGone)?;
         drop(selected);
+        if self.planned.as_ref().is_none_or(|planned| planned.listing.version != listing.version) {
+            self.tombstones.on_settings_changed();
+        }
         self.planned = Some(Planned { listing, is_complete, at: Instant::now() });
-        Ok(Progress { is_complete, has_changed: !touched.is_empty() })
+        Ok(Progress { is_complete, has_changed })
     }
 
     /// Tells which topics are not copied; the first share does this for all.

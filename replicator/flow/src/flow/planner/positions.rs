@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use strait_client::{IsolationLevel, ListOffsetsAt, Metadata};
+use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{Position, Sequences, StateName};
 use strait_replicator_core::selection::full_match;
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::ids::Uuid;
 use tracing::error;
 
+use super::listing::Listing;
 use super::{Begun, PlanError, Planner, Selected};
 use crate::clock::unix_ms;
 use crate::configuration::{Delivery, OnLoss, Start};
@@ -27,12 +28,12 @@ impl Planner {
     pub(super) async fn begin_new(
         &mut self,
         selected: &[Selected<'_>],
-        target: &Metadata,
+        listing: &Listing,
     ) -> Result<(), PlanError> {
         self.forget_sequences().await?;
         let mut fresh = BTreeMap::new();
         for Selected { topic, remote } in selected {
-            let ready = target.topics.get(remote);
+            let ready = listing.target.topics.get(remote);
             for partition in topic.partitions.keys() {
                 let name = PartitionName { topic: topic.name.clone(), partition: *partition };
                 if !self.context.shard.has(&name.topic, name.partition) {
@@ -42,13 +43,20 @@ impl Planner {
                 if remote.is_none_or(|remote| remote.leader < 0) {
                     continue;
                 }
+                let is_new = !self.begun.contains_key(&name);
                 if let Some(found) = self.begin_known(&name, topic.id).await? {
                     fresh.insert(name, found);
+                } else if let Some(begun) = self.begun.get(&name).filter(|_| is_new) {
+                    self.tombstones.begin(&name, begun.position.source_offset, true, &listing.settings);
                 }
             }
         }
-        let resumed = self.find_earlier_copies(&mut fresh).await?;
-        if fresh.is_empty() { Ok(()) } else { self.begin_fresh(fresh, resumed).await }
+        let resumed = self.find_earlier_copies(listing, &mut fresh).await?;
+        if !fresh.is_empty() {
+            self.begin_fresh(listing, fresh, resumed).await?;
+        }
+        self.store_new_watches().await;
+        Ok(())
     }
 
     /// What is copied at least once leaves no sequences, so that no later start counts by those of before.
@@ -81,7 +89,9 @@ impl Planner {
             let is_same = begun.position.source_topic_id == topic_id;
             return Ok((!is_same).then_some(Fresh { topic_id, recreated_at: None }));
         }
-        let Some(position) = self.context.stored.get(name).cloned() else {
+        let stored = self.context.stored.get(name);
+        let Some(position) = stored.filter(|_| !self.succession.is_continued(&self.remote(name))).cloned()
+        else {
             return Ok(Some(Fresh { topic_id, recreated_at: None }));
         };
         if position.source_topic_id == topic_id {
@@ -125,6 +135,7 @@ impl Planner {
 
     async fn begin_fresh(
         &mut self,
+        listing: &Listing,
         fresh: BTreeMap<PartitionName, Fresh>,
         mut resumed: BTreeMap<PartitionName, Resumed>,
     ) -> Result<(), PlanError> {
@@ -144,7 +155,18 @@ impl Planner {
             records.push(self.record(&name, &position));
             begun.push((name, Begun { position, adopt_sequences: true, recreated_at: found.recreated_at }));
         }
-        self.context.state.write(records).await?;
+        let flow = self.context.flow.id();
+        let notes = begun.iter().filter_map(|(name, _)| self.succession.note_key(&flow, &self.remote(name)));
+        self.context.state.write_and_remove(&records, &notes.collect::<Vec<_>>()).await?;
+        for (name, Begun { position, .. }) in &begun {
+            self.succession.on_taken_back(&self.remote(name));
+            self.tombstones.begin(
+                name,
+                position.source_offset,
+                position.target_offset > 0,
+                &listing.settings,
+            );
+        }
         self.begun.extend(begun);
         Ok(())
     }

@@ -16,8 +16,20 @@ impl Planner {
         listing: &Listing,
         sources: &[SourceTopic],
     ) -> Result<(), PlanError> {
-        let mut changed = Vec::new();
+        let (mut changed, mut upstream) = (Vec::new(), Vec::new());
         for SourceTopic { name, remote_name, configs, .. } in sources {
+            if self.is_original(listing, name, remote_name) {
+                // A record would tell the flow in the other direction that the original is a copy.
+                continue;
+            }
+            if name == remote_name {
+                let clusters = listing.origins.clusters_with_same_name(name);
+                let clusters = clusters.filter(|id| {
+                    *id != self.context.source_cluster_id && *id != self.context.target_cluster_id
+                });
+                let keys = clusters.map(|cluster_id| self.remote_topic_key(cluster_id, remote_name));
+                upstream.extend(keys.filter(|key| !self.recorded_upstream.contains(key)));
+            }
             let origins = listing.origins.of_copy(&self.context.source_cluster_id, name, remote_name);
             let at_target = listing.settings.at_target(remote_name);
             let (configs, before) = (configs.as_deref().unwrap_or_default(), self.set_by_flow(remote_name));
@@ -27,7 +39,32 @@ impl Planner {
                 changed.push((remote_name.clone(), remote));
             }
         }
+        self.write_upstream_clusters(upstream).await?;
         self.write_remote_topics(changed).await
+    }
+
+    /// Whether the topic at the target is the original of which the source's topic is a copy.
+    pub(super) fn is_original(&self, listing: &Listing, topic: &str, remote: &str) -> bool {
+        // Earlier versions recorded an original as a copy when they copied back into it. Of two flows that have both
+        // recorded a topic, the one that was failed over has the original at its source.
+        let is_forward = || self.context.remote_topics.contains_key(remote) && self.has_operation;
+        listing.origins.is_copy_of(topic, &self.context.target_cluster_id, remote) && !is_forward()
+    }
+
+    fn remote_topic_key(&self, source_cluster_id: &str, remote_topic: &str) -> Key {
+        let (source_cluster_id, remote_topic) = (source_cluster_id.to_owned(), remote_topic.to_owned());
+        Key::RemoteTopic { flow: self.context.flow.id(), source_cluster_id, remote_topic }
+    }
+
+    /// A topic that keeps its name over several hops gets an empty record for each cluster before the source, so that the
+    /// flow which closes a ring recognizes the original.
+    async fn write_upstream_clusters(&mut self, keys: Vec<Key>) -> Result<(), PlanError> {
+        if !keys.is_empty() {
+            let records = keys.iter().map(|key| (key.clone(), Value::RemoteTopic(RemoteTopic::default())));
+            self.context.state.write(records.collect()).await?;
+            self.recorded_upstream.extend(keys);
+        }
+        Ok(())
     }
 
     /// Remote topics of this flow whose topics the source no longer has.
@@ -60,11 +97,7 @@ impl Planner {
             return Ok(());
         }
         let record = |(remote_topic, value): &(String, RemoteTopic)| {
-            let key = Key::RemoteTopic {
-                flow: self.context.flow.id(),
-                source_cluster_id: self.context.source_cluster_id.clone(),
-                remote_topic: remote_topic.clone(),
-            };
+            let key = self.remote_topic_key(&self.context.source_cluster_id, remote_topic);
             (key, Value::RemoteTopic(value.clone()))
         };
         self.context.state.write(changed.iter().map(record).collect()).await?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{Cluster, Metadata, TopicConfig};
-use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin, is_of_one_cluster};
+use strait_replicator_core::topic_plan::{BrokerDefaults, ConfigEntry, ConfigOrigin, is_of_one_cluster};
 use tokio::time::Instant;
 use tracing::warn;
 
@@ -25,6 +25,8 @@ pub(super) struct Settings {
     target: Arc<ByTopic>,
     /// Names of settings that the target knows; empty when it does not report.
     known_at_target: Arc<BTreeSet<String>>,
+    /// What topics of the target inherit from its brokers.
+    target_defaults: Arc<BrokerDefaults>,
     read_at: Option<Instant>,
     /// Until the settings of all topics are read again.
     interval: Duration,
@@ -59,7 +61,9 @@ impl Settings {
                 .map_err(PlanError::Target)?;
             let names = state.values().flat_map(|entries| entries.iter().map(|entry| entry.name.clone()));
             self.known_at_target = Arc::new(names.collect());
+            self.learn_target_defaults(&state);
         }
+        self.learn_target_defaults(&target);
         let refused = source_refused.or(target_refused);
         if is_old {
             self.interval = READ_INTERVAL.max(lasting(weight(&source) + weight(&target), BYTES_PER_SECOND));
@@ -73,6 +77,15 @@ impl Settings {
         }
         self.say_refused(context, refused);
         Ok(())
+    }
+
+    fn learn_target_defaults(&mut self, topics: &ByTopic) {
+        let defaults = Arc::make_mut(&mut self.target_defaults);
+        topics.values().for_each(|configs| defaults.learn(configs));
+    }
+
+    pub(super) fn target_defaults(&self) -> &BrokerDefaults {
+        &self.target_defaults
     }
 
     /// Whether topics have the same settings, though they were read at another time.
@@ -140,6 +153,12 @@ impl Settings {
 
     pub(super) fn is_log_append_time(&self, remote: &str) -> bool {
         value_of(&self.target, remote, "message.timestamp.type") == Some("LogAppendTime")
+    }
+
+    /// The `delete.retention.ms` of a source topic that is known to be compacted.
+    pub(super) fn delete_retention_ms(&self, topic: &str) -> Option<i64> {
+        value_of(&self.source, topic, "cleanup.policy").filter(|policy| policy.contains("compact"))?;
+        value_of(&self.source, topic, "delete.retention.ms")?.parse().ok()
     }
 
     /// A source topic of which nothing is known may be compacted.

@@ -1,9 +1,11 @@
 //! What remote topics lack, as the topic plan says.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{NewPartitions, NewTopic};
-use strait_replicator_core::topic_plan::{SourceTopic, TargetTopic, TopicAction, TopicConflict, plan};
+use strait_replicator_core::topic_plan::{
+    ConfigEntry, RemoteConfigs, SourceTopic, TargetTopic, TopicAction, TopicConflict, plan,
+};
 use tracing::{error, warn};
 
 use super::config_changes::Changes;
@@ -27,7 +29,7 @@ impl Planner {
         if is_first {
             self.record_remote_topics(listing, &sources).await?;
         }
-        let requests = self.requests(listing, &sources);
+        let requests = self.needed_requests(listing, &sources);
         if !is_first {
             return Ok(Vec::new());
         }
@@ -45,11 +47,15 @@ impl Planner {
         selected.iter().map(|selected| self.source_topic(&listing.settings, selected)).collect()
     }
 
-    fn requests(&mut self, listing: &Listing, sources: &[SourceTopic]) -> Requests {
+    fn needed_requests(&mut self, listing: &Listing, sources: &[SourceTopic]) -> Requests {
         let follows_settings = self.context.shard.is_first() && self.context.flow.sync_topic_configs;
+        let originals =
+            sources.iter().filter(|source| self.is_original(listing, &source.name, &source.remote_name));
+        let originals: BTreeSet<&String> = originals.map(|source| &source.remote_name).collect();
         let targets = sources.iter().filter_map(|source| {
             let remote = &source.remote_name;
             let topic = listing.target.topics.get(remote)?;
+            let follows_settings = follows_settings && !originals.contains(remote);
             let target = TargetTopic {
                 partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
                 configs: listing.settings.at_target(remote).filter(|_| follows_settings).map(<[_]>::to_vec),
@@ -65,6 +71,9 @@ impl Planner {
                 TopicAction::Create { remote_topic, partitions, replication_factor, configs } => {
                     let name = remote_topic;
                     requests.create.push(NewTopic { name, partitions, replication_factor, configs });
+                }
+                TopicAction::Widen { remote_topic, from, to } if originals.contains(&remote_topic) => {
+                    self.keep_partitions_of_original(&remote_topic, from, to);
                 }
                 TopicAction::Widen { remote_topic, to, .. } => {
                     requests.widen.push(NewPartitions { topic: remote_topic, total: to });
@@ -91,12 +100,43 @@ impl Planner {
                 warn!(flow, %topic, %setting, "the target does not know a setting of the source topic, it is left out");
             }
         }));
+        let configs = configs.map(|configs| self.protecting_records(settings, &configs, &selected.remote));
         SourceTopic {
             name: selected.topic.name.clone(),
             remote_name: selected.remote.clone(),
             partitions: i32::try_from(selected.topic.partitions.len()).unwrap_or(i32::MAX),
             configs,
         }
+    }
+
+    /// The configs of a source topic, with those inherited values counted as set that the remote topic needs to keep its records.
+    pub(super) fn protecting_records(
+        &self,
+        settings: &Settings,
+        source: &[ConfigEntry],
+        remote: &str,
+    ) -> Vec<ConfigEntry> {
+        let remote = RemoteConfigs {
+            configs: settings.at_target(remote),
+            set_by_flow: self.set_by_flow(remote),
+            defaults: settings.target_defaults(),
+        };
+        self.context.rules.configs.protecting_records(source, remote)
+    }
+
+    /// New partitions would change where producers of the original topic put each key, so an operator has to add them.
+    fn keep_partitions_of_original(&mut self, topic: &str, partitions: i32, needed: i32) {
+        if !self.context.shard.is_first() {
+            return;
+        }
+        let target = &self.context.flow.target;
+        let reason = format!(
+            "partitions {partitions} to {} are not copied: {topic} at {target} is the original topic, and a flow never adds \
+             partitions to an original. Add them with `strait topic alter {topic} --partitions {needed} --bootstrap HOST:PORT`, using a \
+             broker of {target}",
+            needed - 1
+        );
+        self.refuse_topic(topic, reason);
     }
 
     /// A wider remote topic is only odd; the other conflicts keep its topics from being copied.

@@ -5,6 +5,12 @@
 mod many_settings;
 // Topics that are not copied.
 mod not_copied;
+// Original topics, which a reverse flow leaves as they are.
+mod originals;
+// Targets that accept few topics in one request.
+mod request_limits;
+// Configs that decide whether records survive, and missed tombstones.
+mod survival;
 // Topics created and widened while others are read.
 mod under_load;
 

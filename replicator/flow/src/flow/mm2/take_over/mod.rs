@@ -154,9 +154,12 @@ impl TakeOver {
                         it is copied twice";
             return found(known + 1, said.to_owned());
         }
-        if copy_end::has_copies(&source, &target, &remote, MOST_RECORDS).await? {
-            let said = "the target has records of it, but where they end at the source is not found";
-            return Ok(CopyEnd::Unclear { said: said.to_owned() });
+        let is_shared = remote_topic == name.topic;
+        if let Some(found) = copy_end::resemblance(&source, &target, &remote, is_shared, MOST_RECORDS).await?
+        {
+            return Ok(CopyEnd::Unclear {
+                said: format!("{found}, but the end of that copy can't be found"),
+            });
         }
         nothing("the target holds records that are not of the source")
     }

@@ -1,0 +1,71 @@
+//! What planners keep in the target's state topic between runs, apart from positions and remote topics.
+//!
+//! A note has the form of a flow's document, because every released version of Strait leaves unknown documents alone.
+
+use serde::de::DeserializeOwned;
+use strait_replicator_core::state_record::{Key, Setting, State, Value};
+use tracing::warn;
+
+use crate::clock::unix_ms;
+use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
+
+const PREFIX: &str = "document/";
+/// A document consists of numbered parts, and a note always fits into the first.
+const SUFFIX: &str = "#0";
+
+/// The settings and documents of all flows at the target, as they were when the planner started.
+#[derive(Default)]
+pub(super) struct Notes(State);
+
+impl Notes {
+    pub(super) async fn read(state: &StateTopic) -> Result<Self, StateError> {
+        let mut view = StateView::of_settings();
+        state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
+        Ok(Self(view.state))
+    }
+
+    /// Whether clients were ever moved by an operation of this flow. Its reverse flow has no such document.
+    pub(super) fn has_operation(&self, flow: &str) -> bool {
+        self.0.get(&key(flow, "operation")).is_some()
+    }
+
+    /// Whether somebody deleted a flow by REST or by the command line.
+    pub(super) fn is_deleted(&self, flow: &str) -> bool {
+        let existence = self.0.get(&Key::Setting { flow: flow.to_owned(), name: "flow".to_owned() });
+        matches!(existence, Some(Value::Setting(setting)) if setting.value == "\"deleted\"")
+    }
+
+    /// The notes of a flow whose names begin with `prefix`. A note that can't be parsed is logged and left out.
+    pub(super) fn starting_with<T: DeserializeOwned>(&self, flow: &str, prefix: &str) -> Vec<T> {
+        let notes = self.0.iter().filter_map(|record| {
+            let (Key::Setting { flow: owner, name }, Value::Setting(setting)) = record else { return None };
+            if owner != flow || !name.strip_prefix(PREFIX)?.starts_with(prefix) {
+                return None;
+            }
+            let parsed = serde_json::from_str(&setting.value);
+            parsed
+                .inspect_err(
+                    |error| warn!(flow, name, %error, "ignoring an unreadable record of the state topic"),
+                )
+                .ok()
+        });
+        notes.collect()
+    }
+}
+
+pub(super) fn key(flow: &str, name: &str) -> Key {
+    Key::Setting { flow: flow.to_owned(), name: format!("{PREFIX}{name}{SUFFIX}") }
+}
+
+pub(super) fn record(flow: &str, name: &str, note: &serde_json::Value) -> (Key, Value) {
+    (key(flow, name), setting(note.to_string()))
+}
+
+/// The record that `strait flow restart` writes. The flow then reads its notes again, on whichever worker it runs.
+pub(super) fn restart(flow: &str) -> (Key, Value) {
+    (Key::Setting { flow: flow.to_owned(), name: "restart".to_owned() }, setting("true".to_owned()))
+}
+
+fn setting(value: String) -> Value {
+    Value::Setting(Setting { value, at_ms: unix_ms(), ..Setting::default() })
+}

@@ -1,0 +1,264 @@
+//! Puts tombstones that the flow can have missed into the ledger. [`TombstoneWatch`] has the rule.
+//!
+//! The planner follows the positions of compacted partitions in the flow's status, so the copy itself does no extra work. It
+//! reads the source only where a partition was copied too late.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use serde_json::json;
+use strait_client::{ClientError, IsolationLevel, ListOffsetsAt};
+use strait_replicator_core::missed_tombstones::{CopyProgress, GapSearch, TombstoneWatch, find_gap};
+use strait_replicator_core::state_record::{Key, Value};
+use strait_wire::batch::closed_batches;
+use tokio::time::Instant;
+use tracing::{debug, error, warn};
+
+use super::Planner;
+use super::notes::{self, Notes};
+use super::topic_configs::Settings;
+use crate::clock::unix_ms;
+use crate::flow::assignment::PartitionName;
+use crate::partition_reader::{PartitionError, PartitionReader};
+use crate::state_topic::StateError;
+use crate::status::{LedgerEntry, MISSED_TOMBSTONES};
+
+const NOTE: &str = "tombstones/";
+/// With the longest topic names, a note of this many partitions still fits into a batch of Kafka's default size.
+const PARTITIONS_PER_NOTE: usize = 1_000;
+/// The time between two rounds is this fraction of the shortest `delete.retention.ms`, within `ROUND_MS`.
+const ROUNDS_PER_RETENTION: i64 = 8;
+const ROUND_MS: (i64, i64) = (500, 300_000);
+/// The longest time between two rounds while a partition is overdue.
+const OVERDUE_ROUND_MS: i64 = 2_000;
+/// A round searches the source for at most about this long, because changes of leaders wait meanwhile.
+const SEARCH_LIMIT: Duration = Duration::from_secs(1);
+const FETCH_BYTES: i32 = 4 << 20;
+
+/// One partition in a note: topic, partition, when it was last caught up, and the offset from which it is overdue, if it is.
+type StoredWatch = (String, i32, i64, Option<i64>);
+
+/// The compacted partitions of one shard.
+#[derive(Default)]
+pub(super) struct TombstoneWatches {
+    /// What earlier runs stored, until the partition begins.
+    stored: BTreeMap<PartitionName, (i64, Option<i64>)>,
+    /// Each watch with the `delete.retention.ms` of its topic.
+    watches: BTreeMap<PartitionName, (TombstoneWatch, i64)>,
+    /// The notes as they were written last.
+    written: Vec<StoredWatch>,
+    has_new_watches: bool,
+    next_round: Option<Instant>,
+}
+
+impl TombstoneWatches {
+    /// Reads the notes of all shards, because a partition may have belonged to another one.
+    pub(super) fn of(notes: &Notes, flow: &str) -> Self {
+        let mut stored = BTreeMap::new();
+        let watches = notes.starting_with::<Vec<StoredWatch>>(flow, NOTE).into_iter().flatten();
+        for (topic, partition, caught_up_at_ms, overdue_from) in watches {
+            let newest =
+                stored.entry(PartitionName { topic, partition }).or_insert((caught_up_at_ms, overdue_from));
+            *newest = (caught_up_at_ms, overdue_from).max(*newest);
+        }
+        Self { stored, ..Self::default() }
+    }
+
+    /// Begins to watch a partition if its topic is compacted. `has_copy` says that the target has earlier records of it.
+    pub(super) fn begin(&mut self, name: &PartitionName, position: i64, has_copy: bool, settings: &Settings) {
+        let stored = self.stored.remove(name);
+        let Some(retention_ms) = settings.delete_retention_ms(&name.topic) else { return };
+        let (caught_up_at_ms, overdue_from) =
+            if has_copy { stored.unwrap_or((0, None)) } else { (unix_ms(), None) };
+        let watch = TombstoneWatch::new(overdue_from.unwrap_or(position), caught_up_at_ms);
+        self.watches.insert(name.clone(), (watch, retention_ms));
+        (self.has_new_watches, self.next_round) = (true, None);
+    }
+
+    /// Follows topics that have become compacted or have another `delete.retention.ms` now.
+    pub(super) fn on_settings_changed(&mut self) {
+        self.next_round = None;
+    }
+
+    fn interval(&self, now_ms: i64) -> Duration {
+        let intervals = self.watches.values().map(|(watch, retention_ms)| {
+            let longest = if watch.is_overdue(now_ms, *retention_ms) { OVERDUE_ROUND_MS } else { ROUND_MS.1 };
+            (retention_ms / ROUNDS_PER_RETENTION).clamp(ROUND_MS.0, longest)
+        });
+        Duration::from_millis(intervals.min().unwrap_or(ROUND_MS.1).unsigned_abs())
+    }
+}
+
+/// Why a partition could not be checked. The next round tries again.
+#[derive(Debug, thiserror::Error)]
+enum CheckError {
+    #[error("failed to read the source: {0}")]
+    Source(#[from] PartitionError),
+    #[error("failed to write the ledger at the target: {0}")]
+    Ledger(#[from] StateError),
+}
+
+impl Planner {
+    /// Stores new watches before their partitions are copied, so that a crash can't hide that one was overdue.
+    pub(super) async fn store_new_watches(&mut self) {
+        if std::mem::take(&mut self.tombstones.has_new_watches) {
+            self.store_watches().await;
+        }
+    }
+
+    /// Looks at the progress of all compacted partitions, if a round is due.
+    pub(super) async fn watch_tombstones(&mut self) {
+        let Some(planned) = &self.planned else { return };
+        if self.tombstones.next_round.is_some_and(|at| Instant::now() < at) {
+            return;
+        }
+        let (listing, flow) = (planned.listing.clone(), self.context.flow.id());
+        let progress = match self.progress_of_compacted(&listing.settings).await {
+            Ok(progress) => progress,
+            // The planner reports a source that does not answer. The round stays due.
+            Err(error) => return debug!(flow, %error, "failed to list the ends of compacted partitions"),
+        };
+        let deadline = Instant::now() + SEARCH_LIMIT;
+        for (name, progress, retention_ms) in progress {
+            let known = self.tombstones.watches.get(&name).map(|(watch, _)| *watch);
+            let mut watch = known.unwrap_or_else(|| TombstoneWatch::new(progress.position, unix_ms()));
+            if let Some(offsets) = watch.observe(progress, unix_ms(), retention_ms)
+                && let Err(error) = self.check(&name, &mut watch, offsets, progress, deadline).await
+                && self.said.insert(format!("{}-{}: tombstones", name.topic, name.partition))
+            {
+                warn!(flow, topic = name.topic, partition = name.partition, %error, "failed to check for missed tombstones, retrying");
+            }
+            self.tombstones.watches.insert(name, (watch, retention_ms));
+        }
+        // A topic that is not selected at present has no settings in the listing, and keeps its watches.
+        self.tombstones.watches.retain(|name, _| listing.settings.is_compacted(&name.topic));
+        self.store_watches().await;
+        self.tombstones.next_round = Some(Instant::now() + self.tombstones.interval(unix_ms()));
+    }
+
+    /// The progress of each compacted partition, with the `delete.retention.ms` of its topic. The source is asked for its ends,
+    /// because the status can show an old end as current just after a partition was resumed.
+    async fn progress_of_compacted(
+        &self,
+        settings: &Settings,
+    ) -> Result<Vec<(PartitionName, CopyProgress, i64)>, ClientError> {
+        let compacted = self.begun.keys().filter(|name| settings.delete_retention_ms(&name.topic).is_some());
+        let places: Vec<(String, i32)> = compacted.map(|name| (name.topic.clone(), name.partition)).collect();
+        if places.is_empty() {
+            return Ok(Vec::new());
+        }
+        let measured_at_ms = unix_ms();
+        // The cleaner does not pass an open transaction either.
+        let ends = self
+            .context
+            .source
+            .list_offsets(&places, ListOffsetsAt::Latest, IsolationLevel::ReadCommitted)
+            .await?;
+        let ends: BTreeMap<(String, i32), i64> =
+            ends.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect();
+        let shown =
+            self.context.status.flow(&self.context.flow.id()).into_iter().flat_map(|flow| flow.partitions);
+        let progress = shown.filter_map(|shown| {
+            let source_end = *ends.get(&(shown.topic.clone(), shown.partition))?;
+            let progress = CopyProgress { position: shown.position?, source_end, measured_at_ms };
+            let retention_ms = settings.delete_retention_ms(&shown.topic)?;
+            Some((PartitionName { topic: shown.topic, partition: shown.partition }, progress, retention_ms))
+        });
+        Ok(progress.collect())
+    }
+
+    /// Searches offsets that were copied too late for a gap.
+    async fn check(
+        &self,
+        name: &PartitionName,
+        watch: &mut TombstoneWatch,
+        offsets: Range<i64>,
+        progress: CopyProgress,
+        deadline: Instant,
+    ) -> Result<(), CheckError> {
+        if Instant::now() >= deadline {
+            return Ok(());
+        }
+        let reader = PartitionReader::new(self.context.source.clone(), name.topic.clone(), name.partition);
+        let leader = reader.leader().await?.ok_or_else(|| reader.no_leader())?;
+        // The copy reports what retention has deleted as a loss of its own.
+        let mut next = offsets.start.max(reader.offset(ListOffsetsAt::Earliest).await?);
+        while next < offsets.end {
+            let records = reader.fetch(&leader, next, FETCH_BYTES).await?.records;
+            let entries = closed_batches(records.map_or_else(Bytes::new, |records| records.into_bytes()));
+            match find_gap(entries, next..offsets.end).map_err(|error| reader.batch(next, error))? {
+                GapSearch::GapAt(gap) => {
+                    self.record_missed_tombstones(name, TombstoneWatch::lost_range(gap, progress)).await?;
+                    watch.on_gap(progress);
+                    return Ok(());
+                }
+                GapSearch::CompleteBelow(offset) if offset == next => break,
+                GapSearch::CompleteBelow(offset) => next = offset,
+            }
+            if Instant::now() >= deadline {
+                break;
+            }
+        }
+        watch.on_complete(next, progress);
+        Ok(())
+    }
+
+    async fn record_missed_tombstones(
+        &self,
+        name: &PartitionName,
+        (first_offset, last_offset): (i64, i64),
+    ) -> Result<(), StateError> {
+        let (flow, topic, partition) = (self.context.flow.id(), name.topic.clone(), name.partition);
+        let (reason, at_ms) = (MISSED_TOMBSTONES.to_owned(), unix_ms());
+        let source_cluster_id = self.context.source_cluster_id.clone();
+        let key = Key::Loss {
+            flow: flow.clone(),
+            source_cluster_id,
+            topic: topic.clone(),
+            partition,
+            first_offset,
+        };
+        self.context
+            .state
+            .write(vec![(key, Value::Loss { reason: reason.clone(), last_offset, at_ms })])
+            .await?;
+        error!(
+            flow,
+            topic,
+            partition,
+            first_offset,
+            last_offset,
+            "possible data loss: the flow was behind for longer than delete.retention.ms and the source has compacted these \
+             offsets, so the target may keep keys that the source deleted; `strait flow verify {flow}` compares the keys"
+        );
+        self.context
+            .status
+            .record_loss(&flow, LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms });
+        Ok(())
+    }
+
+    /// Writes the notes if they have changed. Older notes only make the next start more cautious, so a failure stops nothing.
+    async fn store_watches(&mut self) {
+        let now_ms = unix_ms();
+        let watches = self.tombstones.watches.iter().map(|(name, (watch, retention_ms))| {
+            let overdue_from = watch.is_overdue(now_ms, *retention_ms).then(|| watch.checked_offset());
+            (name.topic.clone(), name.partition, watch.caught_up_at_ms(), overdue_from)
+        });
+        let watches: Vec<StoredWatch> = watches.collect();
+        if watches == self.tombstones.written || watches.is_empty() {
+            return;
+        }
+        let (flow, shard) = (self.context.flow.id(), self.context.shard.to_string().replace('#', "/"));
+        let parts = watches.chunks(PARTITIONS_PER_NOTE).enumerate();
+        let records = parts
+            .map(|(number, part)| notes::record(&flow, &format!("{NOTE}{shard}/{number}"), &json!(part)));
+        match self.context.state.write(records.collect()).await {
+            Ok(()) => self.tombstones.written = watches,
+            Err(error) => {
+                warn!(flow, %error, "failed to store when compacted partitions were last caught up, retrying")
+            }
+        }
+    }
+}

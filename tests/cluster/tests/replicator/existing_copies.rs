@@ -1,0 +1,138 @@
+//! A copy that the target already has is never copied a second time, whoever wrote it.
+
+use std::ops::Range;
+use std::sync::LazyLock;
+use std::time::{Duration, SystemTime};
+
+use anyhow::Result;
+use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::producer::BaseRecord;
+use serde_json::json;
+use strait_cluster_tests::admin;
+use strait_cluster_tests::bridge::FLOW;
+use strait_cluster_tests::kafka::{Kafka, OURS};
+use strait_cluster_tests::numbered::{expected, fill, values};
+use strait_cluster_tests::strait::{Flow, Plan, Strait};
+use strait_cluster_tests::wait::Attempt;
+use strait_cluster_tests::world::World;
+use strait_cluster_tests::writer::Writer;
+
+const LIMIT: Duration = Duration::from_secs(60);
+const IDENTITY: &str = "rename = \"identity\"";
+/// The timestamp of record 0. Each further record is a millisecond later, on whichever cluster it is written.
+static FIRST_MS: LazyLock<i64> = LazyLock::new(|| {
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
+    i64::try_from(now.as_millis()).expect("a time") - 60_000
+});
+
+#[test]
+fn the_copy_of_another_replicator_is_continued_or_held() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (Kafka::start(OURS)?, Kafka::start(OURS)?);
+    let all = expected("order", 0..100);
+    for (case, prefix, rename) in [("default", "east.", ""), ("identity", "", IDENTITY)] {
+        let names = ["headers", "unrelated", "changed"].map(|kind| format!("{case}-{kind}"));
+        let remotes = names.each_ref().map(|name| format!("{prefix}{name}"));
+        for (name, remote) in names.iter().zip(&remotes) {
+            admin::create(&east, name, 1, &[])?;
+            admin::create(&west, remote, 1, &[])?;
+            write(&east, name, "order", 0..100, None)?;
+        }
+        write(&west, &remotes[0], "order", 0..60, Some("__mskmr"))?;
+        fill(&west, &remotes[1], "other", 0..60);
+        write(&west, &remotes[2], "changed", 0..60, None)?;
+        let plan = Plan::one_flow(&east.address(), &west.address(), &format!("{case}-.*")).with(rename);
+        let mut strait = Strait::start(world.folder(), &plan)?;
+
+        assert_values(&mut strait, &west, &remotes[0], &all)?;
+        assert_values(&mut strait, &west, &remotes[1], &[expected("other", 0..60), all.clone()].concat())?;
+        let held = strait.wait_partition(FLOW, (&names[2], 0), "diverged", LIMIT)?;
+        let command = format!("strait flow topic reset {FLOW} {} --partition 0", names[2]);
+        assert!(held["detail"].to_string().contains(&command), "{held}");
+        strait.change(
+            "POST",
+            &format!("/v1/flows/{FLOW}/topics/{}/reset", names[2]),
+            &json!({ "to": 60 }),
+        )?;
+        assert_values(
+            &mut strait,
+            &west,
+            &remotes[2],
+            &[expected("changed", 0..60), expected("order", 60..100)].concat(),
+        )?;
+    }
+    Ok(())
+}
+
+#[test]
+fn a_third_cluster_follows_another_side_and_gets_each_record_once() -> Result<()> {
+    let world = World::enter();
+    let (east, west, north) = (Kafka::start(OURS)?, Kafka::start(OURS)?, Kafka::start(OURS)?);
+    let topics = ["ahead", "behind"];
+    for name in topics {
+        admin::create(&east, name, 1, &[])?;
+        fill(&east, name, "east", 0..50);
+    }
+    let mut plan = Plan::one_flow(&east.address(), &west.address(), "ahead|behind").with(IDENTITY);
+    plan.clusters.push(("north".to_owned(), north.address()));
+    plan.flows.push(Flow { target: "north".to_owned(), ..plan.flows[0].clone() });
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    for (name, (stopped_flow, stopped), running) in
+        [("ahead", (FLOW, &west), &north), ("behind", ("east--north", &north), &west)]
+    {
+        assert_values(&mut strait, stopped, name, &expected("east", 0..50))?;
+        strait.change("POST", &format!("/v1/flows/{stopped_flow}/topics/{name}/pause"), &json!({}))?;
+        strait.wait_partition(stopped_flow, (name, 0), "paused", LIMIT)?;
+        fill(&east, name, "east", 50..150);
+        assert_values(&mut strait, running, name, &expected("east", 0..150))?;
+    }
+    east.stop()?;
+    for name in topics {
+        fill(&west, name, "west", 0..20);
+    }
+    let follow = json!({ "source": "west", "target": "north", "rename": "identity", "topics": topics });
+    strait.change("POST", "/v1/flows", &follow)?;
+    let all = [expected("east", 0..150), expected("west", 0..20)].concat();
+    for name in topics {
+        assert_values(&mut strait, &north, name, &all)?;
+    }
+
+    // The first flow must not bring the records of `behind` that north has received from west meanwhile.
+    east.restart()?;
+    strait.change("POST", "/v1/flows/east--north/topics/behind/resume", &json!({}))?;
+    let held = strait.wait_partition("east--north", ("behind", 0), "diverged", LIMIT)?;
+    assert!(held["detail"].to_string().contains("the flow west--north has continued this copy"), "{held}");
+    assert_eq!(values(&north, "behind")?, all);
+
+    // It takes the partition back in the way that its state describes.
+    strait.change("DELETE", "/v1/flows/west--north", &json!({}))?;
+    strait.change("POST", "/v1/flows/east--north/restart", &json!({}))?;
+    fill(&east, "behind", "east", 150..160);
+    assert_values(&mut strait, &north, "behind", &[all, expected("east", 150..160)].concat())
+}
+
+/// Writes records with a key and a timestamp that follow from their numbers.
+fn write(kafka: &Kafka, topic: &str, word: &str, numbers: Range<i64>, header: Option<&str>) -> Result<()> {
+    let mut writer = Writer::open(&kafka.address(), &[])?;
+    for (number, value) in numbers.clone().zip(expected(word, numbers)) {
+        let key = format!("key {number}");
+        let mut record = BaseRecord::<str, str>::to(topic).partition(0).key(&key).payload(&value);
+        record.headers = header.map(|key| OwnedHeaders::new().insert(Header { key, value: Some("east") }));
+        writer.send(record.timestamp(*FIRST_MS + number))?;
+    }
+    writer.flush().map(drop)
+}
+
+/// Waits for the last of these values, and then compares all of them.
+fn assert_values(strait: &mut Strait, kafka: &Kafka, topic: &str, wanted: &[String]) -> Result<()> {
+    let found = strait.wait(&format!("the last record of {topic}"), LIMIT, |_| {
+        let found = values(kafka, topic)?;
+        Ok(if found.last() == wanted.last() {
+            Attempt::Done(found)
+        } else {
+            Attempt::NotYet(format!("{} records", found.len()))
+        })
+    })?;
+    assert_eq!(found, wanted, "{topic}");
+    Ok(())
+}
