@@ -2,9 +2,9 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 
-use crate::support::demo::wait_running;
+use crate::support::demo::Demo;
 
 const STRAIT: &str = env!("CARGO_BIN_EXE_strait");
 
@@ -44,38 +44,6 @@ const CHECKPOINTS: &str = r#"{"name": "checkpoint", "config": {
     "connector.class": "org.apache.kafka.connect.mirror.MirrorCheckpointConnector", "groups": "billing",
     "source.cluster.alias": "east", "source.cluster.bootstrap.servers": "EAST",
     "target.cluster.alias": "west", "target.cluster.bootstrap.servers": "WEST"}}"#;
-
-/// A demo with its files in a folder.
-struct Demo {
-    process: Child,
-    folder: PathBuf,
-}
-
-impl Demo {
-    fn start(folder: PathBuf) -> Self {
-        let mut command = Command::new(STRAIT);
-        command.args(["demo", "--keep"]).arg(&folder).stdin(Stdio::null()).stdout(Stdio::null());
-        let process = command.spawn().expect("the demo starts");
-        let mut demo = Self { process, folder };
-        wait_running(&demo.folder, &mut demo.process);
-        demo
-    }
-
-    /// Addresses of its HTTP server, of east and of west.
-    fn addresses(&self) -> [String; 3] {
-        let text = fs::read_to_string(self.folder.join("strait.toml")).expect("its configuration");
-        let quoted: Vec<&str> = text.split('"').skip(1).step_by(2).collect();
-        [quoted[0], quoted[1], quoted[2]].map(str::to_owned)
-    }
-}
-
-impl Drop for Demo {
-    fn drop(&mut self) {
-        let id = self.process.id().to_string();
-        let told = Command::new("kill").args(["-INT", &id]).status();
-        assert!(told.is_ok_and(|status| status.success()) && self.process.wait().is_ok());
-    }
-}
 
 /// Lines that begin with `strait` in blocks of shell commands, without their comments.
 fn commands(page: &str) -> Vec<String> {

@@ -10,5 +10,6 @@ mod documentation;
 mod documented_commands;
 mod import;
 mod layering;
+mod rest_input;
 mod support;
 mod wording;

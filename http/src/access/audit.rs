@@ -26,7 +26,7 @@ pub struct AuditEntry {
     pub path: String,
     pub reason: Option<String>,
     pub status: u16,
-    /// The query had `dry_run=true`.
+    /// The query or the body asked for a dry run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use axum::body::{Body, HttpBody, to_bytes};
+use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{MatchedPath, Query, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::middleware::Next;
@@ -48,8 +48,9 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
         (Ok(()), Ok(_)) => read(request).await,
         (Err(problem), _) | (Ok(()), Err(problem)) => Err(problem),
     };
+    let dry_run = is_dry_run(&uri, admitted.as_ref().map_or(&[][..], |(_, body)| &body[..]));
     let response = match admitted {
-        Ok(mut request) => {
+        Ok((mut request, _)) => {
             request.extensions_mut().insert(caller.clone());
             next.run(request).await
         }
@@ -57,7 +58,7 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
     };
     let response = with_details(response, (&method, uri.path())).await;
     if changes {
-        let entry = entry(caller, (&method, &uri), noted, response.status());
+        let entry = entry(caller, (&method, &uri), noted, response.status(), dry_run);
         if is_kept { access.0.audit.add(entry) } else { audit::write(&entry) }
     }
     protected(response)
@@ -100,10 +101,10 @@ fn foreign_origin(origin: &str) -> Problem {
     Problem::new(StatusCode::FORBIDDEN, "foreign-origin", "Not allowed from other pages", detail)
 }
 
-/// Reads the body of a request that changes something. A missing one is `{}`.
-async fn read(request: Request) -> Result<Request, Problem> {
+/// Reads the body of a request that changes something, and returns it beside the request. A missing one is `{}`.
+async fn read(request: Request) -> Result<(Request, Bytes), Problem> {
     if request.method().is_safe() {
-        return Ok(request);
+        return Ok((request, Bytes::new()));
     }
     let (mut parts, body) = request.into_parts();
     let too_large = || {
@@ -124,11 +125,23 @@ async fn read(request: Request) -> Result<Request, Problem> {
         return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "wrong-body", "Wrong body", detail));
     }
     if !body.is_empty() {
-        return Ok(Request::from_parts(parts, Body::from(body)));
+        return Ok((Request::from_parts(parts, Body::from(body.clone())), body));
     }
     parts.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     parts.headers.remove(header::CONTENT_LENGTH);
-    Ok(Request::from_parts(parts, Body::from("{}")))
+    Ok((Request::from_parts(parts, Body::from("{}")), body))
+}
+
+#[derive(Deserialize)]
+struct DryRun {
+    #[serde(default)]
+    dry_run: bool,
+}
+
+/// Whether the query or the body asks for a dry run. Each route either honours that or refuses the request.
+fn is_dry_run(uri: &Uri, body: &[u8]) -> bool {
+    Query::<DryRun>::try_from_uri(uri).is_ok_and(|query| query.dry_run)
+        || serde_json::from_slice::<DryRun>(body).is_ok_and(|body| body.dry_run)
 }
 
 #[derive(Deserialize)]
@@ -155,6 +168,7 @@ fn entry(
     (method, uri): (&Method, &Uri),
     reason: Option<String>,
     status: StatusCode,
+    dry_run: bool,
 ) -> AuditEntry {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     AuditEntry {
@@ -166,7 +180,7 @@ fn entry(
         path: uri.path().chars().take(LONGEST_TEXT).collect(),
         reason,
         status: status.as_u16(),
-        dry_run: uri.query().is_some_and(|query| query.split('&').any(|pair| pair == "dry_run=true")),
+        dry_run,
     }
 }
 

@@ -45,6 +45,8 @@ mod topic_changes;
 mod topics;
 // What MirrorMaker 2's topics hold.
 mod topics_of_mirror_maker;
+// Bodies sent to routes that take none.
+mod unexpected_body;
 // Both sides compared.
 mod verification;
 // Those who share flows.

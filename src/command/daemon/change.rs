@@ -24,7 +24,11 @@ impl ChangeArguments {
         request: Request<'a>,
         is_dry: bool,
     ) -> Result<Value, Failure> {
-        daemon.call(&self.asked(request, is_dry)).map(|answer| answer.body)
+        let answer = daemon.call(&self.asked(request, is_dry))?;
+        if self.dry_run {
+            output::tell("dry run: this is what the command would do; it changed nothing");
+        }
+        Ok(answer.body)
     }
 
     fn asked<'a>(&'a self, mut request: Request<'a>, is_dry: bool) -> Request<'a> {
@@ -128,9 +132,29 @@ pub(in crate::command) fn show_change(
     if output.is_whole() {
         return print_answer(output, answer);
     }
-    let (columns, rows) = change_rows(changes);
+    let (columns, mut rows) = change_rows(changes);
+    // Formats for programs keep the words that programs compare.
+    if matches!(output, Output::Table | Output::Wide)
+        && changes.iter().any(|change| change["dry_run"] == true)
+    {
+        for row in &mut rows {
+            if let Some((_, planned)) = PLANNED.iter().find(|(done, _)| row[1] == *done) {
+                row[1] = json!(planned);
+            }
+        }
+    }
     print(output, columns, rows)
 }
+
+/// Each kind of change, and what a dry run calls it.
+const PLANNED: [(&str, &str); 6] = [
+    ("created", "would create"),
+    ("changed", "would change"),
+    ("deleted", "would delete"),
+    ("restarted", "would restart"),
+    ("topic added", "would add topic"),
+    ("topic removed", "would remove topic"),
+];
 
 #[cfg(test)]
 mod tests {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use axum::extract::{Extension, Path, Query, Request, State};
 use axum::http::{Method, StatusCode, header};
-use axum::middleware::Next;
+use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post, put};
 use axum::{Json, Router};
@@ -21,6 +21,7 @@ use strait_replicator_operations::control::{Author, Control, Edit, How};
 
 use super::changes::unchanged;
 use super::flow_changes::paused;
+use super::unexpected_body;
 use entities::{Connector, Kind};
 
 /// What tools do to a connector.
@@ -81,7 +82,35 @@ pub(super) fn routes(connect: Connect) -> Router {
             let message = "connectors are the flows of Strait's configuration, and are changed there";
             error(StatusCode::METHOD_NOT_ALLOWED, message)
         })
+        .route_layer(from_fn(refuse_unknown_input))
         .with_state(connect)
+}
+
+/// The actions on a connector, by the end of their path, with the query parameters that they honour. `forward` only
+/// chooses between the workers of a Connect cluster.
+const ACTIONS: [(&str, &[&str]); 4] = [
+    ("/pause", &["reason"]),
+    ("/resume", &["reason"]),
+    ("/stop", &["reason", "forward"]),
+    ("/restart", &["reason", "forward", "includeTasks", "onlyFailed"]),
+];
+
+/// Connect ignores what it does not know, but here `?dry_run=true` must not pause a flow.
+async fn refuse_unknown_input(
+    Query(parameters): Query<Vec<(String, String)>>,
+    request: Request,
+    next: Next,
+) -> Result<Response, ConnectError> {
+    let action = ACTIONS.iter().find(|(end, _)| request.uri().path().ends_with(end));
+    let Some((_, known)) = action.filter(|_| !request.method().is_safe()) else {
+        return Ok(next.run(request).await);
+    };
+    if let Some((name, _)) = parameters.iter().find(|(name, _)| !known.contains(&name.as_str())) {
+        let message = format!("there is no parameter `{name}` here; allowed: {}", known.join(", "));
+        return Err(error(StatusCode::BAD_REQUEST, message));
+    }
+    let refused = |message| error(StatusCode::UNPROCESSABLE_ENTITY, message);
+    Ok(next.run(unexpected_body::refuse(request).await.map_err(refused)?).await)
 }
 
 /// Answers `GET /` to all but browsers, which get what else is there.

@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 use strait_http::Problem;
+use strait_replicator_flow::configuration::{Flow, Key, Kind, Secret};
 use strait_replicator_operations::control::{Change, Control, Edit};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -40,6 +41,7 @@ async fn create_flow(
     asked: Asked,
     Json(settings): Json<Map<String, Value>>,
 ) -> Result<Response, Problem> {
+    check_settings(&settings)?;
     let end = |key: &str| {
         let alias = settings.get(key).and_then(Value::as_str).map(str::to_owned);
         alias.ok_or_else(|| not_allowed(key, "an alias of a cluster; it is required"))
@@ -69,7 +71,35 @@ async fn change_flow(
     asked: Asked,
     Json(settings): Json<Map<String, Value>>,
 ) -> Result<Json<Change>, Problem> {
+    check_settings(&settings)?;
     edit(&control, &flow, Edit::Change(settings), asked).await
+}
+
+/// Refuses a field that is not a key of a flow, even if its value is null, and a secret in clear text. The response
+/// does not repeat the value, because a misspelled key may hold a secret too.
+fn check_settings(settings: &Map<String, Value>) -> Result<(), Problem> {
+    for (name, value) in settings {
+        let is_named = |key: &&Key| key.name() == name || key.former == Some(name.as_str());
+        let Some(key) = Flow::KEYS.iter().find(is_named) else {
+            let hint = if name == "dry_run" { "; for a dry run add `?dry_run=true` to the URL" } else { "" };
+            return Err(not_allowed(name, &format!("a key of `[[flows]]`{hint}")));
+        };
+        if matches!(key.kind, Kind::Secret | Kind::Secrets) && !has_only_references(value) {
+            let expected =
+                "references such as `${env:NAME}`, because changes are stored unencrypted in the state topic";
+            return Err(not_allowed(name, expected));
+        }
+    }
+    Ok(())
+}
+
+fn has_only_references(secrets: &Value) -> bool {
+    match secrets {
+        Value::Null => true,
+        Value::String(text) => matches!(Secret::from(text.clone()), Secret::Environment(_)),
+        Value::Object(by_name) => by_name.values().all(has_only_references),
+        Value::Bool(_) | Value::Number(_) | Value::Array(_) => false,
+    }
 }
 
 /// Deletes a flow

@@ -45,7 +45,7 @@ const PROBLEMS: [(&str, &str, &str); 9] = [
     ("408", "TooSlow", "The body did not arrive within 30 seconds."),
     ("413", "TooLarge", "The body is too large, or asks about too much."),
     ("415", "NotJson", "The body is not `application/json`."),
-    ("422", "WrongBody", "The body is not what its schema says."),
+    ("422", "WrongBody", "The body does not match its schema, or the route takes no body."),
     ("421", "ForeignHost", "`Host` is not a name of this server; `http.allowed_hosts` can list it."),
 ];
 
@@ -157,7 +157,15 @@ fn complete(path: &str, method: &str, operation: &mut Value) {
     });
     let asked = operation["parameters"].take();
     let asked = asked.as_array().into_iter().flatten().cloned();
-    operation["parameters"] = parameters.chain(asked).collect();
+    let mut parameters: Vec<Value> = parameters.chain(asked).collect();
+    // Access control writes the reason of any call to the audit log, so handlers need not know of it.
+    if method != "get" && !parameters.iter().any(|parameter| parameter["name"] == "reason") {
+        parameters.push(json!({
+            "name": "reason", "in": "query", "required": false, "schema": { "type": "string" },
+            "description": "Why it is done, for the audit log.",
+        }));
+    }
+    operation["parameters"] = parameters.into();
     if operation.get("security").is_none() && method == "get" {
         operation["security"] = json!([{ "token": ["viewer"] }]);
     }
@@ -166,7 +174,10 @@ fn complete(path: &str, method: &str, operation: &mut Value) {
     if operation.get("requestBody").is_some() {
         // A missing one is `{}`.
         operation["requestBody"]["required"] = false.into();
-        errors.extend(["408", "413", "415", "422"]);
+        errors.push("415");
+    }
+    if method != "get" {
+        errors.extend(["408", "413", "422"]);
     }
     let Some(answers) = operation["responses"].as_object_mut() else { return };
     // What a handler says of a status is more exact.

@@ -1,5 +1,5 @@
-//! Parameters of queries are checked by the description of their route, so that it is true: one that is not described, or
-//! has a value that is not, is refused.
+//! Checks each request against the OpenAPI description of its route. A query parameter, a value or a body that the
+//! description does not have is refused, so that no handler can ignore it.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,6 +11,8 @@ use axum::response::Response;
 use serde_json::Value;
 use strait_http::Problem;
 
+use super::unexpected_body;
+
 /// What a parameter may be.
 #[derive(Clone, Debug, PartialEq)]
 enum Allowed {
@@ -21,7 +23,14 @@ enum Allowed {
 }
 
 /// By method, as OpenAPI writes it, and path.
-type ByRoute = HashMap<(String, String), Vec<(String, Allowed)>>;
+type ByRoute = HashMap<(String, String), Inputs>;
+
+/// What one route takes besides its path.
+#[derive(Debug)]
+struct Inputs {
+    parameters: Vec<(String, Allowed)>,
+    has_body: bool,
+}
 
 /// What each route describes.
 #[derive(Clone, Debug, Default)]
@@ -41,16 +50,21 @@ impl Described {
                             allowed(document, &parameter["schema"]),
                         ))
                     });
-                described.insert((method.clone(), path.clone()), asked.collect());
+                let has_body = operation.get("requestBody").is_some();
+                described
+                    .insert((method.clone(), path.clone()), Inputs { parameters: asked.collect(), has_body });
             }
         }
         Self(Arc::new(described))
     }
 
-    fn check(&self, method: &Method, path: &str, uri: &Uri) -> Result<(), String> {
+    fn inputs(&self, method: &Method, path: &str) -> Option<&Inputs> {
         let method = if method == Method::HEAD { &Method::GET } else { method };
-        let described = self.0.get(&(method.as_str().to_lowercase(), path.to_owned()));
-        let Some(described) = described else { return Ok(()) };
+        self.0.get(&(method.as_str().to_lowercase(), path.to_owned()))
+    }
+
+    fn check(&self, method: &Method, path: &str, uri: &Uri) -> Result<(), String> {
+        let Some(Inputs { parameters: described, .. }) = self.inputs(method, path) else { return Ok(()) };
         let asked = Query::<Vec<(String, String)>>::try_from_uri(uri).map_err(|error| error.to_string())?;
         for (index, (name, value)) in asked.iter().enumerate() {
             let Some((_, allowed)) = described.iter().find(|(known, _)| known == name) else {
@@ -123,12 +137,18 @@ fn allowed(document: &Value, schema: &Value) -> Allowed {
 pub(super) async fn check(
     State(described): State<Described>,
     path: MatchedPath,
-    request: Request,
+    mut request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
     described
         .check(request.method(), path.as_str(), request.uri())
         .map_err(|detail| Problem::new(StatusCode::BAD_REQUEST, "bad-parameter", "Bad parameter", detail))?;
+    let inputs = described.inputs(request.method(), path.as_str());
+    if !request.method().is_safe() && inputs.is_some_and(|inputs| !inputs.has_body) {
+        request = unexpected_body::refuse(request).await.map_err(|detail| {
+            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid-body", "Invalid body", detail)
+        })?;
+    }
     Ok(next.run(request).await)
 }
 

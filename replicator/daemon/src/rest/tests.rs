@@ -145,6 +145,8 @@ async fn a_flow_is_controlled_as_connectors() {
         (format!("POST /connectors/{name}/restart?includeTasks=true&onlyFailed=true"), 202),
         ("PUT /connectors/east-%3Ewest.MirrorCheckpointConnector/pause".to_owned(), 409),
         ("PUT /connectors/nothing/pause".to_owned(), 404),
+        (format!("PUT /connectors/{name}/pause?dry_run=true"), 400),
+        (format!("POST /connectors/{name}/tasks/0/restart?dry_run=true"), 400),
         (format!("DELETE /connectors/{name}"), 405),
     ] {
         let (found, answer) = served.ask(&line).await;
