@@ -10,17 +10,26 @@ use strait_replicator::configuration::{Cluster, Configuration, Problem, USABLE};
 
 use crate::environment::{self, Origins};
 use crate::keys::{self, Kind, former};
-use crate::{Failure, output, references, yaml};
+use crate::yaml_limits::YamlBudget;
+use crate::{Failure, input_file, output, references, secret_references, yaml};
 
 /// Reads, merges and checks; nothing has started when it fails.
 pub(crate) fn configuration(path: &Path) -> Result<Configuration, Failure> {
-    let value = parse(&text(path)?, format_of(path)?).map_err(|reason| wrong(path, &reason))?;
-    checked(path, value, |key| key.to_owned())
+    checked(path, tables(path)?, |key| key.to_owned())
 }
 
-/// As `configuration`, with a TOML text in the place of the file's.
-pub(crate) fn configuration_in(path: &Path, text: &str) -> Result<Configuration, Failure> {
+/// The tables of a configuration file as they are written, with unresolved references.
+pub(crate) fn tables(path: &Path) -> Result<Value, Failure> {
+    parse(&text(path)?, format_of(path)?).map_err(|reason| wrong(path, &reason))
+}
+
+/// Checks a TOML text that a REST client sent in place of the daemon's file, which has the tables `own`.
+pub(crate) fn sent_configuration(path: &Path, text: &str, own: &Value) -> Result<Configuration, Failure> {
     let value = parse(text, FileFormat::Toml).map_err(|reason| wrong(path, &reason))?;
+    let problems = secret_references::unknown_to_daemon(&value, own);
+    if !problems.is_empty() {
+        return Err(Failure::WrongInput(message(path, &problems, &Origins::new(), str::to_owned)));
+    }
     checked(path, value, |key| key.to_owned())
 }
 
@@ -53,13 +62,18 @@ pub(crate) fn checked(
     let mut problems = Vec::new();
     let written = former::rename(&mut value, &mut problems);
     let origins = environment::apply(&mut value, std::env::vars(), &mut problems);
+    let name_of = |key: &str| name_of(&written.name_of(key));
+    // No other check may run on such a value, because its message could quote the secret.
+    let revealing = secret_references::shared_with_secrets(&value);
+    if !revealing.is_empty() {
+        return Err(Failure::WrongInput(message(path, &revealing, &origins, name_of)));
+    }
     resolve_references(&mut value, "", &mut problems);
     let (configuration, problems) = check(path, &value, problems)?;
     if problems.is_empty() {
         warn(path, &configuration);
         return Ok(configuration);
     }
-    let name_of = |key: &str| name_of(&written.name_of(key));
     Err(Failure::WrongInput(message(path, &problems, &origins, name_of)))
 }
 
@@ -113,7 +127,7 @@ pub(crate) fn cluster(path: &Path, mut value: Value) -> Result<ClientConfig, Fai
 
 /// The bytes of a file that a user names.
 pub(crate) fn bytes(path: &Path) -> Result<Vec<u8>, Failure> {
-    std::fs::read(path).map_err(|error| wrong(path, &format!("can't be read: {error}")))
+    input_file::read(path).map_err(|error| wrong(path, &format!("can't be read: {error}")))
 }
 
 /// Its text, whatever its encoding.
@@ -128,25 +142,42 @@ pub(crate) fn ending(path: &Path) -> String {
 
 /// The tables of each document of a YAML text.
 pub(crate) fn yaml_documents(text: &str) -> Result<Vec<Value>, String> {
-    let documents = yaml::documents(text);
+    let (documents, mut budget) = (yaml::documents(text), YamlBudget::default());
     let parsed = documents.iter().map(|document| {
         let in_document = |reason| match document.line {
             1 => reason,
             line => format!("the document that begins in line {line}: {reason}"),
         };
-        parse_one(document.text, FileFormat::Yaml).map_err(in_document)
+        parse_yaml(document.text, &mut budget).map_err(in_document)
     });
     parsed.collect()
 }
 
 /// The tables of a TOML or YAML text.
 pub(crate) fn parse(text: &str, format: FileFormat) -> Result<Value, String> {
-    if format == FileFormat::Yaml
-        && let [only] = yaml::documents(text).as_slice()
-    {
-        return parse_one(only.text, format);
+    if format != FileFormat::Yaml {
+        return parse_one(text, format).map_err(|reason| toml_syntax_error(text).unwrap_or(reason));
     }
-    parse_one(text, format)
+    match yaml::documents(text).as_slice() {
+        [only] => parse_yaml(only.text, &mut YamlBudget::default()),
+        _ => parse_yaml(text, &mut YamlBudget::default()),
+    }
+}
+
+/// Describes a syntax error by its position. The parser's own message quotes the line, which may hold a password.
+fn toml_syntax_error(text: &str) -> Option<String> {
+    let error = text.parse::<toml::Table>().err()?;
+    let Some(span) = error.span() else { return Some(format!("invalid TOML: {}", error.message())) };
+    // An error at the end of the file belongs to its last line.
+    let before = &text[..text.floor_char_boundary(span.start.min(text.trim_end().len()))];
+    let line = before.matches('\n').count() + 1;
+    let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
+    Some(format!("invalid TOML at line {line}, column {column}: {}", error.message()))
+}
+
+fn parse_yaml(text: &str, budget: &mut YamlBudget) -> Result<Value, String> {
+    budget.charge(text)?;
+    parse_one(text, FileFormat::Yaml)
 }
 
 fn parse_one(text: &str, format: FileFormat) -> Result<Value, String> {

@@ -13,6 +13,8 @@ mod environment;
 mod failure;
 // From MirrorMaker 2's files to a configuration.
 mod import;
+// Files that users name, read up to a limit.
+mod input_file;
 // The table of all keys.
 mod keys;
 // From a file and the environment to a checked configuration.
@@ -21,6 +23,8 @@ mod load;
 mod properties;
 // Values that stand elsewhere.
 mod references;
+// References that would reveal a secret.
+mod secret_references;
 // What is printed.
 mod output;
 // The log and a table on one terminal.
@@ -29,6 +33,8 @@ mod screen;
 mod stop;
 // YAML files with several documents.
 mod yaml;
+// Limits on the nesting and the aliases of YAML.
+mod yaml_limits;
 
 use std::process::ExitCode;
 use std::sync::LazyLock;

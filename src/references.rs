@@ -4,7 +4,7 @@ use std::path::Path;
 
 use strait_client::decode_text;
 
-use crate::properties;
+use crate::{input_file, properties};
 
 /// Where a reference points.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +35,8 @@ pub(crate) enum ReferenceError {
     NoKey { path: String, key: String },
     #[error("`{text}` names the provider `{provider}`, which is not known")]
     UnknownProvider { text: String, provider: String },
+    #[error("with its references resolved, the value exceeds the limit of {} MiB", input_file::MAX_BYTES >> 20)]
+    TooLarge,
 }
 
 /// One `${provider:path:key}` in a text.
@@ -74,6 +76,17 @@ pub(crate) fn first(text: &str) -> Option<Reference<'_>> {
     None
 }
 
+/// Every reference in `text`.
+pub(crate) fn all(text: &str) -> impl Iterator<Item = Reference<'_>> {
+    let mut from = 0;
+    std::iter::from_fn(move || {
+        let reference = first(&text[from..])?;
+        let at = from + reference.at;
+        from = at + reference.text.len();
+        Some(Reference { at, ..reference })
+    })
+}
+
 /// `text` with every reference replaced; `provider_of` knows the names.
 pub(crate) fn resolve(
     text: &str,
@@ -88,6 +101,9 @@ pub(crate) fn resolve(
             provider: reference.provider.to_owned(),
         })?;
         out.push_str(&value_of(provider, &reference)?);
+        if out.len() > input_file::MAX_BYTES {
+            return Err(ReferenceError::TooLarge);
+        }
         rest = &rest[reference.at + reference.text.len()..];
     }
     out.push_str(rest);
@@ -116,7 +132,7 @@ fn key_of_file(path: &str, key: &str) -> Result<String, ReferenceError> {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, ReferenceError> {
-    std::fs::read(path).map_err(|error| unreadable(path, error.to_string()))
+    input_file::read(path).map_err(|error| unreadable(path, error.to_string()))
 }
 
 fn unreadable(path: &Path, reason: String) -> ReferenceError {

@@ -1,7 +1,6 @@
 //! `strait bootstrap`: one bootstrap address for clients, which are sent to the cluster that is active.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread;
@@ -133,8 +132,8 @@ fn named(clusters: &Clusters, name: &str) -> Result<ActiveCluster, String> {
 
 /// None for an empty file.
 fn in_file(clusters: &Clusters, file: &Path) -> Result<Option<ActiveCluster>, String> {
-    let text = fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))?;
-    match text.trim() {
+    let bytes = crate::input_file::read(file).map_err(|error| format!("{}: {error}", file.display()))?;
+    match String::from_utf8_lossy(&bytes).trim() {
         "" => Ok(None),
         name => named(clusters, name).map(Some).map_err(|reason| format!("{}: {reason}", file.display())),
     }

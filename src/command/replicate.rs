@@ -61,10 +61,19 @@ fn reload(arguments: &Arguments) -> Reload {
         (arguments.config.clone(), arguments.mm2.clone(), arguments.clusters.clone());
     Arc::new(move |text| {
         let _reloading = Reloading::begin();
+        let mm2 = mm2.as_deref().unwrap_or(Path::new(""));
         let read = match (&text, &config) {
-            (Some(text), path) => load::configuration_in(path.as_deref().unwrap_or(Path::new("toml")), text),
+            // If the daemon's own file is broken, the text can use none of its references.
+            (Some(text), Some(path)) => {
+                load::sent_configuration(path, text, &load::tables(path).unwrap_or_default())
+            }
+            (Some(text), None) => {
+                let own = import::mirror_maker(mm2, &clusters, Purpose::Run);
+                let own = own.map(|imported| imported.translated.configuration).unwrap_or_default();
+                load::sent_configuration(Path::new("toml"), text, &own)
+            }
             (None, Some(path)) => load::configuration(path),
-            (None, None) => of_mirror_maker(mm2.as_deref().unwrap_or(Path::new("")), &clusters),
+            (None, None) => of_mirror_maker(mm2, &clusters),
         };
         read.map_err(|failure| match failure {
             Failure::WrongInput(message) => message,

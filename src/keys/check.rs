@@ -28,14 +28,14 @@ fn node(value: &Value, path: &str, form: &str, problems: &mut Vec<Problem>) {
                 node(item, &format!("{path}[{index}]"), "flows[]", problems);
             }
         }
-        (_, "flows") => problems.push(problem(path, &value.to_string(), "a list of flows: [[flows]]")),
+        (_, "flows") => problems.push(problem(path, &outline(value), "a list of flows: [[flows]]")),
         (Value::Object(table), "clusters") => {
             for (alias, cluster) in table {
                 node(cluster, &format!("{path}.{alias}"), "clusters.ALIAS", problems);
             }
         }
         (Value::Object(table), _) => members(table, path, form, problems),
-        (_, _) => problems.push(problem(path, &value.to_string(), "a table of keys")),
+        (_, _) => problems.push(problem(path, &outline(value), "a table of keys")),
     }
 }
 
@@ -85,6 +85,16 @@ pub(crate) fn allowed_instead(value: &Value, key: &Key) -> Option<String> {
         (true, true) => None,
         (true, false) => Some(key.allowed()),
         (false, _) => Some(format!("{} ({})", key.allowed(), key.kind.name())),
+    }
+}
+
+/// Describes a value that should be a table, without showing its content, which may include passwords.
+fn outline(value: &Value) -> String {
+    match value {
+        Value::Object(_) => "a table".to_owned(),
+        Value::Array(_) => "a list".to_owned(),
+        Value::String(_) => "a text".to_owned(),
+        Value::Null | Value::Bool(_) | Value::Number(_) => value.to_string(),
     }
 }
 

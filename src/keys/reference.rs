@@ -29,7 +29,9 @@ target = "west"
 | `strait config explain KEY` | explains a key |
 | `strait config import FILE` | converts a configuration of MirrorMaker 2 ([migration.md](migration.md)) |
 
-The file is TOML or YAML, by its extension.
+The file is TOML or YAML, by its extension. A configuration file, an imported file and a file that a reference names
+can each have up to 4 MiB. With its aliases expanded, a YAML file can have 64 levels of nesting, 250,000 keys and values,
+and 16 MiB of text. Strait refuses a file beyond these limits; on a reload, the daemon keeps its current configuration.
 
 **Environment variables** override the file. The name is `STRAIT_` and the path of the key, with two underscores between
 its parts. Lists are separated by commas.
@@ -41,7 +43,8 @@ its parts. Lists are separated by commas.
 | `STRAIT_CLUSTERS__US_EAST__CLIENT_ID=strait` | `client_id` of the cluster `us-east` |
 
 **References** can be part of any string: `${env:NAME}` is an environment variable, `${file:PATH:KEY}` a key of a Java
-properties file, and `${dir:PATH:FILE}` a whole file.
+properties file, and `${dir:PATH:FILE}` a whole file. REST shows the resolved values of all keys except passwords, so
+these keys must not [refer to a secret](security.md#secrets).
 
 **Regular expressions** match the whole name. Look-around is supported.
 

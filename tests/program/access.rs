@@ -306,3 +306,48 @@ fn a_broker_pushes_metrics_and_refuses_a_password_in_the_url() {
     let [_, _, body] = asked.recv_timeout(LIMIT).expect("an export");
     assert!(body.contains("strait_broker_requests_total") && body.contains("strait-broker"), "{body}");
 }
+
+#[test]
+fn a_hostile_or_broken_file_neither_ends_the_daemon_nor_shows_a_secret() {
+    let daemon = Daemon::start(
+        "tokens_file = \"{folder}/tokens\"",
+        &[("tokens", TOKENS.into()), ("token", SECRETS[2].into())],
+    );
+    let (address, folder) = (daemon.address(), daemon.folder.path());
+    let config = |arguments: &[&str]| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
+        command.arg("config").args(arguments).current_dir(folder).stdin(Stdio::null());
+        command.env("STRAIT_ADDRESS", format!("http://{address}")).env("STRAIT_TOKEN_FILE", "token");
+        let output = command.output().expect("it ends");
+        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    let assert_refused = |arguments: &[&str], expected: &str| {
+        let (code, said) = config(arguments);
+        assert!(
+            code == Some(2) && said.contains(expected) && !said.contains("canary"),
+            "{arguments:?}: {said}"
+        );
+    };
+    let good = fs::read_to_string(folder.join("strait.toml")).expect("the configuration");
+    let refers_to =
+        |name: &str| format!("{good}dead_letter_topic = '${{dir:{}:{name}}}'\n", folder.display());
+
+    fs::write(folder.join("sent.toml"), refers_to("token")).expect("written");
+    assert_refused(&["plan", "sent.toml"], "a reference that the daemon's own file has too");
+
+    for (text, expected) in [
+        (refers_to("tokens"), "the secret of `http.tokens_file`"),
+        (good.replace("canary-password", "canary\"password"), "invalid TOML at line 7"),
+        (good.replace("sasl = {", "sasl = [{").replace(" }\n", " }]\n"), "sasl = a list: expected a table"),
+        (format!("{good}#{}", "-".repeat(4 << 20)), "larger than the limit of 4 MiB"),
+    ] {
+        fs::write(folder.join("strait.toml"), text).expect("written");
+        assert_refused(&["reload"], expected);
+    }
+    fs::write(folder.join("deep.yaml"), "- ".repeat(100_000) + "x").expect("written");
+    for action in ["validate", "import", "plan"] {
+        assert_refused(&[action, "deep.yaml"], "the limit of 64 levels");
+    }
+    assert_eq!(ask(&address, "GET /livez", "localhost", None).0, 200);
+    assert!(!daemon.log().contains("canary"), "{}", daemon.log());
+}
