@@ -351,3 +351,30 @@ fn a_hostile_or_broken_file_neither_ends_the_daemon_nor_shows_a_secret() {
     assert_eq!(ask(&address, "GET /livez", "localhost", None).0, 200);
     assert!(!daemon.log().contains("canary"), "{}", daemon.log());
 }
+
+#[test]
+fn only_the_routes_of_kafka_connect_take_http_basic() {
+    let daemon =
+        Daemon::start("tokens_file = \"{folder}/tokens\"\nconnect_rest = true", &[("tokens", TOKENS.into())]);
+    let address = daemon.address();
+    // vera:canary-viewer and ada:canary-admin
+    let (viewer, admin) = ("dmVyYTpjYW5hcnktdmlld2Vy", "YWRhOmNhbmFyeS1hZG1pbg==");
+    let pause = "PUT /connectors/no-such-connector/pause";
+    for (request, credentials, more, expected) in [
+        ("GET /connectors", viewer, "", 200),
+        ("GET /connector-plugins", viewer, "", 200),
+        ("GET /v1/flows", viewer, "", 401),
+        (pause, viewer, "", 403),
+        (pause, admin, "", 404),
+        // A browser would add remembered credentials to the request of any page.
+        (pause, admin, "\r\nOrigin: https://other.example", 403),
+    ] {
+        let headers = format!("localhost\r\nAuthorization: Basic {credentials}{more}");
+        let (status, answer) = ask(&address, request, &headers, None);
+        assert_eq!(status, expected, "{request} {more}: {answer}");
+    }
+    for (request, offers_basic) in [("GET /connectors", true), ("GET /v1/flows", false)] {
+        let (status, answer) = ask(&address, request, "localhost", None);
+        assert_eq!((status, answer.contains("www-authenticate: Basic")), (401, offers_basic), "{answer}");
+    }
+}

@@ -3,6 +3,8 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use axum::http::{HeaderMap, header};
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 
 use super::rules::{Call, Proof, role_of};
 use super::tokens::{Known, Tokens};
@@ -15,20 +17,33 @@ const OF_PROXIES: [&str; 5] = ["x-forwarded-for", "forwarded", "x-real-ip", "x-f
 pub(super) struct Identified {
     pub(super) caller: Caller,
     pub(super) call: Call,
-    /// Whether it shows a valid token, which no browser adds to what a foreign page sends.
+    /// Whether it shows a valid bearer token, which no browser adds to what a foreign page sends. A browser does add
+    /// the Basic credentials that it remembers, so these do not count.
     pub(super) has_token: bool,
 }
 
 impl Identified {
-    /// A token counts before a certificate.
-    pub(super) fn of(headers: &HeaderMap, peer: Option<&Peer>, tokens: Option<&Tokens>) -> Self {
+    /// A token takes precedence over a certificate. If the route `takes_basic`, it may also be sent as a password.
+    pub(super) fn of(
+        headers: &HeaderMap,
+        peer: Option<&Peer>,
+        tokens: Option<&Tokens>,
+        takes_basic: bool,
+    ) -> Self {
         let address = address(headers, peer);
         let (mut name, mut proof) = (ANONYMOUS.to_owned(), Proof::None);
         let authorization = headers.get(header::AUTHORIZATION);
+        let credentials = |scheme| authorization.and_then(|value| credentials(value.as_bytes(), scheme));
+        let bearer = credentials("Bearer ");
         let certificate = peer.and_then(|peer| peer.certificate.as_ref());
         match (tokens, authorization, certificate) {
-            (Some(tokens), Some(authorization), _) => {
-                let known = token(authorization.as_bytes()).and_then(|token| tokens.find(token));
+            (Some(tokens), Some(_), _) => {
+                let known = match bearer {
+                    Some(token) => tokens.find(token),
+                    None => credentials("Basic ")
+                        .filter(|_| takes_basic)
+                        .and_then(|basic| find_basic(tokens, basic)),
+                };
                 name = known.map_or(name, |known| known.name.clone());
                 proof = proof_of(known);
             }
@@ -39,7 +54,7 @@ impl Identified {
             _ => {}
         }
         let call = Call { proof, is_local: address.is_loopback() };
-        let has_token = authorization.is_some() && matches!(proof, Proof::Known(_));
+        let has_token = bearer.is_some() && matches!(proof, Proof::Known(_));
         Self { caller: Caller { name, role: role_of(call, tokens.is_some()), address }, call, has_token }
     }
 }
@@ -48,10 +63,17 @@ fn proof_of(known: Option<&Known>) -> Proof {
     known.map_or(Proof::Unknown, |known| Proof::Known(known.role))
 }
 
-/// The token in `Bearer TOKEN`.
-fn token(authorization: &[u8]) -> Option<&[u8]> {
-    let (scheme, token) = authorization.split_at_checked("Bearer ".len())?;
-    scheme.eq_ignore_ascii_case(b"Bearer ").then(|| token.trim_ascii())
+/// What follows the scheme in an `Authorization` header.
+fn credentials<'a>(authorization: &'a [u8], scheme: &str) -> Option<&'a [u8]> {
+    let (given, credentials) = authorization.split_at_checked(scheme.len())?;
+    given.eq_ignore_ascii_case(scheme.as_bytes()).then(|| credentials.trim_ascii())
+}
+
+/// Finds the token whose name and secret are the user name and password of HTTP Basic (RFC 7617).
+fn find_basic<'a>(tokens: &'a Tokens, encoded: &[u8]) -> Option<&'a Known> {
+    let decoded = String::from_utf8(BASE64_STANDARD.decode(encoded).ok()?).ok()?;
+    let (name, secret) = decoded.split_once(':')?;
+    tokens.find(secret.as_bytes()).filter(|known| known.name == name)
 }
 
 /// A call that a proxy on this machine passes on comes from where the proxy says, or from an unknown address.
@@ -110,11 +132,28 @@ mod tests {
         for (authorization, certificate, name, proof) in table {
             let headers = headers(&Vec::from_iter(authorization.map(|value| ("authorization", value))));
             let peer = peer("10.0.0.1", certificate);
-            let found = Identified::of(&headers, Some(&peer), Some(&tokens));
+            let found = Identified::of(&headers, Some(&peer), Some(&tokens), false);
             assert_eq!((found.caller.name.as_str(), found.call.proof), (name, proof), "{authorization:?}");
             assert_eq!(found.has_token, name == "alice");
-            let found = Identified::of(&headers, Some(&peer), None);
+            let found = Identified::of(&headers, Some(&peer), None, false);
             assert_eq!((found.caller.name.as_str(), found.call.proof), (ANONYMOUS, Proof::None));
+        }
+    }
+
+    #[test]
+    fn basic_credentials_are_the_name_and_secret_of_a_token() {
+        let tokens = Tokens::parse("alice admin can:ary\nbob viewer other").expect("tokens");
+        for (credentials, takes_basic, proof) in [
+            ("alice:can:ary", true, Proof::Known(Role::Admin)),
+            ("alice:can:ary", false, Proof::Unknown),
+            ("alice:other", true, Proof::Unknown),
+            ("alice:", true, Proof::Unknown),
+            ("other", true, Proof::Unknown),
+        ] {
+            let value = format!("Basic {}", BASE64_STANDARD.encode(credentials)).parse().expect("a header");
+            let headers = HeaderMap::from_iter([(header::AUTHORIZATION, value)]);
+            let found = Identified::of(&headers, None, Some(&tokens), takes_basic);
+            assert_eq!((found.call.proof, found.has_token), (proof, false), "{credentials}");
         }
     }
 

@@ -37,7 +37,9 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
         Some(tokens) => Some(tokens.current().await),
         None => None,
     };
-    let identified = Identified::of(request.headers(), request.extensions().get(), tokens.as_deref());
+    let takes_basic = takes_basic(request.extensions().get());
+    let identified =
+        Identified::of(request.headers(), request.extensions().get(), tokens.as_deref(), takes_basic);
     let caller = identified.caller.clone();
     let allowed = access.check(&request, &identified);
     // What strangers send must not push anything out of the memory.
@@ -61,7 +63,13 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
         let entry = entry(caller, (&method, &uri), noted, response.status(), dry_run);
         if is_kept { access.0.audit.add(entry) } else { audit::write(&entry) }
     }
-    protected(response)
+    protected(response, takes_basic)
+}
+
+/// Tools for Kafka Connect can't send a bearer token. Other routes take none but that, so that no browser asks for a
+/// password there and then sends it with every request.
+fn takes_basic(path: Option<&MatchedPath>) -> bool {
+    path.is_some_and(|path| path.as_str().starts_with("/connector"))
 }
 
 impl Access {
@@ -185,7 +193,7 @@ fn entry(
 }
 
 /// Headers that hold for every answer, unless the route sets them.
-fn protected(mut response: Response) -> Response {
+fn protected(mut response: Response, takes_basic: bool) -> Response {
     let status = response.status();
     let headers = response.headers_mut();
     let is_page =
@@ -200,6 +208,12 @@ fn protected(mut response: Response) -> Response {
     }
     if status == StatusCode::UNAUTHORIZED {
         set(header::WWW_AUTHENTICATE, "Bearer");
+        if takes_basic {
+            headers.append(
+                header::WWW_AUTHENTICATE,
+                HeaderValue::from_static("Basic realm=\"Strait\", charset=\"UTF-8\""),
+            );
+        }
     }
     response
 }
