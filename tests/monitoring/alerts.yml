@@ -21,6 +21,60 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+  - name: StraitDaemonDown
+    interval: 1m
+    input_series:
+      - series: 'up{instance="a:8080", job="strait"}'
+        values: 1x9 0x20
+      - series: 'up{instance="b:8080", job="strait"}'
+        values: 1x9 0 1x19
+    promql_expr_test:
+      - expr: 'count by (instance) (ALERTS{alertname="StraitDaemonDown", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (instance) (ALERTS{alertname="StraitDaemonDown", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples: []
+      - expr: 'count by (instance) (ALERTS{alertname="StraitDaemonDown", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{instance="a:8080"}'
+            value: 1
+  - name: StraitFlowMissing
+    interval: 1m
+    input_series:
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="vanished", state="running"}'
+        values: 1x9 stale
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="taken-over", state="running"}'
+        values: 1x9 stale
+      - series: 'strait_flow_state{instance="b:8080", job="strait", flow="taken-over", state="running"}'
+        values: _x10 1x120
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="paused-then-deleted", state="running"}'
+        values: 1x7 stale
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="paused-then-deleted", state="paused"}'
+        values: _x8 1 1 stale
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="resumed-then-vanished", state="paused"}'
+        values: 1x7 stale
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="resumed-then-vanished", state="running"}'
+        values: _x8 1 1 stale
+    promql_expr_test:
+      - expr: 'count by (flow) (ALERTS{alertname="StraitFlowMissing", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count by (flow) (ALERTS{alertname="StraitFlowMissing", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{flow="vanished"}'
+            value: 1
+          - labels: '{flow="resumed-then-vanished"}'
+            value: 1
+      - expr: 'count by (flow) (ALERTS{alertname="StraitFlowMissing", alertstate="firing"})'
+        eval_time: 2h
+        exp_samples:
+          - labels: '{flow="vanished"}'
+            value: 1
+          - labels: '{flow="resumed-then-vanished"}'
+            value: 1
   - name: StraitRestarting
     interval: 1m
     input_series:

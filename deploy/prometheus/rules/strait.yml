@@ -13,6 +13,11 @@ groups:
         expr: sum by (flow) (rate(strait_flow_bytes_total[5m]))
       - record: flow:strait_time_to_drain_seconds:estimate
         expr: flow:strait_flow_lag_records:sum / clamp_min(-deriv(flow:strait_flow_lag_records:sum[10m]), 0.001)
+      # These two let StraitFlowMissing tell whether a flow was paused when it was last seen.
+      - record: flow:strait_flow_seen_timestamp_seconds:max
+        expr: max by (flow) (timestamp(strait_flow_state))
+      - record: flow:strait_flow_seen_unpaused_timestamp_seconds:max
+        expr: max by (flow) (timestamp(strait_flow_state{state!="paused"}))
   - name: strait-alerts
     rules:
       - alert: StraitDown
@@ -24,6 +29,26 @@ groups:
           summary: 'No Strait daemon answers'
           description: 'No instance of the job strait answers Prometheus. Nothing is copied, or nobody sees whether it is.'
           runbook_url: docs/runbooks/alerts.md#straitdown
+          dashboard_url: '/d/strait'
+      - alert: StraitDaemonDown
+        expr: up{job="strait"} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The Strait daemon {{ $labels.instance }} does not answer'
+          description: 'Prometheus has failed to scrape this daemon for 2 minutes. Its flows are not copied unless another daemon has taken them over.'
+          runbook_url: docs/runbooks/alerts.md#straitdaemondown
+          dashboard_url: '/d/strait'
+      - alert: StraitFlowMissing
+        expr: (max_over_time(flow:strait_flow_seen_unpaused_timestamp_seconds:max[24h]) >= max_over_time(flow:strait_flow_seen_timestamp_seconds:max[24h])) unless on (flow) strait_flow_state
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'No daemon runs {{ $labels.flow }}'
+          description: 'No daemon has reported this flow for 5 minutes, and it was not paused before. Its records are not copied, and its other alerts cannot fire.'
+          runbook_url: docs/runbooks/alerts.md#straitflowmissing
           dashboard_url: '/d/strait'
       - alert: StraitRestarting
         expr: changes(process_start_time_seconds{job="strait"}[15m]) > 2
