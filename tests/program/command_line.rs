@@ -168,7 +168,7 @@ fn a_table_fits_80_letters() {
     );
     let csv = printed(&["flow", "lag", "east--west", "-o", "csv"]);
     assert_eq!(csv.lines().next(), Some("topic,partition,position,source_end,lag_records,lag_seconds"));
-    let none = printed(&["flow", "describe", "east--west", "--topic", "bills", "-o", "jsonl"]);
+    let none = printed(&["flow", "describe", "east--west", "--state", "paused", "-o", "jsonl"]);
     assert_eq!(none, "");
     let workers = strait(&["worker", "list", "--address", &address]).output().expect("ended");
     assert!(said(&workers).contains("`worker_group`"), "{}", said(&workers));

@@ -173,3 +173,53 @@ fn a_dry_run_or_unknown_input_changes_nothing() {
     assert_eq!(daemon.call("POST", &format!("{FLOW}/restart"), None).0, 200);
     assert!(daemon.state() != before);
 }
+
+#[test]
+fn a_name_that_matches_nothing_is_an_error() {
+    let daemon = Daemon::start();
+    let before = daemon.state();
+    for (line, code, expected) in [
+        ("flow topic pause east--west ordres", 2, "ordres"),
+        ("flow topic resume east--west ordres", 2, "ordres"),
+        ("flow topic pause east--west orders --partition 99", 2, "partitions = 99: expected 0 to"),
+        ("flow describe east--west --state bad", 2, "running, throttled"),
+        ("flow describe east--west --topic ordres", 4, "`ordres`"),
+        ("flow lag east--west --topic orders --topic ordres", 4, "`ordres`"),
+        ("config show limtis", 4, "`limtis`"),
+    ] {
+        let (found, said) = daemon.command(line);
+        assert!(found == Some(code) && said.contains(expected), "{line}: {found:?} {said}");
+    }
+    let no_partitions = json!({ "partitions": [] });
+    assert_eq!(daemon.call("POST", &format!("{FLOW}/topics/orders/pause"), Some(&no_partitions)).0, 422);
+
+    let document = daemon.get("/openapi.json");
+    let paths = document["paths"].as_object().expect("paths");
+    let readable =
+        paths.iter().filter(|(path, methods)| path.contains("{flow}") && methods.get("get").is_some());
+    // The list of reports does not yet tell an unknown flow from one without reports.
+    let readable = readable.filter(|(path, _)| !path.ends_with("/reports"));
+    let readable = readable.map(|(path, _)| ("GET".to_owned(), path.replace("{flow}", "east--west"), None));
+    let changing = daemon.changing_routes().into_iter().filter(|route| route.path.starts_with(FLOW));
+    let changing = changing.map(|route| (route.method, route.path, Some(Value::Object(route.body))));
+    let wrong: Vec<String> = (readable.chain(changing))
+        .filter_map(|(method, path, body)| {
+            let path = path.replace("east--west", "east--wets").replace(['{', '}'], "");
+            let query = if body.is_some() { "?reason=test" } else { "" };
+            let (status, answer) = daemon.call(&method, &format!("{path}{query}"), body.as_ref());
+            (status != 404).then(|| format!("{method} {path}: {status} {answer}"))
+        })
+        .collect();
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(daemon.state() == before);
+
+    // A name that exists is accepted, also where nothing is in that state.
+    for line in [
+        "flow describe east--west --state refused",
+        "flow topic pause east--west orders --partition 0",
+        "flow topic resume east--west orders --partition 0",
+    ] {
+        let (code, said) = daemon.command(line);
+        assert_eq!(code, Some(0), "{line}: {said}");
+    }
+}

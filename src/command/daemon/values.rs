@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{Answer, show};
 use crate::command::kafka::{Columns, Output};
-use crate::{Failure, output};
+use crate::{Cause, Failure, output};
 
 const COLUMNS: Columns =
     Columns { all: &["key", "value", "origin", "at_ms", "by", "reason"], table: &["key", "origin", "value"] };
@@ -19,6 +19,10 @@ pub(in crate::command) fn show_values(
     let Answer { mut body, etag, .. } = answer;
     if let Some(values) = body["values"].as_array_mut() {
         let is_below = |value: &Value| value["key"].as_str().is_some_and(|key| key.starts_with(below));
+        if !below.is_empty() && !values.iter().any(is_below) {
+            let message = format!("no key begins with `{below}`; `strait config show` lists all keys");
+            return Err(Failure::known(Cause::NotFound, message));
+        }
         values.retain(|value| is_below(value) && (!changed || value["origin"] != "default"));
     }
     match etag {

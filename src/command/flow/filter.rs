@@ -2,6 +2,9 @@
 
 use serde_json::Value;
 
+use crate::command::daemon::{DaemonArguments, Request};
+use crate::{Cause, Failure};
+
 #[derive(clap::Args)]
 pub(super) struct PartitionFilter {
     /// Only partitions of this source topic; can be repeated.
@@ -16,8 +19,30 @@ pub(super) struct PartitionFilter {
 }
 
 impl PartitionFilter {
+    /// Reads the flow's partitions that match. A misspelled topic or state is an error, not an empty list.
+    pub(super) fn read(&self, daemon: &DaemonArguments, flow: &str) -> Result<Value, Failure> {
+        let path = ["v1", "flows", flow, "partitions"];
+        let answer = daemon.read(&path)?;
+        let partitions = answer["partitions"].as_array().map_or(&[][..], Vec::as_slice);
+        let occurs = |field: &str, word: &str| partitions.iter().any(|partition| partition[field] == word);
+        if let Some(topic) = self.topic.iter().find(|topic| !occurs("topic", topic)) {
+            let message = format!(
+                "flow {flow} has no partition of the topic `{topic}` on this daemon; `strait flow topics {flow}` lists its topics"
+            );
+            return Err(Failure::known(Cause::NotFound, message));
+        }
+        // The daemon knows which states there are, and names them when it refuses one.
+        for state in self.state.iter().filter(|state| !occurs("state", state)) {
+            daemon.call(&Request {
+                query: vec![("state", state.as_str()), ("limit", "1")],
+                ..Request::get(&path)
+            })?;
+        }
+        Ok(self.of(answer))
+    }
+
     /// An answer with those of its partitions that are meant.
-    pub(super) fn of(&self, mut answer: Value) -> Value {
+    fn of(&self, mut answer: Value) -> Value {
         if let Some(partitions) = answer["partitions"].as_array_mut() {
             partitions.retain(|partition| self.is_meant(partition));
         }

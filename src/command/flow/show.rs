@@ -158,11 +158,9 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
     let read = |of: &FlowArgument, part: &str| daemon.read(&["v1", "flows", &of.flow, part]);
     let (answer, rows, columns) = match action {
         Action::List { .. } => (daemon.read(&["v1", "flows"])?, "flows", &FLOW_COLUMNS),
-        Action::Describe { of, filter } => {
-            (filter.of(read(of, "partitions")?), "partitions", &PARTITION_COLUMNS)
-        }
+        Action::Describe { of, filter } => (filter.read(daemon, &of.flow)?, "partitions", &PARTITION_COLUMNS),
         Action::Topics(of) => (topics::merged(read(of, "topics")?), "topics", &TOPIC_COLUMNS),
-        Action::Lag { of, filter } => (filter.of(read(of, "partitions")?), "partitions", &LAG_COLUMNS),
+        Action::Lag { of, filter } => (filter.read(daemon, &of.flow)?, "partitions", &LAG_COLUMNS),
         Action::Losses(of) => (read(of, "ledger")?, "ledger", &LOSS_COLUMNS),
         Action::Groups(of) => (read(of, "groups")?, "groups", &GROUP_COLUMNS),
         Action::Acls(of) => (read(of, "acls")?, "acls", &ACL_COLUMNS),

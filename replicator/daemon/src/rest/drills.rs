@@ -131,8 +131,15 @@ struct DrillList {
     get, path = "/v1/flows/{flow}/drills", tag = "failover",
     responses((status = 200, description = "The last 20, the newest first.", body = DrillList))
 )]
-async fn list_drills(State(drills): State<Drills>, Path(flow): Path<String>) -> Json<DrillList> {
-    Json(DrillList { drills: drills.reports(&flow) })
+async fn list_drills(
+    State(sources): State<Sources>,
+    Path(flow): Path<String>,
+) -> Result<Json<DrillList>, Problem> {
+    let drills = sources.failover.drills.reports(&flow);
+    if drills.is_empty() && sources.control.flow(&flow).is_none() {
+        return Err(Problem::not_found("flow", &flow));
+    }
+    Ok(Json(DrillList { drills }))
 }
 
 /// Shows the report of a drill

@@ -5,13 +5,16 @@ use axum::extract::{Path, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
 use strait_replicator_flow::configuration::Start;
-use strait_replicator_operations::control::{Change, Control, Edit, PartitionChange, PartitionEdit, ResetTo};
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
+use strait_replicator_operations::control::{
+    Change, Control, Edit, How, PartitionChange, PartitionEdit, ResetTo,
+};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::Sources;
 use super::changes::{Asked, ChangeQuery, edit, not_allowed, unchanged};
+use super::{Sources, find};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -31,11 +34,42 @@ struct Partitions {
 }
 
 impl Partitions {
-    fn names(&self, topic: &str) -> Vec<String> {
-        match &self.partitions {
+    /// Returns their entries for `paused_topics`. A misspelled name would pause nothing, so it is refused.
+    async fn existing_names(
+        &self,
+        control: &Control,
+        status: &DaemonStatus,
+        flow: &str,
+        topic: &str,
+    ) -> Result<Vec<String>, Problem> {
+        let names: Vec<String> = match non_empty(self.partitions.as_deref())? {
             Some(partitions) => partitions.iter().map(|partition| format!("{topic}:{partition}")).collect(),
             None => vec![topic.to_owned()],
+        };
+        // An entry can be removed even if its topic no longer exists.
+        let paused = control.flow(flow).map(|desired| desired.flow.paused_topics).unwrap_or_default();
+        if !names.iter().all(|name| paused.contains(name)) && !self.are_in(&find(status, flow)?, topic) {
+            // Planning a reset asks the source for these partitions, and names the one that it does not have.
+            let place = (topic, self.partitions.as_deref());
+            let (reset, how) = (ResetTo::Start(Start::Latest), How { dry_run: true, ..How::default() });
+            let planned = control.edit_partitions(flow, place, PartitionEdit::ResetTo(reset), &how).await;
+            planned.map_err(|error| unchanged(&error))?;
         }
+        Ok(names)
+    }
+
+    /// Whether the flow's status has them, in which case they can be paused even while the source is down.
+    fn are_in(&self, flow: &FlowStatus, topic: &str) -> bool {
+        let of_topic = flow.partitions.iter().filter(|one| one.topic == topic);
+        let shown: Vec<i32> = of_topic.map(|one| one.partition).collect();
+        !shown.is_empty() && self.partitions.iter().flatten().all(|partition| shown.contains(partition))
+    }
+}
+
+fn non_empty(partitions: Option<&[i32]>) -> Result<Option<&[i32]>, Problem> {
+    match partitions {
+        Some([]) => Err(not_allowed("partitions = []", "at least one partition; omit the field to mean all")),
+        _ => Ok(partitions),
     }
 }
 
@@ -51,12 +85,13 @@ impl Partitions {
 )]
 async fn pause_topic(
     State(control): State<Control>,
+    State(status): State<DaemonStatus>,
     Path((flow, topic)): Path<(String, String)>,
     asked: Asked,
     Json(partitions): Json<Partitions>,
 ) -> Result<Json<Change>, Problem> {
-    let pause = Edit::PauseTopics { names: partitions.names(&topic), is_paused: true };
-    edit(&control, &flow, pause, asked).await
+    let names = partitions.existing_names(&control, &status, &flow, &topic).await?;
+    edit(&control, &flow, Edit::PauseTopics { names, is_paused: true }, asked).await
 }
 
 /// Resumes a topic
@@ -71,12 +106,13 @@ async fn pause_topic(
 )]
 async fn resume_topic(
     State(control): State<Control>,
+    State(status): State<DaemonStatus>,
     Path((flow, topic)): Path<(String, String)>,
     asked: Asked,
     Json(partitions): Json<Partitions>,
 ) -> Result<Json<Change>, Problem> {
-    let resume = Edit::PauseTopics { names: partitions.names(&topic), is_paused: false };
-    edit(&control, &flow, resume, asked).await
+    let names = partitions.existing_names(&control, &status, &flow, &topic).await?;
+    edit(&control, &flow, Edit::PauseTopics { names, is_paused: false }, asked).await
 }
 
 /// The rate limit of a topic.
@@ -169,7 +205,7 @@ async fn reset_topic(
         To::Offset(offset) => ResetTo::Offset(offset),
         To::Start(start) => ResetTo::Start(start),
     };
-    let place = (topic.as_str(), reset.partitions.as_deref());
+    let place = (topic.as_str(), non_empty(reset.partitions.as_deref())?);
     edit_partitions(&control, &flow, place, PartitionEdit::ResetTo(to), asked).await
 }
 
