@@ -40,13 +40,17 @@ pub enum Bug {
     TrustsExpiredProducer,
     /// Positions pass over losses that never reach the state topic.
     LosesLedgerEntries,
+    /// A record is written in a transaction, or is old, while an earlier request with it may still arrive.
+    IgnoresLateRequests,
+    /// The records of a compacted topic are counted after a crash as if none could vanish.
+    CountsCompactedRecords,
     /// Nobody is told that records may be written twice after retention deleted what they are counted by. Few seeds get there.
     RepeatsInSilence,
 }
 
 impl Bug {
     /// Those that a few hundred seeds find.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 19] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,
         Self::SequenceStandsStill,
@@ -64,5 +68,7 @@ impl Bug {
         Self::MovesBeforeDrain,
         Self::TrustsExpiredProducer,
         Self::LosesLedgerEntries,
+        Self::IgnoresLateRequests,
+        Self::CountsCompactedRecords,
     ];
 }

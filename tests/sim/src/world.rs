@@ -317,10 +317,24 @@ impl World {
                 self.history.violate(format!("{} ms after the last fault: {text}", self.level_within_ms()));
             }
             self.history.check_copy(flow);
+            self.check_last_records(flow);
             flow.check_last_commits();
         }
         if let Some(text) = self.unprocessed() {
             self.history.violate(text);
+        }
+    }
+
+    /// A copy that has caught up ends with a record, unless its last record was lost or refused after the commit before it.
+    fn check_last_records(&self, flow: &Flow) {
+        let Plan { scene, has_retention, has_refused_records, has_foreign_writer, .. } = self.plan;
+        if scene != Scene::OneWay || has_retention || has_refused_records || has_foreign_writer {
+            return;
+        }
+        for (place, _) in self.places.iter().filter(|(place, _)| !self.history.is_unclean(place)) {
+            if flow.target.borrow().partition(place).ends_with_marker() {
+                self.history.violate(format!("{} {place:?} ends with a transaction marker", flow.target_id));
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! Small adjacent batches become one, so that a topic of 1-record batches is not one request round per record.
-//! A batch that can't be opened or would not fit stays as it is. No record is compressed twice: `rewrite` leaves that
-//! of small batches to this module, and what it has compressed stays alone.
+//! A batch that can't be opened or would not fit stays as it is. `rewrite` leaves the compression of small
+//! batches to this module, so that their records are not compressed twice. The partition's machine combines batches
+//! once more if they have to wait for the target.
 
 use strait_wire::batch::{ClosedBatch, Compression, DecompressionLimit, Record, open};
 
@@ -96,7 +97,7 @@ fn compressed(item: Prepared, rules: &CoalesceRules) -> Prepared {
 }
 
 /// One batch of all records; `None` when they can't be opened within the limit or the result is too large.
-fn merge(items: &[Prepared], rules: &CoalesceRules) -> Option<Prepared> {
+pub(crate) fn merge(items: &[Prepared], rules: &CoalesceRules) -> Option<Prepared> {
     let mut records: Vec<Record> = Vec::new();
     let mut budget = rules.decompression_limit.0;
     let mut first: Option<(&Prepared, &ClosedBatch)> = None;

@@ -36,7 +36,8 @@ pub use ledger::{Loss, PartitionLedger};
 pub use losses::{EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch};
 pub use partition::TargetRecord;
 pub use partition::{
-    BatchOutcome, Delivery, Outgoing, PartitionReplicator, Progress, RefusedRecord, Settings, Wants,
+    BatchOutcome, Delivery, Outgoing, PartitionReplicator, Progress, RefusedRecord, RequestRoom, Settings,
+    TransactionUse, Wants, WriteRules,
 };
 pub use position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
 pub use publishing::{AfterWrite, PositionPublisher, PositionToStore, Publication, WriteResult};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use strait_wire::batch::{self, BatchBuilder, BatchError, DecompressionLimit, Record, Stamp};
 
-use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
+use crate::rewrite::{Prepared, PreparedKind, SkipReason, SourceOffsets};
 
 /// The batch without its first `records`, rebuilt with the codec it had.
 pub(super) fn without_first(
@@ -14,6 +14,34 @@ pub(super) fn without_first(
 ) -> Result<Prepared, BatchError> {
     let mut pieces = split(prepared, &[records], limit)?;
     Ok(pieces.pop().unwrap_or_else(|| prepared.clone()))
+}
+
+/// The part of a batch or of a skipped range from a source offset on, which must be below its end.
+pub(super) fn from_offset(
+    prepared: Prepared,
+    offset: i64,
+    limit: DecompressionLimit,
+) -> Result<Prepared, BatchError> {
+    if offset <= prepared.source_base {
+        return Ok(prepared);
+    }
+    let below = place_of(&prepared, offset);
+    if below < usize::try_from(prepared.records()).unwrap_or(0) {
+        without_first(&prepared, below, limit)
+    } else {
+        Ok(Prepared::skipped(offset, prepared.source_next, prepared.leader_epoch, SkipReason::Empty))
+    }
+}
+
+/// All records of a batch but the last, if it has more than one, and the last record.
+pub(super) fn split_last(
+    prepared: &Prepared,
+    limit: DecompressionLimit,
+) -> Result<(Option<Prepared>, Prepared), BatchError> {
+    let others = usize::try_from(prepared.records() - 1).unwrap_or(0);
+    let mut pieces = if others == 0 { Vec::new() } else { split(prepared, &[others], limit)? };
+    let last = pieces.pop().unwrap_or_else(|| prepared.clone());
+    Ok((pieces.pop(), last))
 }
 
 /// The batch in pieces that end before each of `cuts`, which are source offsets.

@@ -93,6 +93,10 @@ pub struct Position {
     pub sequence_shift: Sequence,
     /// Everything that was copied is below this target offset.
     pub target_offset: i64,
+    /// The position was committed in a transaction, whose marker is or will be at `target_offset` or behind it.
+    pub marker_follows: bool,
+    /// Records that would need a transaction may follow without one, as long as their source offsets are consecutive.
+    pub continues_by_sequence: bool,
     /// The newest part of the offset map, where the position is stored or was.
     pub map: Bytes,
 }
@@ -107,6 +111,8 @@ impl Position {
             sequences: Sequences::beginning_at(0),
             sequence_shift: Sequence::from_offset(offset),
             target_offset: 0,
+            marker_follows: false,
+            continues_by_sequence: false,
             map: Bytes::new(),
         }
     }

@@ -254,9 +254,9 @@ impl TransactionCycle {
             return None;
         }
         for index in std::mem::take(&mut self.wanting) {
-            let Some(generation) = partitions[index].replicator().map(PartitionReplicator::generation) else {
-                continue;
-            };
+            // The last commit may have taken its batches out of transactions since it asked.
+            let wanting = partitions[index].replicator().filter(|wanting| !wanting.avoids_transaction());
+            let Some(generation) = wanting.map(PartitionReplicator::generation) else { continue };
             // A member that was reset writes its records again, and those from before the reset would be committed too.
             self.has_failed |= self.members.get(&index).is_some_and(|before| *before != generation);
             self.joining.insert(index, generation);

@@ -12,6 +12,7 @@ mod existing_copies;
 mod failover;
 mod failover_killed;
 mod kill;
+mod last_record;
 mod least_privilege;
 mod main_job;
 mod memory;

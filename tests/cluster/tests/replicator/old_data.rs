@@ -129,7 +129,7 @@ fn compacted(bridge: &Bridge, random: &mut Random) {
     let mut ordeal =
         Ordeal { bridge, strait: bridge.start(NAME, &plan), kills: kills(), keeps_data: |_| false };
     ordeal.kill_often(&[NAME.to_owned()], random);
-    ordeal.finish(NAME, Mode::Transactions);
+    ordeal.finish(NAME, Mode::TransactionsUpToLastGap);
 }
 
 /// A copy takes seconds, so that deaths find it under way.
@@ -142,6 +142,8 @@ fn slow(plan: Plan, rate: u64) -> Plan {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
     Transactions,
+    /// Sequences may carry the consecutive records at the end of a compacted topic.
+    TransactionsUpToLastGap,
     /// Sequences carry the new ones.
     Both,
 }
@@ -209,16 +211,27 @@ impl Ordeal<'_> {
         assert!(self.strait.log().contains(TRANSACTIONS_USED), "no transaction was used");
         let records = Contents::read(&bridge.west, &remote).expect("the target").count();
         let partitions = topic::bounds(&bridge.west, &remote).expect("the target").into_keys();
-        let batches: Vec<_> = partitions
-            .flat_map(|partition| segment::batches(&bridge.west, &remote, partition).expect("the log"))
-            .collect();
-        let in_sequences = batches.iter().filter(|batch| !batch.is_transactional).count();
+        let mut batches = Vec::new();
+        for partition in partitions {
+            batches.extend(segment::batches(&bridge.west, &remote, partition).expect("the log"));
+            assert!(
+                batches.last().is_some_and(|last| last.end.is_none()),
+                "{remote}-{partition} ends with a marker"
+            );
+        }
+        // A last record is a batch of its own.
+        let in_sequences = batches.iter().filter(|batch| !batch.is_transactional && batch.count > 1).count();
         println!(
             "{name}: {records} records the same after {} kills; {in_sequences} of {} batches outside of transactions",
             self.kills,
             batches.len()
         );
-        assert!(in_sequences < batches.len(), "{name}: no batch is in a transaction");
-        assert_eq!(in_sequences > 0, mode == Mode::Both, "{name}: {mode:?}");
+        assert!(batches.iter().any(|batch| batch.is_transactional), "{name}: no batch is in a transaction");
+        let expected = match mode {
+            Mode::Transactions => 0..1,
+            Mode::TransactionsUpToLastGap => 0..batches.len() / 2,
+            Mode::Both => 1..batches.len(),
+        };
+        assert!(expected.contains(&in_sequences), "{name}: {in_sequences} batches for {mode:?}");
     }
 }

@@ -85,6 +85,10 @@ impl Partition {
         self.batches.last().map_or(self.start, |last| last.header().next_offset().max(self.start))
     }
 
+    pub(crate) fn ends_with_marker(&self) -> bool {
+        self.batches.last().is_some_and(|last| last.header().attributes.is_control())
+    }
+
     pub(crate) fn last_stable(&self) -> i64 {
         self.producers.last_stable_offset(self.high_watermark)
     }

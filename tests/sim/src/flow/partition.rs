@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::coalesce::{CoalesceRules, coalesce};
+use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
     Delivery, Origin, PartitionLedger, PartitionReplicator, PartitionSlot, Position, Settings,
+    TransactionUse, WriteRules,
 };
 use strait_replicator_core::rewrite::{AbortedTransactions, Prepared, RewriteRules, Rewriter, SkipReason};
 use strait_wire::batch::{DecompressionLimit, Entry, closed_batches};
@@ -33,8 +34,6 @@ pub(super) struct CopiedPartition {
     pub(super) replicator: PartitionReplicator,
     pub(super) rewriter: Rewriter,
     pub(super) ledger: PartitionLedger,
-    /// Compaction can remove what would have to be counted again.
-    always_in_transaction: bool,
     /// Something is being asked about it before it can be fetched again.
     pub(super) is_asking: bool,
     pub(super) is_fetching: bool,
@@ -66,11 +65,20 @@ impl PartitionSlot for CopiedPartition {
 
 impl CopiedPartition {
     pub(super) fn new(place: TopicPartition, position: Position, adopts: bool, is_compacted: bool) -> Self {
+        let mut replicator = PartitionReplicator::new(SETTINGS, position, adopts);
+        replicator.set_rules(WriteRules {
+            transactions: TransactionUse::WhereNeeded,
+            source_is_compacted: is_compacted,
+            coalesce: CoalesceRules {
+                small_batch_bytes: SMALL_BATCH_BYTES,
+                max_batch_bytes: COALESCED_BATCH_BYTES,
+                decompression_limit: SETTINGS.decompression_limit,
+            },
+        });
         Self {
             place,
-            replicator: PartitionReplicator::new(SETTINGS, position, adopts),
+            replicator,
             rewriter: Rewriter::new(RewriteRules::default()),
-            always_in_transaction: is_compacted,
             is_asking: false,
             is_fetching: false,
             adopts_sequences: adopts,
@@ -111,15 +119,14 @@ impl CopiedPartition {
         let mut prepared = Vec::with_capacity(entries.len());
         for entry in entries {
             let verdict = verdicts.get(&producer_of(&entry)).copied().unwrap_or(Verdict::Copy);
-            self.prepare(entry, fetch_offset, (verdict, unix_ms, bug), &mut prepared);
+            self.prepare(entry, fetch_offset, (verdict, bug), &mut prepared);
         }
         let next = prepared.last().map_or(fetch_offset, |last| last.source_next.max(fetch_offset));
-        let rules = CoalesceRules {
-            small_batch_bytes: SMALL_BATCH_BYTES,
-            max_batch_bytes: COALESCED_BATCH_BYTES,
-            decompression_limit: SETTINGS.decompression_limit,
-        };
-        self.replicator.on_fetched(coalesce(prepared, &rules), next);
+        if bug != Some(Bug::OldWithoutTransaction) {
+            self.replicator.set_old_before(unix_ms - OLD_AFTER_MS);
+        }
+        self.replicator.set_source_end(data.last_stable_offset);
+        self.replicator.on_fetched(prepared, next);
         Ok(())
     }
 
@@ -127,22 +134,14 @@ impl CopiedPartition {
         &mut self,
         entry: Entry,
         position: i64,
-        (verdict, unix_ms, bug): (Verdict, i64, Option<Bug>),
+        (verdict, bug): (Verdict, Option<Bug>),
         out: &mut Vec<Prepared>,
     ) {
         let begin = out.len();
-        let newest = match &entry {
-            Entry::Closed(batch) => batch.header().max_timestamp,
-            Entry::Legacy(_) => -1,
-        };
         self.rewriter.rewrite(entry, position, out).expect("the source has batches that can be copied");
-        let is_old = newest < unix_ms - OLD_AFTER_MS && bug != Some(Bug::OldWithoutTransaction);
         for item in &mut out[begin..] {
             match verdict {
-                Verdict::Copy => {
-                    item.origin = Origin::SOURCE;
-                    item.transactional = self.always_in_transaction || is_old;
-                }
+                Verdict::Copy => item.origin = Origin::SOURCE,
                 Verdict::Return if bug == Some(Bug::CopiesReturning) => {}
                 Verdict::Return => {
                     let (base, next) = (item.source_base, item.source_next);

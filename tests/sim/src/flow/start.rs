@@ -13,6 +13,7 @@ use super::FlowContext;
 use super::copy::Copy;
 use super::partition::CopiedPartition;
 use super::positions::place_name;
+use crate::bug::Bug;
 use crate::network::Lost;
 use crate::state_topic::{Isolation, StateView, ledger_of};
 
@@ -34,7 +35,12 @@ impl Copy {
         let mut partitions = Vec::new();
         for (place, is_compacted) in &context.flow.places {
             let (position, adopts) = context.begin(&view.state, place, generation).await?;
-            let mut copied = CopiedPartition::new(place.clone(), position, adopts, *is_compacted);
+            let mut copied = CopiedPartition::new(
+                place.clone(),
+                position,
+                adopts,
+                *is_compacted && !context.flow.has(Bug::CountsCompactedRecords),
+            );
             copied.replicator.restore_chunks(context.stored_chunks(place).await?);
             copied.ledger = ledger_of(&view.state, &context.flow.id, place);
             for (first, last) in copied.ledger.refused() {

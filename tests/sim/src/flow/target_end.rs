@@ -38,7 +38,8 @@ struct Found {
 
 impl Copy {
     pub(super) fn read_target_ends(self: &Rc<Self>) {
-        let now = self.now();
+        // With the planted bug the partitions see each second pass in a millisecond.
+        let now = self.now() * if self.context.flow.has(Bug::IgnoresLateRequests) { 1_000 } else { 1 };
         for (index, copied) in self.partitions.borrow_mut().iter_mut().enumerate() {
             if !copied.replicator.poll_target_end(now) {
                 continue;
@@ -49,7 +50,7 @@ impl Copy {
                 generation: copied.replicator.generation(),
                 place: copied.place.clone(),
                 from: position.target_offset,
-                search: !copied.adopts_sequences,
+                search: !copied.adopts_sequences && !copied.replicator.needs_log_end_only(),
                 batches: copied.replicator.searches_batches(),
             };
             let copy = self.clone();

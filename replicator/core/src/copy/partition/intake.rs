@@ -1,9 +1,28 @@
 //! Fetched batches: queued, or dropped where the target has them already.
 
-use super::{PartitionReplicator, Phase, Position, data_of, records_of};
+use strait_wire::batch::BatchError;
+
+use super::routing::InDoubt;
+use super::{Origin, PartitionReplicator, Phase, Position, Stretch};
+use crate::coalesce::coalesce;
 use crate::copy::pieces;
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Prepared, SourceRun};
+
+/// The largest batch that is made of the small ones of one response. It bounds the time of a single step.
+const COALESCED_BATCH_BYTES: usize = 256 << 10;
+
+/// Why a response cannot be taken in to its end.
+enum IntakeError {
+    InDoubt,
+    Unreadable(BatchError),
+}
+
+impl From<BatchError> for IntakeError {
+    fn from(error: BatchError) -> Self {
+        Self::Unreadable(error)
+    }
+}
 
 impl PartitionReplicator {
     /// Where to fetch next; `None` while nothing shall be fetched.
@@ -25,46 +44,108 @@ impl PartitionReplicator {
     pub fn on_fetched(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) {
         assert!(fetch_offset >= self.fetch_offset, "a fetch goes forward");
         self.fetch_offset = fetch_offset;
-        for item in prepared {
-            self.fetched_epoch = item.leader_epoch;
-            match pieces::cut(item, &self.cuts, self.settings.decompression_limit) {
-                Ok(pieces) => pieces.into_iter().for_each(|piece| self.enqueue(piece)),
-                Err(error) => {
-                    self.stop(PartitionState::Poisoned { detail: error.to_string() });
-                    return;
-                }
+        let queued_before = self.queue.len();
+        let taken = self.enqueue_all(prepared).and_then(|()| self.coalesce_from(queued_before));
+        match taken {
+            Ok(()) => self.rewind_to_admitted(),
+            Err(IntakeError::InDoubt) => self.wait_out_late_requests(),
+            Err(IntakeError::Unreadable(error)) => {
+                self.stop(PartitionState::Poisoned { detail: error.to_string() })
             }
         }
-        self.rewind_to_admitted();
     }
 
-    fn enqueue(&mut self, item: Prepared) {
+    fn enqueue_all(&mut self, prepared: Vec<Prepared>) -> Result<(), IntakeError> {
+        for item in prepared {
+            self.fetched_epoch = item.leader_epoch;
+            if self.cuts.is_empty() {
+                self.enqueue(item)?;
+            } else {
+                let pieces = pieces::cut(item, &self.cuts, self.settings.decompression_limit)?;
+                pieces.into_iter().try_for_each(|piece| self.enqueue(piece))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn enqueue(&mut self, item: Prepared) -> Result<(), IntakeError> {
         if !self.history_admits(&item) {
-            return;
+            return Ok(());
         }
-        let Some(batch) = data_of(&item) else {
-            self.enqueue_skipped(item);
-            return;
-        };
-        let (records, size) = (records_of(batch), batch.size());
-        let written = self.track(item.origin).already_written.min(records);
-        if written == records {
-            self.record_written(&item, records);
-        } else if written > 0 {
-            self.enqueue_rest(&item, written);
-        } else {
-            self.queued_bytes += size;
-            self.queued_data += 1;
-            self.queue.push_back(item);
-        }
-    }
-
-    /// A range without data moves the position at once when nothing before it waits.
-    fn enqueue_skipped(&mut self, item: Prepared) {
-        if self.is_idle() {
+        let Some(mut item) = self.without_written(item)? else { return Ok(()) };
+        self.route(&mut item).map_err(|InDoubt| IntakeError::InDoubt)?;
+        // A range without data moves the position at once when nothing before it waits.
+        if item.records() == 0 && self.is_idle() {
             self.pass(&item);
         } else {
-            self.queue.push_back(item);
+            self.push_back(item);
+        }
+        Ok(())
+    }
+
+    /// Combines the small batches of one response, so that the queue does not hold thousands of them.
+    fn coalesce_from(&mut self, first: usize) -> Result<(), IntakeError> {
+        let fetched = Vec::from_iter(self.queue.drain(first..));
+        fetched.iter().for_each(|item| self.count_dequeued(item));
+        let mut rules = self.rules.coalesce;
+        rules.max_batch_bytes = rules.max_batch_bytes.min(COALESCED_BATCH_BYTES);
+        for item in coalesce(fetched, &rules) {
+            let pieces = pieces::cut(item, &self.cuts, self.settings.decompression_limit)?;
+            pieces.into_iter().for_each(|piece| self.push_back(piece));
+        }
+        Ok(())
+    }
+
+    /// Moves the position over what the target already holds of `item`, and returns the rest.
+    fn without_written(&mut self, mut item: Prepared) -> Result<Option<Prepared>, BatchError> {
+        let limit = self.settings.decompression_limit;
+        if let Some(written_end) = self.written_stretch_end() {
+            self.count_offsets(written_end.min(item.source_next), item.leader_epoch);
+            if item.source_next == written_end && self.is_old(&item) {
+                self.finish_stretch();
+                self.on_moved();
+            }
+            if item.source_next <= written_end {
+                return Ok(None);
+            }
+            item = pieces::from_offset(item, written_end, limit)?;
+        }
+        let records = item.records();
+        let written = if records == 0 { 0 } else { self.track(item.origin).already_written.min(records) };
+        if written == 0 {
+            return Ok(Some(item));
+        }
+        let first = usize::try_from(written).unwrap_or(usize::MAX);
+        let rest = (written < records).then(|| pieces::without_first(&item, first, limit)).transpose()?;
+        self.count_written(item.origin, &first_of(item.runs(), written), written);
+        self.finish_stretch();
+        self.position.source_offset = rest.as_ref().map_or(item.source_next, |rest| rest.source_base);
+        self.position.leader_epoch = item.leader_epoch;
+        self.on_moved();
+        Ok(rest)
+    }
+
+    /// The source offset up to which the target holds a stretch of a compacted topic beyond the position.
+    pub(super) fn written_stretch_end(&self) -> Option<i64> {
+        let next = self.open_stretch().filter(|_| self.rules.source_is_compacted)?;
+        let (_, track) = self.tracks.iter().find(|(origin, _)| *origin == Origin::SOURCE)?;
+        (track.already_written > 0).then_some(next + track.already_written)
+    }
+
+    /// How many records of a stretch the target holds before `item`, although compaction has removed them at the source.
+    pub(super) fn written_and_compacted_before(&self, item: &Prepared) -> i64 {
+        self.written_stretch_end()
+            .map_or(0, |end| (end.min(item.source_base) - self.position.source_offset).max(0))
+    }
+
+    /// The target holds a record for each source offset below `end`, whether or not the source still has it.
+    pub(super) fn count_offsets(&mut self, end: i64, leader_epoch: i32) {
+        let (source_base, count) = (self.position.source_offset, end - self.position.source_offset);
+        if count > 0 {
+            self.count_written(Origin::SOURCE, &[SourceRun { source_base, index: 0, count }], count);
+            (self.position.source_offset, self.position.leader_epoch) = (end, leader_epoch);
+            self.stretch = Stretch::starting_at(&self.position);
+            self.on_moved();
         }
     }
 
@@ -75,37 +156,14 @@ impl PartitionReplicator {
         self.on_moved();
     }
 
-    /// A batch of which the target holds the first `written` records: the rest is rebuilt.
-    fn enqueue_rest(&mut self, item: &Prepared, written: i64) {
-        let first = usize::try_from(written).unwrap_or(usize::MAX);
-        match pieces::without_first(item, first, self.settings.decompression_limit) {
-            Ok(rest) => {
-                self.count_written(item, written);
-                self.position.source_offset = rest.source_base;
-                self.position.leader_epoch = item.leader_epoch;
-                self.on_moved();
-                self.enqueue(rest);
-            }
-            Err(error) => self.stop(PartitionState::Poisoned { detail: error.to_string() }),
-        }
-    }
-
-    /// A batch that the target held before it was fetched again.
-    fn record_written(&mut self, item: &Prepared, records: i64) {
-        self.count_written(item, records);
-        self.position.source_offset = item.source_next;
-        self.position.leader_epoch = item.leader_epoch;
-        self.on_moved();
-    }
-
-    /// The target holds the first `records` of a batch.
-    fn count_written(&mut self, item: &Prepared, records: i64) {
-        self.map_written(item.origin, &first_of(item.runs(), records));
-        let track = self.track(item.origin);
+    /// The target holds these runs, which follow the position and have so many records.
+    pub(super) fn count_written(&mut self, origin: Origin, runs: &[SourceRun], records: i64) {
+        self.map_written(origin, runs);
+        let track = self.track(origin);
         track.already_written -= records;
         track.next_sequence = track.next_sequence.advance(records);
         let Position { sequences, target_offset, .. } = &mut self.position;
-        sequences.set(item.origin, sequences.get(item.origin).advance(records));
+        sequences.set(origin, sequences.get(origin).advance(records));
         *target_offset = (*target_offset + records).max(self.map.end().target);
     }
 }

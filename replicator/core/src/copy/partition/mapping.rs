@@ -101,6 +101,9 @@ impl PartitionReplicator {
     /// The position moved.
     pub(super) fn on_moved(&mut self) {
         self.position_changed = true;
+        let source_offset = self.position.source_offset;
+        self.position.continues_by_sequence &=
+            self.stretch.is_some_and(|stretch| stretch.continues_at(source_offset));
         if std::mem::take(&mut self.map_is_broken) {
             self.restart_map();
         }

@@ -4,14 +4,22 @@
 //! the target is known to remember the producer; batches in flight together have one origin and are all in a
 //! transaction or all not; after any failure nothing is sent before the target's end was read.
 
+// Small batches become one while they wait.
+mod combining;
 // Fetched batches.
 mod intake;
+// The last record of a partition is written after the commit marker.
+mod last_record;
+// Produce requests that got no response and may still arrive.
+mod late_requests;
 // The offset map.
 mod mapping;
 // Answers to batches, commits and aborts.
 mod outcome;
 // Reading the target's end, losses, stops.
 mod recovery;
+// Which batches are written in a transaction.
+mod routing;
 // Stamping what is sent.
 mod send;
 // Truncation and divergence of the source's log.
@@ -25,8 +33,13 @@ use strait_wire::error_code::ErrorCode;
 use super::identity::Origin;
 use super::position::{Position, Sequence, Sequences, TargetEnd, WrittenBatch};
 use super::state::PartitionState;
+use crate::coalesce::CoalesceRules;
 use crate::offset_map::{OffsetMap, Run, SealedChunk};
 use crate::rewrite::{Prepared, PreparedKind, SourceRun};
+pub use combining::RequestRoom;
+use last_record::Look;
+use late_requests::LateRequests;
+use routing::Stretch;
 use source_history::SourceHistory;
 pub use source_history::TargetRecord;
 pub(super) use source_history::{Truncation, TruncationKind};
@@ -50,6 +63,24 @@ pub enum Delivery {
     Once,
     /// Batches carry no producer, and records beyond the position are written again after a start or a failure.
     AtLeastOnce,
+}
+
+/// Which of the source's own records are written in the flow's transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TransactionUse {
+    Never,
+    /// Those that sequences cannot protect. The remote partition ends with a record when the copy has caught up.
+    WhereNeeded,
+    Always,
+}
+
+/// How a partition's batches are written. These rules may change while it is copied.
+#[derive(Clone, Copy, Debug)]
+pub struct WriteRules {
+    pub transactions: TransactionUse,
+    /// Records may vanish from the source's log one by one, so that they cannot be counted again after a failure.
+    pub source_is_compacted: bool,
+    pub coalesce: CoalesceRules,
 }
 
 /// A batch to produce now.
@@ -145,10 +176,16 @@ struct Track {
     already_written: i64,
 }
 
-/// One partition's machine. Time comes in as milliseconds of a clock that only goes forward.
+/// Copies one partition: it takes in fetched batches, decides how and when each is written, and moves the position when
+/// the target has acknowledged or committed it. A driver performs the I/O and passes in time, as milliseconds of a
+/// clock that only goes forward.
+///
+/// After any failure the machine drops its queue, asks for the end of the remote partition, and fetches again from the
+/// position, leaving out what the target already has. It stops if it cannot tell what that is.
 #[derive(Debug)]
 pub struct PartitionReplicator {
     settings: Settings,
+    rules: WriteRules,
     phase: Phase,
     state: PartitionState,
     /// A position without history: the tail's sequences are taken over.
@@ -189,6 +226,15 @@ pub struct PartitionReplicator {
     repeated: u64,
     /// See [`Self::set_old_before`].
     old_before_ms: i64,
+    /// See [`Self::set_source_end`].
+    source_end: i64,
+    stretch: Option<Stretch>,
+    /// The first queued record stays out of the open transaction, and the partition adds nothing more to it.
+    holds_last_record: bool,
+    look: Look,
+    late: Option<LateRequests>,
+    /// The partition is recovering because it waits until no late request can arrive.
+    is_waiting_out: bool,
     failures: u32,
 }
 
@@ -200,8 +246,14 @@ impl PartitionReplicator {
             // A later run with sequences adopts those of the target.
             position.sequences = Sequences::default();
         }
+        let coalesce = CoalesceRules {
+            small_batch_bytes: 0,
+            max_batch_bytes: usize::MAX,
+            decompression_limit: settings.decompression_limit,
+        };
         Self {
             settings,
+            rules: WriteRules { transactions: TransactionUse::Never, source_is_compacted: false, coalesce },
             phase: Phase::Recovering { retry_at_ms: 0, reading: false },
             state: PartitionState::Waiting,
             adopt_sequences,
@@ -230,15 +282,32 @@ impl PartitionReplicator {
             refused: None,
             repeated: 0,
             old_before_ms: i64::MIN,
+            source_end: position.source_offset,
+            stretch: Stretch::starting_at(&position),
+            holds_last_record: false,
+            look: Look::default(),
+            late: Some(LateRequests::of_earlier_instance(&position)),
+            is_waiting_out: false,
             failures: 0,
             position,
         }
     }
 
     /// Tells the machine that the target may expire a producer at any moment if its last batch is older than this
-    /// time, in milliseconds since 1970. The driver calls it with the current value before it takes batches to send.
+    /// time, in milliseconds since 1970. The driver calls it with the current value before it passes in fetched batches,
+    /// and before it takes batches to send.
     pub fn set_old_before(&mut self, old_before_ms: i64) {
         self.old_before_ms = old_before_ms;
+    }
+
+    /// Until this is called, the machine uses no transactions of its own accord and combines no batches.
+    pub fn set_rules(&mut self, rules: WriteRules) {
+        self.rules = rules;
+    }
+
+    /// Tells the machine the end of what can be fetched, from which it sees whether it has caught up.
+    pub fn set_source_end(&mut self, source_end: i64) {
+        self.source_end = source_end;
     }
 
     pub fn state(&self) -> &PartitionState {
@@ -300,6 +369,44 @@ impl PartitionReplicator {
     /// The position as it is stored, and chunks of its map that must be stored before it.
     pub fn position_to_store(&mut self) -> (Position, Vec<SealedChunk>) {
         self.with_map_of(self.position.clone())
+    }
+
+    /// The next batch to send.
+    fn next_data(&self) -> Option<&Prepared> {
+        self.queue.iter().find(|item| data_of(item).is_some())
+    }
+
+    /// Whether the target may expire the producer as soon as it has written this batch.
+    fn is_old(&self, item: &Prepared) -> bool {
+        data_of(item).is_some_and(|batch| batch.header().max_timestamp < self.old_before_ms)
+    }
+
+    fn push_back(&mut self, item: Prepared) {
+        self.count_queued(&item);
+        self.queue.push_back(item);
+    }
+
+    fn push_front(&mut self, item: Prepared) {
+        self.count_queued(&item);
+        self.queue.push_front(item);
+    }
+
+    fn count_queued(&mut self, item: &Prepared) {
+        if let Some(batch) = data_of(item) {
+            self.queued_bytes += batch.size();
+            self.queued_data += 1;
+        }
+    }
+
+    fn pop_front(&mut self) -> Option<Prepared> {
+        self.queue.pop_front().inspect(|item| self.count_dequeued(item))
+    }
+
+    fn count_dequeued(&mut self, item: &Prepared) {
+        if let Some(batch) = data_of(item) {
+            self.queued_bytes -= batch.size();
+            self.queued_data -= 1;
+        }
     }
 
     fn track(&mut self, origin: Origin) -> &mut Track {

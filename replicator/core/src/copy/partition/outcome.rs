@@ -16,6 +16,9 @@ impl PartitionReplicator {
     pub fn on_outcome(&mut self, outcome: BatchOutcome, now_ms: u64) -> Progress {
         let sent = self.in_flight.pop_front().expect("an outcome belongs to a batch in flight");
         self.in_flight_bytes -= sent.size;
+        if outcome == BatchOutcome::Ambiguous {
+            self.on_unanswered(&sent);
+        }
         match (&self.phase, outcome) {
             (Phase::Running, BatchOutcome::Acked { base_offset }) => {
                 return self.on_acked(&sent, base_offset);
@@ -133,22 +136,31 @@ impl PartitionReplicator {
             source_offset: uncommitted.source_next,
             leader_epoch: uncommitted.leader_epoch,
             target_offset: uncommitted.target_offset,
+            marker_follows: self.ends_with_record(),
+            continues_by_sequence: self.holds_last_record,
             ..self.position.clone()
         })
     }
 
     /// The transaction is committed, with the position in it.
     pub fn on_committed(&mut self) -> Progress {
-        let Some(position) = self.uncommitted_end() else { return Progress::default() };
+        let Some(position) = self.uncommitted_end() else {
+            self.on_empty_commit();
+            return Progress::default();
+        };
         self.commit_map();
         self.position = position;
         let progress = self.uncommitted.take().map(|uncommitted| uncommitted.progress);
+        self.route_after_commit();
         self.settle_skipped();
         progress.unwrap_or_default()
     }
 
     /// The transaction is aborted: its records are copied again.
     pub fn on_aborted(&mut self, now_ms: u64) {
+        if self.ends_with_record() {
+            self.look.on_aborted();
+        }
         if self.uncommitted.is_some() || self.in_flight.iter().any(|sent| sent.transactional) {
             self.reset(now_ms);
         }
@@ -156,7 +168,8 @@ impl PartitionReplicator {
 
     /// The transactional producer has a new epoch, in which sequences begin at 0.
     pub fn on_transactional_identity(&mut self) {
-        self.transaction_sequence = Sequence::from_offset(0);
+        self.transaction_sequence = Sequence::FIRST;
+        self.look.on_new_epoch();
     }
 }
 

@@ -1,6 +1,6 @@
 //! Reading the target's end after a start or a failure, and what follows losses on either side.
 
-use super::{Delivery, PartitionReplicator, Phase, Position, TargetEnd};
+use super::{Delivery, PartitionReplicator, Phase, Stretch, TargetEnd};
 use crate::copy::identity::Origin;
 use crate::copy::position::{Beyond, Sequence, Sequences, beyond, skipped_sequences};
 use crate::copy::state::{PartitionState, Side};
@@ -14,24 +14,43 @@ const BACKOFF_MS: (u64, u64) = (50, 5_000);
 impl PartitionReplicator {
     /// Whether the target's end shall be read now; the caller answers with `on_tail` or `on_tail_failed`.
     pub fn poll_target_end(&mut self, now_ms: u64) -> bool {
-        match &mut self.phase {
+        let is_due = match &mut self.phase {
             Phase::Recovering { retry_at_ms, reading }
                 if !*reading && self.in_flight.is_empty() && now_ms >= *retry_at_ms =>
             {
                 *reading = true;
                 true
             }
-            Phase::Recovering { .. } | Phase::Running | Phase::Stopped => false,
+            Phase::Running => self.poll_look(now_ms),
+            Phase::Recovering { .. } | Phase::Stopped => false,
+        };
+        if is_due {
+            self.on_reading_end(now_ms);
+            self.look.on_reading_end();
         }
+        is_due
     }
 
     /// Whether the machine waits for its target's end, now or after a backoff.
     pub fn is_recovering(&self) -> bool {
-        matches!(self.phase, Phase::Recovering { .. })
+        match self.phase {
+            Phase::Recovering { .. } => true,
+            Phase::Running => self.needs_look(),
+            Phase::Stopped => false,
+        }
     }
 
     pub fn on_target_end(&mut self, tail: &TargetEnd, now_ms: u64) {
+        self.on_log_end(tail);
+        if matches!(self.phase, Phase::Running) {
+            return self.on_looked(now_ms);
+        }
         let adopted = self.adopt_sequences;
+        if adopted && tail.sequences.is_empty() {
+            self.on_first_start();
+        } else if tail.sequences.iter().any(|(origin, _)| origin == Origin::SOURCE) {
+            self.on_recent_records();
+        }
         if self.writes_again() {
             self.repeated += (tail.log_end - self.position.target_offset).max(0).unsigned_abs();
         }
@@ -174,7 +193,18 @@ impl PartitionReplicator {
         if log_start <= self.fetch_offset || !self.is_idle() {
             return None;
         }
+        if let Some(written_end) = self.written_stretch_end() {
+            self.count_offsets(written_end.min(log_start), -1);
+            (self.fetch_offset, self.fetched_epoch) = (self.position.source_offset, -1);
+        }
         let lost = (self.fetch_offset, log_start - 1);
+        if self.fetch_offset == log_start {
+            return Some(lost);
+        }
+        if self.open_stretch().is_some_and(|next| self.may_arrive_late(next)) {
+            self.wait_out_late_requests();
+            return None;
+        }
         let written: i64 = self.tracks.iter().map(|(_, track)| track.already_written).sum();
         if written == 0 {
             self.move_to(log_start);
@@ -202,15 +232,9 @@ impl PartitionReplicator {
         // The others are still at the source, and are counted when they are fetched.
         let deleted = written.min(lost.1 + 1 - self.position.source_offset);
         let run = SourceRun { source_base: self.position.source_offset, index: 0, count: deleted };
-        self.map_written(Origin::SOURCE, &[run]);
-        let track = self.track(Origin::SOURCE);
-        track.already_written -= deleted;
-        track.next_sequence = track.next_sequence.advance(deleted);
-        let Position { sequences, target_offset, source_offset, .. } = &mut self.position;
-        sequences.set(Origin::SOURCE, sequences.get(Origin::SOURCE).advance(deleted));
-        *target_offset = (*target_offset + deleted).max(self.map.end().target);
-        *source_offset += deleted;
-        let first = lost.0.max(*source_offset);
+        self.count_written(Origin::SOURCE, &[run], deleted);
+        self.position.source_offset += deleted;
+        let first = lost.0.max(self.position.source_offset);
         self.repeated += deleted.unsigned_abs();
         self.on_moved();
         Some((first, lost.1))
@@ -244,6 +268,7 @@ impl PartitionReplicator {
         let goes_back = source_offset < self.position.source_offset;
         self.position.source_offset = source_offset;
         self.position.leader_epoch = -1;
+        self.stretch = None;
         if goes_back {
             self.restart_map();
         }
@@ -268,6 +293,7 @@ impl PartitionReplicator {
             }
         };
         self.position.target_offset = tail.log_end;
+        (self.position.marker_follows, self.position.continues_by_sequence) = (false, false);
         self.position_changed = true;
         self.restart_map();
         if let Some(from) = from {
@@ -313,7 +339,7 @@ impl PartitionReplicator {
         self.recover_at(now_ms);
     }
 
-    fn recover_at(&mut self, retry_at_ms: u64) {
+    pub(super) fn recover_at(&mut self, retry_at_ms: u64) {
         self.drop_queue();
         self.phase = Phase::Recovering { retry_at_ms, reading: false };
         self.state = PartitionState::Waiting;
@@ -333,6 +359,9 @@ impl PartitionReplicator {
         self.uncommitted = None;
         self.uncommitted_runs.clear();
         self.fork = None;
+        self.stretch = Stretch::starting_at(&self.position);
+        (self.holds_last_record, self.is_waiting_out) = (false, false);
+        self.look.start_over();
         self.fetch_offset = self.position.source_offset;
         self.fetched_epoch = self.position.leader_epoch;
         self.tracks.clear();

@@ -2,8 +2,10 @@
 
 use strait_wire::batch::{ClosedBatch, Stamp};
 
-use super::{Delivery, InFlight, Outgoing, PartitionReplicator, Phase, Wants, data_of, records_of};
-use crate::copy::identity::Identities;
+use super::{
+    Delivery, InFlight, Outgoing, PartitionReplicator, Phase, RequestRoom, Wants, data_of, records_of,
+};
+use crate::copy::identity::{Identities, Origin};
 use crate::copy::position::Sequence;
 use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
 
@@ -13,7 +15,8 @@ impl PartitionReplicator {
         if self.queued_data == 0 || !matches!(self.phase, Phase::Running) {
             return Wants::Nothing;
         }
-        let Some(next) = self.queue.iter().find(|item| data_of(item).is_some()) else {
+        let Some(next) = self.next_data().filter(|_| !self.holds_last_record && !self.waits_for_look())
+        else {
             return Wants::Nothing;
         };
         if let Some(last) = self.in_flight.back() {
@@ -38,30 +41,37 @@ impl PartitionReplicator {
 
     /// The next batch, stamped; in flight from now on. `in_transaction`: this partition is part of an open one.
     pub fn take_outgoing(&mut self, identities: &Identities, in_transaction: bool) -> Option<Outgoing> {
+        self.take_outgoing_within(identities, in_transaction, RequestRoom::UNLIMITED)
+    }
+
+    /// The same for a request with limited room. It may return `None` although the partition wanted a transaction,
+    /// because its last record stays out of it.
+    pub fn take_outgoing_within(
+        &mut self,
+        identities: &Identities,
+        in_transaction: bool,
+        room: RequestRoom,
+    ) -> Option<Outgoing> {
         match self.wants() {
             Wants::Produce => {}
             Wants::Transaction if in_transaction => {}
             Wants::Transaction | Wants::Nothing => return None,
         }
-        while let Some(item) = self.queue.pop_front() {
-            let Some(batch) = data_of(&item) else {
-                self.pass_behind(&item);
-                continue;
-            };
-            let (batch, size) = (batch.clone(), batch.size());
-            self.queued_bytes -= size;
-            self.queued_data -= 1;
-            let stamp = match self.settings.delivery {
-                Delivery::Once => self.stamp(&item, records_of(&batch), identities),
-                Delivery::AtLeastOnce => Stamp::NONE,
-            };
-            return Some(self.send(&batch, &item, stamp));
+        while let Some(skipped) = self.queue.pop_front_if(|item| data_of(item).is_none()) {
+            self.pass_behind(&skipped);
         }
-        None
+        let item = self.pop_combined(room)?;
+        let item = self.without_last_record(item)?;
+        let batch = data_of(&item)?;
+        let stamp = match self.settings.delivery {
+            Delivery::Once => self.stamp(&item, records_of(batch), identities),
+            Delivery::AtLeastOnce => Stamp::NONE,
+        };
+        Some(self.send(batch, &item, stamp))
     }
 
     /// A skipped range moves the position together with what is before it.
-    fn pass_behind(&mut self, item: &Prepared) {
+    pub(super) fn pass_behind(&mut self, item: &Prepared) {
         if let Some(last) = self.in_flight.back_mut() {
             (last.source_next, last.leader_epoch) = (item.source_next, item.leader_epoch);
         } else if let Some(uncommitted) = &mut self.uncommitted {
@@ -90,6 +100,9 @@ impl PartitionReplicator {
         if !item.transactional {
             let track = self.track(item.origin);
             track.oldest_timestamp = track.oldest_timestamp.min(max_timestamp);
+            if item.origin == Origin::SOURCE && !self.is_old(item) {
+                self.on_recent_records();
+            }
         }
         self.in_flight_bytes += size;
         self.in_flight.push_back(InFlight {

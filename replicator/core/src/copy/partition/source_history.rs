@@ -131,8 +131,8 @@ impl PartitionReplicator {
         if is_truncated || self.comparison().is_some() {
             return false;
         }
-        if item.leader_epoch <= self.position.leader_epoch || self.uncounted_records() == 0 || !self.is_idle()
-        {
+        let is_counted = self.uncounted_records() > self.written_and_compacted_before(item);
+        if item.leader_epoch <= self.position.leader_epoch || !is_counted || !self.is_idle() {
             return true;
         }
         // A range without records must not take the position into the later epoch: the next record will.
@@ -166,8 +166,11 @@ impl PartitionReplicator {
     /// Where the target has the first record that is not counted off yet, among those of the item's origin.
     fn next_uncounted_offset(&self, item: &Prepared) -> Option<i64> {
         self.tracks.iter().find(|(origin, track)| *origin == item.origin && track.already_written > 0)?;
-        let Some(batches) = &self.written_batches else { return Some(self.position.target_offset) };
-        let sequence = self.position.sequences.get(item.origin);
+        let compacted = self.written_and_compacted_before(item);
+        let Some(batches) = &self.written_batches else {
+            return Some(self.position.target_offset + compacted);
+        };
+        let sequence = self.position.sequences.get(item.origin).advance(compacted);
         let mut of_origin = batches.iter().filter(|batch| batch.origin == item.origin);
         let holder = of_origin.find(|batch| sequence.since(batch.base_sequence) < batch.records);
         Some(holder.map_or(-1, |batch| batch.base_offset + sequence.since(batch.base_sequence)))
@@ -214,6 +217,9 @@ impl PartitionReplicator {
     fn end_comparison(&mut self, is_same: bool) {
         let Some(comparison) = self.history.comparison.take() else { return };
         if is_same {
+            if let Some(end) = self.written_stretch_end() {
+                self.count_offsets(end.min(comparison.source_offset), comparison.leader_epoch);
+            }
             self.position.source_offset = comparison.source_offset;
             self.position.leader_epoch = comparison.leader_epoch;
             self.on_moved();

@@ -19,6 +19,16 @@ const SETTINGS: Settings = Settings {
     delivery: Delivery::Once,
 };
 
+const RULES: WriteRules = WriteRules {
+    transactions: TransactionUse::WhereNeeded,
+    source_is_compacted: false,
+    coalesce: CoalesceRules {
+        small_batch_bytes: 1_000,
+        max_batch_bytes: 100_000,
+        decompression_limit: SETTINGS.decompression_limit,
+    },
+};
+
 const TRANSACTIONAL: i64 = 9;
 
 fn identities() -> Identities {
@@ -397,3 +407,7 @@ mod faults;
 mod expiry;
 // The sequence of the first batch in a remote partition.
 mod first_sequence;
+// Batches that are combined while they wait.
+mod combining;
+// The record behind the commit marker, and compacted topics without transactions.
+mod last_record;

@@ -8,6 +8,8 @@ use super::{Origin, Position, Sequence};
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
+const MARKER_FOLLOWS: &str = "#marker";
+const CONTINUES_BY_SEQUENCE: &str = "#stretch";
 
 impl Position {
     /// The record that an owner of this `generation` stores. `origins` has the cluster ids by their number.
@@ -15,7 +17,11 @@ impl Position {
         let sequences = self.sequences.iter().filter_map(|(origin, sequence)| {
             Some((origins.get(usize::from(origin.0))?.clone(), sequence.value()))
         });
-        let added = [(SEQUENCE_SHIFT, self.sequence_shift.value())];
+        let added = [
+            (SEQUENCE_SHIFT, self.sequence_shift.value()),
+            (MARKER_FOLLOWS, self.marker_follows.into()),
+            (CONTINUES_BY_SEQUENCE, self.continues_by_sequence.into()),
+        ];
         let added = added.into_iter().filter(|(_, value)| *value != 0);
         StoredPosition {
             generation,
@@ -44,6 +50,8 @@ impl Position {
             sequences: sequences.collect(),
             sequence_shift: Sequence::from_offset(added(SEQUENCE_SHIFT).into()),
             target_offset: stored.target_offset,
+            marker_follows: added(MARKER_FOLLOWS) != 0,
+            continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
             map: stored.map.clone(),
         }
     }
@@ -61,8 +69,14 @@ mod tests {
 
     #[test]
     fn a_position_is_the_same_after_it_was_stored() {
-        for offset in [0, 5, (1 << 31) + 7] {
-            let position = Position::beginning_at(Uuid::ZERO, offset);
+        for (offset, marker_follows, continues_by_sequence) in
+            [(0, false, false), (5, true, false), ((1 << 31) + 7, false, true)]
+        {
+            let position = Position {
+                marker_follows,
+                continues_by_sequence,
+                ..Position::beginning_at(Uuid::ZERO, offset)
+            };
             let restored = Position::from_stored(&position.to_stored(&origins(), 1), &origins());
             assert_eq!(restored, position);
             assert_eq!(restored.sequences.get(Origin::SOURCE), Sequence::FIRST);

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use strait_replicator_core::coalesce::{CoalesceRules, coalesce};
+use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
-    FetchPosition, PartitionReplicator, PartitionState, Settings, StateName, TargetEnd,
+    FetchPosition, PartitionReplicator, PartitionState, Settings, StateName, TargetEnd, TransactionUse,
+    WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{
@@ -25,8 +26,8 @@ use crate::status::{BehindTransaction, FlowTraffic, PartitionStatus, PartitionTr
 
 /// Batches below it are put together.
 const SMALL_BATCH_BYTES: usize = 4 << 10;
-/// Most bytes of a batch made from small ones.
-const COALESCED_BATCH_BYTES: usize = 256 << 10;
+/// The largest batch that is made of others, if the remote topic accepts it.
+const COMBINED_BATCH_BYTES: usize = 1 << 20;
 
 pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) assignment: Assignment,
@@ -66,8 +67,7 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) poison: Option<(i64, i64)>,
     /// What a person asked for; nothing is fetched until it is done.
     pub(in crate::flow) request: Option<Request>,
-    /// Records of it must be written in transactions.
-    mode: Mode,
+    write_rules: WriteRules,
     /// What the target last said, when the partition stopped for it.
     pub(in crate::flow) last_target_end: TargetEnd,
     caught_up: CaughtUp,
@@ -94,15 +94,6 @@ pub(in crate::flow) struct Refusal {
     pub(in crate::flow) state: PartitionState,
     /// The partition continues when its position is behind this source offset.
     pub(in crate::flow) offset: i64,
-}
-
-/// When batches go into transactions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Mode {
-    /// Those that are too old for the target to remember their producer.
-    WhenOld,
-    Always,
-    Never,
 }
 
 /// Why a fetched partition can't be taken in.
@@ -133,14 +124,17 @@ impl CopiedPartition {
         traffic: &FlowTraffic,
         now_ms: u64,
     ) -> Self {
-        let position = assignment.position.clone();
+        let (position, rules) = (assignment.position.clone(), rules(&assignment, flow));
+        let write_rules = write_rules(&assignment, flow, &rules);
+        let mut replicator = PartitionReplicator::new(settings, position.clone(), assignment.adopt_sequences);
+        replicator.set_rules(write_rules);
         Self {
             source_begin: 0,
             source_end: position.source_offset,
             told_at_ms: None,
             high_watermark: position.source_offset,
-            rewriter: Rewriter::new(rules(&assignment, flow)),
-            replicator: PartitionReplicator::new(settings, position, assignment.adopt_sequences),
+            rewriter: Rewriter::new(rules),
+            replicator,
             ready: false,
             pipeline: 0,
             ranges: None,
@@ -154,7 +148,7 @@ impl CopiedPartition {
             is_paused: flow.is_paused(&assignment.name.topic, assignment.name.partition),
             poison: None,
             request: None,
-            mode: mode_of(&assignment, flow),
+            write_rules,
             last_target_end: TargetEnd::default(),
             caught_up: CaughtUp::new(now_ms),
             blocked_since_ms: None,
@@ -178,9 +172,11 @@ impl CopiedPartition {
     /// Follows settings of the flow.
     pub(in crate::flow) fn follow(&mut self, assignment: &Assignment, flow: &Flow) {
         self.rewriter.set_rules(rules(assignment, flow));
-        if self.mode != Mode::Never {
-            self.mode = mode_of(assignment, flow);
-        }
+        // Another `delivery` restarts the flow, and a target that refused transactions is not asked again.
+        let transactions = self.write_rules.transactions;
+        self.write_rules =
+            WriteRules { transactions, ..write_rules(assignment, flow, self.rewriter.rules()) };
+        self.replicator.set_rules(self.write_rules);
         self.is_paused = flow.is_paused(&assignment.name.topic, assignment.name.partition);
         self.policies = flow.loss_policies(&assignment.name.topic);
         self.rate_limit = flow.rate_limit_of(&assignment.name.topic);
@@ -188,7 +184,8 @@ impl CopiedPartition {
 
     /// The target takes no transactions of ours.
     pub(in crate::flow) fn without_transactions(&mut self) {
-        self.mode = Mode::Never;
+        self.write_rules.transactions = TransactionUse::Never;
+        self.replicator.set_rules(self.write_rules);
     }
 
     /// What to ask in the session with the source's leader, if anything.
@@ -242,8 +239,8 @@ impl CopiedPartition {
     }
 
     pub(super) fn has_unsent_records(&self) -> bool {
-        self.replicator.queued_bytes() > 0
-            || self.replicator.next_offset().is_some_and(|next| next < self.source_end)
+        let is_behind = self.replicator.next_offset().is_some_and(|next| next < self.source_end);
+        !self.replicator.holds_last_record() && (self.replicator.queued_bytes() > 0 || is_behind)
     }
 
     /// Takes in where the source's log begins and ends. Only a response that `is_current` can move the end back:
@@ -292,7 +289,8 @@ impl CopiedPartition {
         }
         prepared.retain(|item| item.source_next > fetch_offset);
         let next = prepared.last().map_or(fetch_offset, |last| last.source_next);
-        let prepared = coalesce(prepared, &self.coalesce_rules());
+        self.replicator.set_old_before(intake.old_before_ms);
+        self.replicator.set_source_end(self.source_end);
         self.replicator.on_fetched(prepared, next);
         read
     }
@@ -315,9 +313,9 @@ impl CopiedPartition {
         out: &mut Vec<Prepared>,
     ) -> Result<(), Poison> {
         let begin = out.len();
-        let (producer_id, newest) = match &entry {
-            Entry::Closed(batch) => (batch.header().producer_id, batch.header().max_timestamp),
-            Entry::Legacy(_) => (-1, -1),
+        let producer_id = match &entry {
+            Entry::Closed(batch) => batch.header().producer_id,
+            Entry::Legacy(_) => -1,
         };
         let verdict = intake.verdicts.of(producer_id).unwrap_or(Verdict::Copy(Default::default()));
         let rewritten = match (verdict, entry) {
@@ -327,26 +325,10 @@ impl CopiedPartition {
             (_, entry) => self.rewriter.rewrite(entry, position, out),
         };
         let Verdict::Copy(origin) = verdict else { return rewritten };
-        let transactional = match self.mode {
-            Mode::Always => true,
-            Mode::WhenOld => newest < intake.old_before_ms,
-            Mode::Never => false,
-        };
         for item in &mut out[begin..] {
             item.origin = origin;
-            // A transactional producer writes the source's own records only.
-            item.transactional = transactional && origin == Default::default();
         }
         rewritten
-    }
-
-    fn coalesce_rules(&self) -> CoalesceRules {
-        let rules = self.rewriter.rules();
-        CoalesceRules {
-            small_batch_bytes: rules.small_batch_bytes,
-            max_batch_bytes: COALESCED_BATCH_BYTES.min(rules.target_max_message_bytes),
-            decompression_limit: rules.decompression_limit,
-        }
     }
 
     /// What a person sees: a blocked partition runs, but nothing comes, and a refused one is tried again.
@@ -390,20 +372,32 @@ impl CopiedPartition {
             let hidden_records = (self.high_watermark - self.source_end).max(0);
             status.behind_transaction = Some(BehindTransaction { since_ms: *since_ms, hidden_records });
         }
-        let status = match self.is_paused && !state.is_stopped() {
-            true => status.in_state(StateName::Paused, "paused by `paused_topics`".to_owned()),
-            false => status.in_state(state.name(), state.to_string()),
+        let status = if self.is_paused && !state.is_stopped() {
+            status.in_state(StateName::Paused, "paused by `paused_topics`".to_owned())
+        } else if self.replicator.waits_for_late_requests() {
+            let detail = "a produce request from before a restart or a lost connection may still reach the target; \
+                          the partition waits for up to 30 s, so that no record is written twice";
+            status.in_state(StateName::Waiting, detail.to_owned())
+        } else {
+            status.in_state(state.name(), state.to_string())
         };
         status.fetched_from(self.wanted().map(|_| self.assignment.source.leader))
     }
 }
 
-fn mode_of(assignment: &Assignment, flow: &Flow) -> Mode {
-    match flow.delivery {
-        Delivery::ExactlyOnce if assignment.source_is_compacted => Mode::Always,
-        Delivery::ExactlyOnce => Mode::WhenOld,
-        Delivery::Transactions => Mode::Always,
-        Delivery::AtLeastOnce => Mode::Never,
+fn write_rules(assignment: &Assignment, flow: &Flow, rewrite: &RewriteRules) -> WriteRules {
+    WriteRules {
+        transactions: match flow.delivery {
+            Delivery::ExactlyOnce => TransactionUse::WhereNeeded,
+            Delivery::Transactions => TransactionUse::Always,
+            Delivery::AtLeastOnce => TransactionUse::Never,
+        },
+        source_is_compacted: assignment.source_is_compacted,
+        coalesce: CoalesceRules {
+            small_batch_bytes: rewrite.small_batch_bytes,
+            max_batch_bytes: COMBINED_BATCH_BYTES.min(rewrite.target_max_message_bytes),
+            decompression_limit: rewrite.decompression_limit,
+        },
     }
 }
 

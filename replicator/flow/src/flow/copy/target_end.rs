@@ -21,6 +21,8 @@ use reader::{EndError, EndReader, EndRequest};
 const TAILS_AT_ONCE: usize = 2_000;
 /// A look that takes longer is given up.
 const TAIL_DEADLINE: Duration = Duration::from_secs(60);
+/// The pause before a partition looks again for the marker of its transaction.
+const MARKER_PAUSE: Duration = Duration::from_millis(10);
 
 /// Tails that could not be read, by the broker's answer.
 type Failures = BTreeMap<Option<i16>, Vec<EndError>>;
@@ -61,7 +63,7 @@ impl CopyTask {
                     target: copied.assignment.target.clone(),
                     partition: copied.assignment.name.partition,
                     from: copied.replicator.position().target_offset,
-                    search: !copied.assignment.adopt_sequences,
+                    search: !copied.assignment.adopt_sequences && !copied.replicator.needs_log_end_only(),
                     batches: copied.replicator.searches_batches(),
                 });
                 false
@@ -94,6 +96,7 @@ impl CopyTask {
                     }
                 }
                 self.report_failures(&failures);
+                self.wake_for_markers(&read.asked);
             }
             Err(error) => {
                 let now_ms = self.now_ms();
@@ -108,6 +111,18 @@ impl CopyTask {
                 }
                 self.report(detail);
             }
+        }
+    }
+
+    /// A commit marker follows within milliseconds, so the next look must not wait for the next tick.
+    fn wake_for_markers(&mut self, asked: &[EndRequest]) {
+        let mut replicators =
+            asked.iter().filter_map(|asked| Some(&self.copied[asked.index].as_ref()?.replicator));
+        if replicators.any(|replicator| replicator.needs_log_end_only() && replicator.is_recovering()) {
+            self.events.push(Box::pin(async {
+                tokio::time::sleep(MARKER_PAUSE).await;
+                Event::Timer
+            }));
         }
     }
 

@@ -15,6 +15,7 @@ use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsReques
 use crate::flow::assignment::End;
 
 const LATEST: i64 = -1;
+const EARLIEST: i64 = -2;
 const SCAN_BYTES: i32 = 1 << 20;
 /// So much of the log is searched for batches that do not simply follow the position.
 const MOST_SEARCHED_BYTES: usize = 64 << 20;
@@ -79,7 +80,7 @@ impl EndReader {
         asked: &[EndRequest],
     ) -> Result<Vec<Result<TargetEnd, EndError>>, EndError> {
         // The log's end first: batches that are written meanwhile then are behind it.
-        let ends = self.log_ends(asked).await?;
+        let ends = self.offsets(asked, LATEST).await?;
         let producers = self.producers(asked).await?;
         let mut tails = Vec::with_capacity(asked.len());
         for one in asked {
@@ -124,16 +125,17 @@ impl EndReader {
         ours.collect()
     }
 
-    async fn log_ends(
+    async fn offsets(
         &self,
         asked: &[EndRequest],
+        timestamp: i64,
     ) -> Result<HashMap<TopicPartition, Result<i64, ErrorCode>>, EndError> {
         let mut topics: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
         for one in asked {
             topics.entry(&one.target.topic).or_default().push(ListOffsetsPartition {
                 partition_index: one.partition,
                 current_leader_epoch: -1,
-                timestamp: LATEST,
+                timestamp,
             });
         }
         let topics = topics.into_iter().map(|(name, partitions)| {
@@ -188,7 +190,15 @@ impl EndReader {
         let mut found = Found::default();
         let (mut offset, mut searched) = (asked.from, 0);
         while offset < log_end && (to_the_end || searched < MOST_SEARCHED_BYTES) {
-            let bytes = self.fetch(asked, offset).await?;
+            let bytes = match self.fetch(asked, offset).await {
+                // Retention deletes old records soon after they were copied.
+                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
+                    let starts = self.offsets(std::slice::from_ref(asked), EARLIEST).await?;
+                    offset = starts.into_values().flatten().find(|start| *start > offset).ok_or(error)?;
+                    continue;
+                }
+                fetched => fetched?,
+            };
             let before = offset;
             searched += bytes.len();
             for entry in closed_batches(bytes) {

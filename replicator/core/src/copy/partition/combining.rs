@@ -1,0 +1,73 @@
+//! Batches that are still queued when their turn comes are sent as one, whichever fetch brought them.
+//!
+//! A request carries one batch of a partition, and Kafka serves the requests of a connection one at a time. A target
+//! that takes 20 ms for an acknowledgement therefore accepts 50 batches a second, however many are in flight. No batch
+//! ever waits for another: only those that had to wait anyway are combined.
+
+use super::{PartitionReplicator, data_of};
+use crate::coalesce::{CoalesceRules, merge};
+use crate::rewrite::Prepared;
+
+/// What a request can still take.
+#[derive(Clone, Copy, Debug)]
+pub struct RequestRoom {
+    /// Batches are combined up to this size at most.
+    pub bytes: usize,
+    /// The target's acknowledgements limit the copy, so that it pays to open batches that are not small.
+    pub is_target_slow: bool,
+}
+
+impl RequestRoom {
+    pub(super) const UNLIMITED: Self = Self { bytes: usize::MAX, is_target_slow: false };
+}
+
+/// Batches from this size on always pass closed: 50 of them a second are more than most partitions get.
+const LARGE_BATCH_BYTES: usize = 256 << 10;
+
+impl PartitionReplicator {
+    /// The size of the next batch before it is combined with others, or 0 if none is queued.
+    pub fn next_batch_bytes(&self) -> usize {
+        self.next_data().and_then(data_of).map_or(0, |batch| batch.size())
+    }
+
+    /// Takes the batch at the front of the queue, together with those behind it that fit.
+    pub(super) fn pop_combined(&mut self, room: RequestRoom) -> Option<Prepared> {
+        let mut rules = self.rules.coalesce;
+        rules.max_batch_bytes = rules.max_batch_bytes.min(room.bytes);
+        if room.is_target_slow {
+            rules.small_batch_bytes = rules.small_batch_bytes.max(LARGE_BATCH_BYTES);
+        }
+        let mut candidates = rules;
+        loop {
+            let (items, bytes) = self.combinable(&candidates);
+            if items < 2 {
+                return self.pop_front();
+            }
+            if let Some(merged) = merge(&self.queue.make_contiguous()[..items], &rules) {
+                (0..items).for_each(|_| drop(self.pop_front()));
+                return Some(merged);
+            }
+            // They may have grown in the first one's codec, or one of them cannot be opened.
+            candidates.max_batch_bytes = bytes / 2;
+        }
+    }
+
+    /// How many items at the front of the queue can become one batch, and their size.
+    fn combinable(&self, rules: &CoalesceRules) -> (usize, usize) {
+        let Some(first) = self.queue.front() else { return (0, 0) };
+        // A cut isolates a record that the target refuses.
+        let cut = self.cuts.range(first.source_base + 1..).next().copied().unwrap_or(i64::MAX);
+        let (mut items, mut bytes) = (0, 0);
+        for (index, item) in self.queue.iter().enumerate() {
+            let Some(batch) = data_of(item) else { continue };
+            let is_alike = item.origin == first.origin && item.transactional == first.transactional;
+            let fits =
+                batch.size() < rules.small_batch_bytes && bytes + batch.size() <= rules.max_batch_bytes;
+            if !is_alike || !fits || item.source_next > cut {
+                break;
+            }
+            (items, bytes) = (index + 1, bytes + batch.size());
+        }
+        (items, bytes)
+    }
+}

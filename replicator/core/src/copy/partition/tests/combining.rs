@@ -1,0 +1,62 @@
+//! Batches that wait for the target leave as one.
+
+use super::*;
+
+/// A partition with one batch in flight, behind which these fetches wait, each with one batch of so many records.
+fn waiting(fetches: &[i64]) -> PartitionReplicator {
+    let mut replicator = running(0);
+    replicator.set_rules(RULES);
+    replicator.on_fetched(vec![batch(0, 1)], 1);
+    assert_eq!(send(&mut replicator).map(|sent| sent.records), Some(1), "a lone batch leaves at once");
+    let mut offset = 1;
+    for records in fetches {
+        replicator.on_fetched(vec![batch(offset, *records)], offset + records);
+        offset += records;
+    }
+    replicator.on_outcome(BatchOutcome::Acked { base_offset: 0 }, 0);
+    replicator
+}
+
+fn sent_within(replicator: &mut PartitionReplicator, room: RequestRoom) -> Vec<i64> {
+    let sent = std::iter::from_fn(|| replicator.take_outgoing_within(&identities(), true, room));
+    sent.map(|sent| sent.records).collect()
+}
+
+#[test]
+fn small_batches_of_several_fetches_become_one_and_larger_ones_only_for_a_slow_target() {
+    for (is_target_slow, records) in [(false, vec![6, 500, 500, 2]), (true, vec![1_008])] {
+        let mut replicator = waiting(&[1, 2, 3, 500, 500, 1, 1]);
+        let room = RequestRoom { is_target_slow, ..RequestRoom::UNLIMITED };
+        assert_eq!(sent_within(&mut replicator, room), records);
+        assert_eq!(replicator.queued_bytes(), 0);
+    }
+}
+
+#[test]
+fn a_batch_that_is_not_small_passes_closed() {
+    let mut replicator = waiting(&[500, 500]);
+    let queued = data_of(&replicator.queue[0]).expect("data").bytes().clone();
+    let sent = send(&mut replicator).expect("a batch");
+    assert!(queued.as_ptr_range().contains(&sent.batch.payload.as_ptr()), "the payload was copied");
+}
+
+#[test]
+fn a_combined_batch_maps_each_record_over_the_gaps_between_them() {
+    let mut replicator = waiting(&[1]);
+    let marker = Prepared::skipped(2, 3, 0, crate::rewrite::SkipReason::Control);
+    replicator.on_fetched(vec![marker, batch(3, 2)], 5);
+    assert_eq!(send(&mut replicator).map(|sent| sent.records), Some(3));
+    replicator.on_outcome(BatchOutcome::Acked { base_offset: 1 }, 0);
+    assert_eq!((replicator.position().source_offset, replicator.last_copied()), (5, Some((4, 3))));
+}
+
+#[test]
+fn batches_are_not_combined_across_the_cut_that_isolates_a_refused_record() {
+    let mut replicator = waiting(&[1, 1, 1, 1]);
+    assert_eq!(send(&mut replicator).map(|sent| sent.records), Some(4));
+    replicator.on_outcome(BatchOutcome::Refused { code: ErrorCode::INVALID_RECORD }, 0);
+    assert!(replicator.poll_target_end(0));
+    replicator.on_target_end(&ours(1), 0);
+    (1..5).for_each(|offset| replicator.on_fetched(vec![batch(offset, 1)], offset + 1));
+    assert_eq!(send(&mut replicator).map(|sent| sent.records), Some(2));
+}
