@@ -17,6 +17,10 @@ pub mod partition;
 pub mod fetch_session;
 // Prepared batches in pieces.
 mod pieces;
+// How large produce requests to a broker may be.
+mod request_limit;
+// Whether a broker's acknowledgements limit the copy.
+mod acknowledgement_pace;
 // Ranges that are not at the target.
 mod ledger;
 // The reaction to lost and refused records.
@@ -30,6 +34,7 @@ mod slot;
 mod testing;
 mod transaction;
 
+pub use acknowledgement_pace::AcknowledgementPace;
 pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
 pub use ledger::{Loss, PartitionLedger};
@@ -41,6 +46,7 @@ pub use partition::{
 };
 pub use position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
 pub use publishing::{AfterWrite, PositionPublisher, PositionToStore, Publication, WriteResult};
+pub use request_limit::RequestLimit;
 pub use slot::PartitionSlot;
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;

@@ -33,6 +33,17 @@ pub(super) fn from_offset(
     }
 }
 
+/// The batch in at least `count` pieces with equal numbers of records, or in one piece for each record.
+pub(super) fn evenly(
+    prepared: &Prepared,
+    count: usize,
+    limit: DecompressionLimit,
+) -> Result<Vec<Prepared>, BatchError> {
+    let records = usize::try_from(prepared.records()).unwrap_or(0);
+    let step = (records / count.max(1)).max(1);
+    split(prepared, &Vec::from_iter((step..records).step_by(step)), limit)
+}
+
 /// All records of a batch but the last, if it has more than one, and the last record.
 pub(super) fn split_last(
     prepared: &Prepared,

@@ -141,7 +141,17 @@ impl fmt::Display for PartitionState {
                 formatter.write_str(detail)
             }
             Self::Refused { code, first_offset, last_offset } => {
-                write!(formatter, "the target refuses source records {first_offset} to {last_offset}: {code}")
+                write!(
+                    formatter,
+                    "the target refuses source records {first_offset} to {last_offset}: {code}"
+                )?;
+                let about_codec =
+                    [ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT];
+                if about_codec.contains(code) {
+                    formatter
+                        .write_str("; if it accepts no compressed batches, set `compression = \"none\"`")?;
+                }
+                Ok(())
             }
             Self::Unauthorized { code } => write!(formatter, "not allowed: {code}"),
         }

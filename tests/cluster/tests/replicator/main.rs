@@ -27,6 +27,7 @@ mod security;
 mod sequences;
 mod standby;
 mod states;
+mod target_limits;
 mod topics;
 mod verify;
 mod verify_coverage;

@@ -6,12 +6,13 @@
 
 use super::{PartitionReplicator, data_of};
 use crate::coalesce::{CoalesceRules, merge};
+use crate::copy::pieces;
 use crate::rewrite::Prepared;
 
 /// What a request can still take.
 #[derive(Clone, Copy, Debug)]
 pub struct RequestRoom {
-    /// Batches are combined up to this size at most.
+    /// Batches are combined up to this size, and a larger one is split.
     pub bytes: usize,
     /// The target's acknowledgements limit the copy, so that it pays to open batches that are not small.
     pub is_target_slow: bool,
@@ -32,6 +33,9 @@ impl PartitionReplicator {
 
     /// Takes the batch at the front of the queue, together with those behind it that fit.
     pub(super) fn pop_combined(&mut self, room: RequestRoom) -> Option<Prepared> {
+        if self.next_batch_bytes() > room.bytes {
+            return self.pop_piece(room.bytes);
+        }
         let mut rules = self.rules.coalesce;
         rules.max_batch_bytes = rules.max_batch_bytes.min(room.bytes);
         if room.is_target_slow {
@@ -49,6 +53,22 @@ impl PartitionReplicator {
             }
             // They may have grown in the first one's codec, or one of them cannot be opened.
             candidates.max_batch_bytes = bytes / 2;
+        }
+    }
+
+    /// Takes a first piece of at most `bytes` off the next batch. A single record is never split, and a batch that
+    /// cannot be opened is left to the target.
+    fn pop_piece(&mut self, bytes: usize) -> Option<Prepared> {
+        loop {
+            let count = self.next_batch_bytes().div_ceil(bytes.max(1));
+            let item = self.pop_front()?;
+            if count < 2 || item.records() < 2 {
+                return Some(item);
+            }
+            let Ok(pieces) = pieces::evenly(&item, count, self.settings.decompression_limit) else {
+                return Some(item);
+            };
+            pieces.into_iter().rev().for_each(|piece| self.push_front(piece));
         }
     }
 

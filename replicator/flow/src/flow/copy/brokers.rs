@@ -12,6 +12,8 @@ use super::pool::Pool;
 pub(in crate::flow) struct Connected {
     pub(super) connection: Connection,
     pub(super) round_trip_ms: u64,
+    /// The broker's `socket.request.max.bytes`, if it was asked for it and told it.
+    pub(super) request_limit: Option<usize>,
 }
 
 /// What is known of one broker's connections.
@@ -45,7 +47,7 @@ impl Broker {
         now_ms: u64,
     ) -> Result<(), ClientError> {
         self.connecting = false;
-        let Connected { connection, round_trip_ms } = result.inspect_err(|error| {
+        let Connected { connection, round_trip_ms, .. } = result.inspect_err(|error| {
             self.on_failed(now_ms);
             let state =
                 if error.is_unauthorized() { StateName::Unauthorized } else { StateName::Unreachable };
@@ -94,6 +96,10 @@ impl<T: Default> Brokers<T> {
 
     pub(in crate::flow) fn iter_mut(&mut self) -> impl Iterator<Item = (i32, &mut (Broker, T))> {
         self.0.iter_mut().map(|(id, broker)| (*id, broker))
+    }
+
+    pub(super) fn sides(&self) -> impl Iterator<Item = &T> {
+        self.0.values().map(|(_, side)| side)
     }
 
     /// Brokers to which no connection can be opened for a while, and why.

@@ -1,6 +1,7 @@
 //! Opening and closing connections, and what follows when that fails.
 
 use std::fmt::Display;
+use std::time::Duration;
 
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::Side;
@@ -15,20 +16,28 @@ use crate::status::Subject;
 
 /// A broker is far if none of so many requests is answered quickly.
 const PROBES: usize = 2;
+const REQUEST_LIMIT: &str = "socket.request.max.bytes";
+/// A broker that does not tell its request limit within this time is used without it.
+const REQUEST_LIMIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl CopyTask {
     pub(super) fn connect(&mut self, now_ms: u64) {
-        let sources = self.sources.iter_mut().map(|(id, (broker, _))| (Side::Source, id, broker));
-        let targets = self.targets.iter_mut().map(|(id, (broker, _))| (Side::Target, id, broker));
-        for (side, id, broker) in sources.chain(targets) {
+        let sources = self.sources.iter_mut().map(|(id, (broker, _))| (Side::Source, id, broker, false));
+        let targets = self
+            .targets
+            .iter_mut()
+            .map(|(id, (broker, side))| (Side::Target, id, broker, side.request_limit.should_ask()));
+        for (side, id, broker, asks_limit) in sources.chain(targets) {
             let cluster = match side {
                 Side::Source => &self.context.source,
                 Side::Target => &self.context.target,
             };
             if broker.start_connecting(now_ms) {
                 let cluster = cluster.clone();
-                self.events
-                    .push(Box::pin(async move { Event::Connected(side, id, open(&cluster, id).await) }));
+                self.events.push(Box::pin(async move {
+                    let request_limit = if asks_limit { request_limit(&cluster, id).await } else { None };
+                    Event::Connected(side, id, open(&cluster, id, request_limit).await)
+                }));
             }
             let Some(first) = &broker.connection else { continue };
             for _ in 0..broker.pool.start_opening(self.budget.extra_connections()) {
@@ -49,6 +58,14 @@ impl CopyTask {
 
     pub(super) fn on_connected(&mut self, side: Side, id: i32, result: Result<Connected, ClientError>) {
         let now_ms = self.now_ms();
+        if let Ok(Connected { request_limit: Some(bytes), .. }) = result
+            && self.targets.get(id).1.request_limit.on_reported(bytes)
+        {
+            warn!(
+                flow = %self.context.shard, broker = id, bytes,
+                "a produce request exceeded the target's `{REQUEST_LIMIT}`; requests stay within it from now on"
+            );
+        }
         match (self.broker(side, id).on_result(result, now_ms), side) {
             (Ok(()), _) => self.follow_round_trips(),
             (Err(error), Side::Source) => {
@@ -113,8 +130,15 @@ impl CopyTask {
     }
 }
 
+/// Asks a broker for the largest request that it accepts. Without an answer the limit is guessed.
+async fn request_limit(cluster: &Cluster, id: i32) -> Option<usize> {
+    let described = cluster.describe_broker_configs(id, &[REQUEST_LIMIT]);
+    let values = tokio::time::timeout(REQUEST_LIMIT_TIMEOUT, described).await.ok()?.ok()?;
+    values.get(REQUEST_LIMIT)?.parse().ok()
+}
+
 /// Opens the first connection to a broker, and measures its round trip.
-async fn open(cluster: &Cluster, id: i32) -> Result<Connected, ClientError> {
+async fn open(cluster: &Cluster, id: i32, request_limit: Option<usize>) -> Result<Connected, ClientError> {
     let connection = cluster.dedicated(id).await?;
     let mut round_trip_ms = u64::MAX;
     for _ in 0..PROBES {
@@ -125,5 +149,5 @@ async fn open(cluster: &Cluster, id: i32) -> Result<Connected, ClientError> {
             break;
         }
     }
-    Ok(Connected { connection, round_trip_ms })
+    Ok(Connected { connection, round_trip_ms, request_limit })
 }

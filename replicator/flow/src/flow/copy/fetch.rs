@@ -62,7 +62,9 @@ impl CopyTask {
         let now_ms = self.now_ms();
         let old_before_ms = unix_ms() - self.context.old_after_ms;
         let verdicts = std::mem::take(&mut self.verdicts);
-        let intake = Intake { verdicts: &verdicts, old_before_ms };
+        let leader = self.copied[index].as_ref().map(|copied| copied.assignment.target.leader);
+        let request_limit = leader.and_then(|id| self.targets.get(id).1.request_limit.reported());
+        let intake = Intake { verdicts: &verdicts, old_before_ms, request_limit };
         let taken = self.with_partition(index, |copied| {
             let taken = copied.take_in(data, offset, intake);
             copied.note_progress(now_ms);

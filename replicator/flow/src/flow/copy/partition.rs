@@ -17,6 +17,7 @@ use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
 use super::caught_up::CaughtUp;
+use super::produce::largest_batch;
 use crate::configuration;
 use crate::configuration::{Delivery, Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
@@ -114,6 +115,8 @@ pub(in crate::flow) struct Intake<'a> {
     pub(in crate::flow) verdicts: &'a Verdicts,
     /// Batches whose newest record is older go into a transaction, milliseconds since 1970.
     pub(in crate::flow) old_before_ms: i64,
+    /// The largest request that the leader of the remote partition accepts, if it has told it.
+    pub(in crate::flow) request_limit: Option<usize>,
 }
 
 impl CopiedPartition {
@@ -280,6 +283,18 @@ impl CopiedPartition {
         self.rewriter.begin_fetch(AbortedTransactions::new(
             aborted.map(|aborted| (aborted.producer_id, aborted.first_offset)),
         ));
+        let of_topic = *self.rewriter.rules();
+        let largest = intake.request_limit.map(|bytes| largest_batch(bytes, &self.assignment.target.topic));
+        if let Some(target_max_message_bytes) =
+            largest.filter(|bytes| *bytes < of_topic.target_max_message_bytes)
+        {
+            // A record that no request can carry is refused here, as the broker would only close the connection.
+            self.rewriter.set_rules(RewriteRules {
+                target_max_message_bytes,
+                is_limit_assumed: false,
+                ..of_topic
+            });
+        }
         let mut prepared: Vec<Prepared> = Vec::with_capacity(entries.len());
         for entry in entries {
             if let Err(poison) = self.prepare(entry, fetch_offset, intake, &mut prepared) {
@@ -287,6 +302,7 @@ impl CopiedPartition {
                 break;
             }
         }
+        self.rewriter.set_rules(of_topic);
         prepared.retain(|item| item.source_next > fetch_offset);
         let next = prepared.last().map_or(fetch_offset, |last| last.source_next);
         self.replicator.set_old_before(intake.old_before_ms);

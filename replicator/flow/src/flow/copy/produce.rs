@@ -6,7 +6,7 @@ mod pipelines;
 use std::collections::BTreeMap;
 
 use strait_client::{Connection, ConnectionError, Pending, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::copy::{BatchOutcome, Wants};
+use strait_replicator_core::copy::{BatchOutcome, RequestRoom, Wants};
 use strait_wire::batch::StampedBatch;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -14,6 +14,7 @@ use strait_wire::message::produce::{
     PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
 };
 use tokio::time::Instant;
+use tracing::warn;
 
 use super::{CopyTask, Event, Taken, counting};
 use crate::clock::unix_ms;
@@ -22,6 +23,15 @@ use pipelines::InFlight;
 pub(super) use pipelines::TargetSide;
 
 const PRODUCE_TIMEOUT_MS: i32 = 30_000;
+/// The bytes of a request besides its partitions, at most: the header, the client id and the transactional id.
+const REQUEST_OVERHEAD: usize = 1_024;
+/// The bytes of a partition in a request besides its batch and the name of its topic, at most.
+const PARTITION_OVERHEAD: usize = 32;
+
+/// The largest batch of a topic that fits into a request of `request_bytes` that has nothing else.
+pub(super) fn largest_batch(request_bytes: usize, topic: &str) -> usize {
+    request_bytes.saturating_sub(REQUEST_OVERHEAD + PARTITION_OVERHEAD + topic.len())
+}
 
 /// The batches of one request.
 #[derive(Default)]
@@ -54,9 +64,10 @@ impl CopyTask {
         let Some(connection) = pipeline.extra.clone().or_else(|| broker.connection.clone()) else {
             return false;
         };
-        let Batches { stamped, taken, bytes, transactional } = self.take_batches(id, at);
+        let Batches { stamped, taken, bytes, transactional } = self.take_batches(id, at, now_ms);
         if taken.is_empty() {
-            return false;
+            // Partitions that kept their last record out of the transaction may have stood before others.
+            return !self.targets.get(id).1.pipelines[at].ready.is_empty();
         }
         let response = Some(self.send_produce(&connection, stamped, &taken, transactional));
         let sent = self.budget.target.on_request(now_ms);
@@ -101,11 +112,13 @@ impl CopyTask {
     }
 
     /// One batch of each ready partition up to a request's size, all in the transaction or all not.
-    fn take_batches(&mut self, id: i32, at: usize) -> Batches {
-        let ready = &mut self.targets.get(id).1.pipelines[at].ready;
+    fn take_batches(&mut self, id: i32, at: usize, now_ms: u64) -> Batches {
+        let side = &mut self.targets.get(id).1;
+        let (limit, is_target_slow) = (side.request_limit.bytes(now_ms), side.pipelines[at].pace.is_slow());
+        let ready = &mut side.pipelines[at].ready;
         let (stamped, taken) = (Vec::with_capacity(ready.len()), Vec::with_capacity(ready.len()));
         let (mut batches, mut kind) = (Batches { stamped, taken, ..Batches::default() }, None);
-        let now_ms = unix_ms();
+        let (sent_ms, mut changed) = (unix_ms(), Vec::with_capacity(ready.len()));
         for _ in 0..ready.len() {
             if batches.bytes >= self.budget.bounds.fetch_bytes.value {
                 break;
@@ -113,10 +126,11 @@ impl CopyTask {
             let Some(index) = ready.pop_front() else { break };
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.ready = false;
-            copied.replicator.set_old_before(now_ms - self.context.old_after_ms);
+            copied.replicator.set_old_before(sent_ms - self.context.old_after_ms);
             let wants = copied.replicator.wants();
             let in_transaction = self.transaction.takes(index, copied.replicator.generation());
             if wants == Wants::Nothing || (wants == Wants::Transaction && !in_transaction) {
+                changed.push(index);
                 continue;
             }
             if *kind.get_or_insert(wants) != wants {
@@ -124,15 +138,30 @@ impl CopyTask {
                 ready.push_back(index);
                 continue;
             }
-            if let Some(outgoing) = copied.replicator.take_outgoing(&self.context.identities, in_transaction)
+            let overhead = PARTITION_OVERHEAD + copied.assignment.target.topic.len();
+            let room = RequestRoom {
+                bytes: limit.saturating_sub(REQUEST_OVERHEAD + batches.bytes + overhead),
+                is_target_slow,
+            };
+            if !batches.taken.is_empty() && copied.replicator.next_batch_bytes() > room.bytes {
+                copied.ready = true;
+                ready.push_front(index);
+                break;
+            }
+            let held = copied.replicator.held_bytes();
+            if let Some(outgoing) =
+                copied.replicator.take_outgoing_within(&self.context.identities, in_transaction, room)
             {
-                batches.bytes += outgoing.size;
-                batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, now_ms) });
+                batches.bytes += outgoing.size + overhead;
+                batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, sent_ms) });
                 batches.stamped.push(outgoing.batch);
             }
+            // Combining and splitting change the size of what the partition holds.
+            self.usage.held = (self.usage.held + copied.replicator.held_bytes()).saturating_sub(held);
+            changed.push(index);
         }
-        for taken in &batches.taken {
-            self.touch(taken.index);
+        for index in changed {
+            self.touch(index);
         }
         Batches { transactional: kind == Some(Wants::Transaction), ..batches }
     }
@@ -157,6 +186,15 @@ impl CopyTask {
         broker.on_response(elapsed_ms);
         pipeline.bytes_in_flight -= request.bytes;
         pipeline.window.on_response(pipeline.in_flight.len() + 1, elapsed_ms, broker.round_trip_ms);
+        pipeline.pace.on_response(request.bytes, elapsed_ms, broker.round_trip_ms, now_ms);
+        let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap_or(0);
+        if throttle_ms > 0 && !side.request_limit.is_throttled(now_ms) {
+            warn!(
+                flow = %self.context.shard, broker = id, throttle_ms,
+                "the target's quota for this client (`producer_byte_rate` or `request_percentage`) slows the copy down"
+            );
+        }
+        side.request_limit.on_response(REQUEST_OVERHEAD + request.bytes, throttle_ms, now_ms);
         self.budget.target.on_response(request.sent, request.bytes, now_ms);
         self.traffic.produces.observe(elapsed.as_secs_f64());
         self.await_oldest(id, at);
@@ -180,8 +218,18 @@ impl CopyTask {
             Some(_) => broker.pool.on_failed(),
             None => broker.on_failed(now_ms),
         }
+        let largest =
+            failed.in_flight.iter().map(|request| REQUEST_OVERHEAD + request.bytes).max().unwrap_or(0);
+        let is_closed = matches!(error, ConnectionError::Closed { .. });
+        let guess = is_closed.then(|| side.request_limit.on_closed(largest, now_ms)).flatten();
         self.count_target_error(error);
-        self.report(format!("target broker {id}: {error}"));
+        match guess {
+            Some(guess) => self.report(format_args!(
+                "target broker {id} keeps closing the connection on produce requests of {largest} bytes, which \
+                 probably exceed its request size limit; requests are limited to {guess} bytes for an hour"
+            )),
+            None => self.report(format_args!("target broker {id}: {error}")),
+        }
         for request in failed.in_flight {
             self.traffic.produces.observe(request.sent_at.elapsed().as_secs_f64());
             for taken in request.taken {

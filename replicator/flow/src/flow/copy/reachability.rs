@@ -24,8 +24,18 @@ impl CopyTask {
     pub(super) fn unreachable(&self) -> Unreachable {
         let (now_ms, lease) = (self.now_ms(), *self.context.lease.borrow());
         let is_unsure = !lease.is_fenced() && !lease.is_valid_at(Instant::now());
-        let state = if lease.is_unauthorized { StateName::Unauthorized } else { StateName::Unreachable };
-        let reason = "the target does not confirm that this instance owns the flow";
+        let unconfirmed = "the target does not confirm that this instance owns the flow";
+        let (state, reason) = if lease.is_unauthorized {
+            (StateName::Unauthorized, unconfirmed)
+        } else if self.targets.sides().any(|side| side.request_limit.is_throttled(now_ms)) {
+            // The quota delays the requests that renew the lease as well.
+            (
+                StateName::Throttled,
+                "the target's quota (`producer_byte_rate` or `request_percentage`) delays all requests",
+            )
+        } else {
+            (StateName::Unreachable, unconfirmed)
+        };
         Unreachable {
             sources: self.sources.unreachable(now_ms),
             targets: self.targets.unreachable(now_ms),

@@ -60,3 +60,16 @@ fn batches_are_not_combined_across_the_cut_that_isolates_a_refused_record() {
     (1..5).for_each(|offset| replicator.on_fetched(vec![batch(offset, 1)], offset + 1));
     assert_eq!(send(&mut replicator).map(|sent| sent.records), Some(2));
 }
+
+#[test]
+fn no_batch_exceeds_the_room_in_the_request() {
+    let mut replicator = waiting(&[[500].as_slice(), &[1; 40]].concat());
+    let (room, mut records) = (RequestRoom { bytes: 1_000, is_target_slow: true }, 1);
+    while let Some(sent) = replicator.take_outgoing_within(&identities(), true, room) {
+        assert!(sent.size <= room.bytes, "{} bytes", sent.size);
+        assert_eq!(i64::from(closed(&sent).header().base_sequence), records);
+        replicator.on_outcome(BatchOutcome::Acked { base_offset: records }, 0);
+        records += sent.records;
+    }
+    assert_eq!((records, replicator.position().source_offset), (541, 541));
+}

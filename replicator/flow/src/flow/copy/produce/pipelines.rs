@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use strait_client::{Connection, ConnectionError, Pending};
+use strait_replicator_core::copy::{AcknowledgementPace, RequestLimit};
 use strait_replicator_core::distance::{ProduceWindow, Sent};
 use strait_wire::message::produce::ProduceRequest;
 use tokio::time::Instant;
@@ -27,6 +28,7 @@ pub(in crate::flow::copy) struct TargetSide {
     /// Partitions whose tail shall be read.
     pub(in crate::flow::copy) recovering: BTreeSet<usize>,
     pub(in crate::flow::copy) is_reading_ends: bool,
+    pub(in crate::flow::copy) request_limit: RequestLimit,
 }
 
 /// The requests on one connection.
@@ -39,6 +41,7 @@ pub(super) struct Pipeline {
     pub(super) in_flight: VecDeque<InFlight>,
     pub(super) bytes_in_flight: usize,
     pub(super) window: ProduceWindow,
+    pub(super) pace: AcknowledgementPace,
     pub(super) used_at_ms: u64,
 }
 
@@ -54,7 +57,14 @@ pub(super) struct InFlight {
 impl Default for TargetSide {
     fn default() -> Self {
         let pipelines = vec![Pipeline::default()];
-        Self { pipelines, moving: Vec::new(), shared: 0, recovering: BTreeSet::new(), is_reading_ends: false }
+        Self {
+            pipelines,
+            moving: Vec::new(),
+            shared: 0,
+            recovering: BTreeSet::new(),
+            is_reading_ends: false,
+            request_limit: RequestLimit::default(),
+        }
     }
 }
 
