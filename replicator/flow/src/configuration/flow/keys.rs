@@ -1,5 +1,8 @@
 //! The keys of a flow.
 
+// The keys `compression` and `compression_level`.
+mod compression;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::selection::DEFAULT_EXCLUDES;
@@ -220,7 +223,9 @@ keys! {
                 example: "{ '08:00-18:00' = 10485760 }", is_live: true;
             /// Codec of batches that are written to the target. `source`: batches keep theirs. With another value batches are
             /// recompressed unless they have that codec, which takes CPU and saves bytes on the way to a far target.
-            compression: Compression = Compression::Source, example: "\"zstd\"", is_live: true;
+            /// `none` is for a target that accepts no compressed batches.
+            compression: Compression = Compression::Source, kind: compression::KIND, is_of_type: compression::is_of_type,
+                example: "\"zstd\"", is_live: true;
             /// Level of `compression` for gzip and zstd. Default: 6 for gzip, 3 for zstd.
             compression_level: Option<u16> = None, range: 1..=9, example: "1", is_live: true;
             /// Interval at which the source's topics are listed, to find new topics and partitions.
@@ -250,5 +255,7 @@ keys! {
             /// With `rename = "identity"`: topics that were copied under another name before.
             renamed_before: BTreeSet<String>,
         }
+
+        spelled by compression;
     }
 }

@@ -11,7 +11,8 @@
 /// The documentation is what users read, its first sentence also in the template. After the default come fields of `Key`.
 /// Keys under `required` have no default. `field as "key"` is for a key with another name than its field. Fields under
 /// `besides` are not keys: tables that have keys of their own, and what the daemon adds. `given in field;` adds a field
-/// with the names of the keys that were read.
+/// with the names of the keys that were read. `spelled by module;` names a module whose `take`, `value` and `is_changed`
+/// handle keys that are not written as their fields are.
 macro_rules! keys {
     (
         $(#[doc = $about:literal])+
@@ -29,6 +30,7 @@ macro_rules! keys {
                 $other:ident: $other_type:ty,
             )+ })?
             $(given in $given:ident;)?
+            $(spelled by $spelling:ident;)?
         }
     ) => {
         $(#[doc = $about])+
@@ -75,7 +77,9 @@ macro_rules! keys {
                     $($($crate::configuration::key::json_of(&self.$required),)+)?
                     $($($crate::configuration::key::json_of(&self.$field),)+)*
                 ];
-                Self::KEYS.iter().zip(values).collect()
+                let values = Self::KEYS.iter().zip(values);
+                $(let values = values.map(|(key, value)| (key, $spelling::value(self, key).unwrap_or(value)));)?
+                values.collect()
             }
 
             /// Keys that have another value in `other`.
@@ -85,6 +89,9 @@ macro_rules! keys {
                     $($(self.$field != other.$field,)+)*
                 ];
                 let keys = Self::KEYS.iter().zip(is_changed);
+                $(let keys = keys.map(|(key, is_changed)| {
+                    (key, $spelling::is_changed(self, other, key).unwrap_or(is_changed))
+                });)?
                 keys.filter_map(|(key, is_changed)| is_changed.then_some(key)).collect()
             }
 
@@ -93,6 +100,7 @@ macro_rules! keys {
                 &mut self,
                 values: &mut $crate::configuration::key::TableReader,
             ) -> Result<(), serde_json::Error> {
+                $($spelling::take(self, values)?;)?
                 $($(values.take($crate::configuration::key::name!($field $($name)?), &mut self.$field)?;)+)*
                 Ok(())
             }

@@ -66,6 +66,7 @@ pub(in crate::flow) struct DeadLetter {
     pub(in crate::flow) source_topic_id: Uuid,
     pub(in crate::flow) range: (i64, i64),
     pub(in crate::flow) reason: String,
+    pub(in crate::flow) compression: Compression,
 }
 
 impl DeadLetter {
@@ -77,7 +78,7 @@ impl DeadLetter {
             let headers = self.headers(&record);
             // Brokers refuse times of the future, perhaps this is why it is here.
             let timestamp = record.timestamp.min(now_ms);
-            let mut builder = BatchBuilder::new(Compression::Zstd, timestamp);
+            let mut builder = BatchBuilder::new(self.compression, timestamp);
             // A compacted dead-letter topic would refuse a record without a key as well.
             builder.push(timestamp, record.key.as_ref(), record.value.as_ref(), &headers);
             self.produce(leader, builder.finish(Stamp::NONE, 0)?.bytes().clone()).await?;

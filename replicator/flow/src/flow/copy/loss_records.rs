@@ -2,6 +2,7 @@
 
 use strait_replicator_core::copy::Loss;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_wire::batch::Compression;
 use tracing::error;
 
 use super::dead_letter::{DeadLetter, DeadLetterError};
@@ -32,6 +33,11 @@ impl CopyTask {
             source_topic_id,
             range: (loss.first_offset, loss.last_offset),
             reason,
+            compression: self
+                .context
+                .flow
+                .recompression()
+                .map_or(Compression::Zstd, |codec| codec.compression),
         });
         self.events.push(Box::pin(async move {
             let sent = match dead_letter {

@@ -9,7 +9,7 @@ use strait_replicator_core::copy::{
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{
-    AbortedTransactions, Codec, Poison, Prepared, RewriteRules, Rewriter, Timestamps,
+    AbortedTransactions, Poison, Prepared, RewriteRules, Rewriter, Timestamps,
 };
 use strait_wire::batch::{BatchError, BatchIter, Entry, closed_batches};
 use strait_wire::message::fetch::PartitionData;
@@ -431,10 +431,7 @@ fn rules(assignment: &Assignment, flow: &Flow) -> RewriteRules {
             configuration::Timestamps::Producer => Timestamps::Producer,
         },
         small_batch_bytes: SMALL_BATCH_BYTES,
-        recompression: flow
-            .compression
-            .codec()
-            .map(|compression| Codec { compression, level: flow.compression_level.map(i32::from) }),
+        recompression: flow.recompression(),
         ..by_default
     }
 }
