@@ -40,7 +40,7 @@ fn identities() -> Identities {
 
 /// A position whose sequence equals its source offset, as that of a partition that was copied from offset 0.
 fn position(offset: i64) -> Position {
-    Position::resuming_at(Uuid::default(), offset, 0)
+    Position { leader_epoch: 0, ..Position::resuming_at(Uuid::default(), offset, 0) }
 }
 
 fn ours(offset: i64) -> TargetEnd {
@@ -53,6 +53,15 @@ fn nothing() -> TargetEnd {
 
 fn send(replicator: &mut PartitionReplicator) -> Option<Outgoing> {
     replicator.take_outgoing(&identities(), true)
+}
+
+/// Fetches a batch of which the target holds records. In a new leader epoch the target confirms the first one.
+fn fetch_again(replicator: &mut PartitionReplicator, item: &Prepared) {
+    replicator.on_fetched(vec![item.clone()], item.source_next);
+    if replicator.poll_comparison().is_some() {
+        replicator.on_target_record(replicator.generation(), None, 0);
+        replicator.on_fetched(vec![item.clone()], item.source_next);
+    }
 }
 
 /// The batch as the target receives it.
@@ -144,7 +153,7 @@ fn a_batch_that_the_target_holds_in_part_is_rebuilt() {
     replicator.on_outcome(BatchOutcome::Ambiguous, 0);
     assert!(replicator.poll_target_end(60_000));
     replicator.on_target_end(&ours(4), 0);
-    replicator.on_fetched(vec![Prepared { leader_epoch: 3, ..batch(0, 10) }], 10);
+    fetch_again(&mut replicator, &Prepared { leader_epoch: 3, ..batch(0, 10) });
     // The source compares both: with an earlier epoch it would say that its log was truncated.
     assert_eq!((replicator.position().source_offset, replicator.position().leader_epoch), (4, 3));
     let outgoing = send(&mut replicator).expect("the rest");
@@ -161,7 +170,7 @@ fn retention_into_what_was_copied_skips_nothing_and_says_what_may_come_twice() {
         assert!(replicator.poll_target_end(0));
         replicator.on_target_end(&ours(10), 0);
         assert_eq!((replicator.on_retention_gap(log_start), replicator.repeated()), (Some(lost), repeated));
-        replicator.on_fetched(vec![batch(log_start, 20 - log_start)], 20);
+        fetch_again(&mut replicator, &batch(log_start, 20 - log_start));
         assert_eq!(replicator.position().sequences, Sequences::beginning_at(10));
         assert_eq!(send(&mut replicator).expect("the rest").records, 20 - first_sent);
     }

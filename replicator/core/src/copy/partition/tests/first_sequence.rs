@@ -16,7 +16,7 @@ fn first_sent(stored: Position, log_end: i64, written: &[(i64, i64, i64)]) -> (i
         let sequences = sequences.clone().unwrap_or_default();
         replicator.on_target_end(&TargetEnd { sequences, log_end, batches }, 0);
     }
-    replicator.on_fetched(vec![batch(100, 20)], 120);
+    fetch_again(&mut replicator, &batch(100, 20));
     assert!(replicator.position().is_gap_free());
     let sent = send(&mut replicator).expect("a batch");
     (closed(&sent).header().base_sequence, sent.records)
