@@ -5,7 +5,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::settings;
+use crate::{settings, wait};
 
 /// The temporary folder of one test.
 pub struct World {
@@ -30,6 +30,7 @@ impl World {
 /// long run where a test compares speeds.
 pub(crate) fn peers() -> Command {
     let mut command = Command::new(repository().join("tests/peers/kafka"));
+    command.env("START_SECONDS", wait::HANG.as_secs().to_string());
     if ["STRAIT_MM2", "STRAIT_BESIDE", "STRAIT_VERIFY_RECORDS", "STRAIT_JOINED_SPEED"]
         .iter()
         .all(|name| settings::number(name, 0) == 0)
