@@ -2,10 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
+use std::time::Duration;
 
 use strait_failover::readiness::facts::{ClusterFacts, CopyFacts, Facts, Known, Outage, SourceTopic};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
+use tokio::time::{Instant, sleep};
 
 use super::acls::AccessChecker;
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
@@ -15,6 +19,10 @@ use super::writers::{Writers, since_failback};
 use super::{Evaluations, brokers, history, reverse, topics};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
+
+/// How long readiness waits for a starting flow to show its partitions. The copy task shows them twice a second.
+const START_LIMIT: Duration = Duration::from_secs(3);
+const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What is kept from one look to the next.
 #[derive(Default)]
@@ -39,7 +47,7 @@ impl Looker {
         let configured = context.control.monitored().borrow().clone();
         let flow = configured.flows.iter().find(|flow| flow.id() == id)?;
         history::restore(context, id, kept);
-        let status = context.status.flow(id)?;
+        let status = status_after_start(&context.status, flow).await?;
         let copied = copied_topics(&status);
         let copies_back = reverse::copies_back(&configured, flow);
         let remote = remote_partitions(&status, flow);
@@ -126,6 +134,23 @@ impl Looker {
             Ok(topics) => Ok(self.source_topics.insert(topics).clone()),
             Err(reason) => self.source_topics.clone().ok_or(reason),
         }
+    }
+}
+
+/// A flow that has just started or resumed shows its partitions only after a moment, and must not be taken for one that copies nothing.
+async fn status_after_start(daemon: &DaemonStatus, flow: &Flow) -> Option<FlowStatus> {
+    let deadline = Instant::now() + START_LIMIT;
+    loop {
+        let status = daemon.flow(&flow.id())?;
+        // A resumed flow still shows the state `paused` until then.
+        let may_be_starting = !flow.paused
+            && [StateName::Waiting, StateName::Paused].contains(&status.state)
+            && status.partitions.is_empty()
+            && status.last_error.is_none();
+        if !may_be_starting || Instant::now() >= deadline {
+            return Some(status);
+        }
+        sleep(START_POLL_INTERVAL).await;
     }
 }
 
