@@ -18,6 +18,8 @@ fn metric_names(text: &str) -> BTreeSet<String> {
 /// Crates, and beginnings of names.
 const NO_METRICS: &[&str] = &[
     "strait_failover",
+    "strait_replicator_flow",
+    "strait_replicator_operations",
     "strait_http",
     "strait_client",
     "strait_wire",
