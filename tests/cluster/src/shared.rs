@@ -20,7 +20,7 @@ static IDLE: Mutex<Vec<(Kafka, Child)>> = Mutex::new(Vec::new());
 #[derive(Debug)]
 pub struct SharedKafka {
     kafka: Option<Kafka>,
-    /// Present if the broker goes on to another test.
+    /// Present if another test will get the broker.
     reaper: Option<Child>,
 }
 

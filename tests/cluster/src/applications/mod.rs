@@ -19,6 +19,7 @@ pub use self::comparison::{Outcome, compare};
 use self::event::Event;
 pub use self::journal::{ClusterOffset, Journal, Move};
 pub use self::number::{Number, Processed};
+use crate::settings;
 use crate::wait::{self, Attempt};
 
 /// For the end of an application: the clusters may be gone.
@@ -69,7 +70,8 @@ pub struct Options {
 }
 
 impl Options {
-    /// For topics of one partition, at clusters without users, with 3 s of patience.
+    /// For topics of one partition, at clusters without users. The patience is long enough that a busy machine
+    /// does not look like a dead cluster, except in the tier `long`, which measures the pauses of applications.
     pub fn new(name: &str, bootstrap: &[&str], topics: &[&str]) -> Self {
         let owned = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
         Self {
@@ -78,7 +80,7 @@ impl Options {
             topics: owned(topics),
             partitions: 1,
             login: None,
-            patience: Duration::from_secs(3),
+            patience: Duration::from_secs(if settings::is_long() { 3 } else { 20 }),
             settings: vec![],
         }
     }
