@@ -131,6 +131,8 @@ pub struct TransactionCycle {
     joining: BTreeMap<usize, u64>,
     wanting: BTreeSet<usize>,
     has_failed: bool,
+    /// A partition was removed in this producer epoch. See [`Self::on_removed`].
+    needs_new_epoch: bool,
     /// Counts the records that the transactional producer wrote to the state topic in its epoch.
     state_records: i64,
 }
@@ -168,6 +170,13 @@ impl TransactionCycle {
         self.has_failed |= self.members.contains_key(&index) || self.joining.contains_key(&index);
     }
 
+    /// A partition is gone. If it returns, its transactional sequence begins at 0 again, and in the same producer epoch the target could
+    /// acknowledge its batch as a duplicate of an earlier one without writing it. So no partition joins before the next epoch.
+    pub fn on_removed(&mut self, index: usize) {
+        self.on_failure(index);
+        self.needs_new_epoch = true;
+    }
+
     /// The request to send now. The caller must hold a valid lease.
     pub fn poll(
         &mut self,
@@ -177,7 +186,7 @@ impl TransactionCycle {
     ) -> Option<TransactionRequest> {
         match self.phase {
             Phase::Idle if self.wanting.is_empty() => return None,
-            Phase::Idle if self.identity.is_none() => return Some(self.initialize()),
+            Phase::Idle if self.identity.is_none() || self.needs_new_epoch => return Some(self.initialize()),
             Phase::Idle => {
                 self.phase = Phase::Open { since_ms: None };
                 return self.join(partitions);
@@ -245,12 +254,12 @@ impl TransactionCycle {
     }
 
     fn initialize(&mut self) -> TransactionRequest {
-        self.phase = Phase::Initializing;
+        (self.phase, self.identity, self.needs_new_epoch) = (Phase::Initializing, None, false);
         TransactionRequest::Initialize
     }
 
     fn join(&mut self, partitions: &[impl PartitionSlot]) -> Option<TransactionRequest> {
-        if !self.joining.is_empty() || self.has_failed {
+        if !self.joining.is_empty() || self.has_failed || self.needs_new_epoch {
             return None;
         }
         for index in std::mem::take(&mut self.wanting) {
@@ -276,7 +285,7 @@ impl TransactionCycle {
                 member.on_aborted(now_ms);
             }
         }
-        (self.has_failed, self.identity) = (false, None);
+        self.has_failed = false;
         self.initialize()
     }
 

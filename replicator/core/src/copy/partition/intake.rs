@@ -7,7 +7,7 @@ use super::{Origin, PartitionReplicator, Phase, Position, Stretch};
 use crate::coalesce::coalesce;
 use crate::copy::pieces;
 use crate::copy::state::PartitionState;
-use crate::rewrite::{Prepared, SourceRun};
+use crate::rewrite::{Prepared, PreparedKind, SkipReason, SourceRun};
 
 /// The largest batch that is made of the small ones of one response. It bounds the time of a single step.
 const COALESCED_BATCH_BYTES: usize = 256 << 10;
@@ -43,9 +43,9 @@ impl PartitionReplicator {
     /// Takes in the batches of a fetch of this generation, in order; `fetch_offset` is where the next one begins.
     pub fn on_fetched(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) {
         assert!(fetch_offset >= self.fetch_offset, "a fetch goes forward");
-        self.fetch_offset = fetch_offset;
+        let fetched_from = std::mem::replace(&mut self.fetch_offset, fetch_offset);
         let queued_before = self.queue.len();
-        let taken = self.enqueue_all(prepared).and_then(|()| self.coalesce_from(queued_before));
+        let taken = self.enqueue_all(prepared, fetched_from).and_then(|()| self.coalesce_from(queued_before));
         match taken {
             Ok(()) => self.rewind_to_admitted(),
             Err(IntakeError::InDoubt) => self.wait_out_late_requests(),
@@ -55,8 +55,12 @@ impl PartitionReplicator {
         }
     }
 
-    fn enqueue_all(&mut self, prepared: Vec<Prepared>) -> Result<(), IntakeError> {
+    fn enqueue_all(&mut self, prepared: Vec<Prepared>, mut expected_offset: i64) -> Result<(), IntakeError> {
         for item in prepared {
+            if self.rules.source_is_compacted && was_compacted(&item, expected_offset) {
+                self.stop_counting();
+            }
+            expected_offset = item.source_next;
             self.fetched_epoch = item.leader_epoch;
             if self.cuts.is_empty() {
                 self.enqueue(item)?;
@@ -66,6 +70,22 @@ impl PartitionReplicator {
             }
         }
         Ok(())
+    }
+
+    /// Compaction may have removed records that the target holds beyond the position, and counting on would then drop
+    /// later ones in their place. Except in a stretch, the rest is copied again and reported as repeated.
+    fn stop_counting(&mut self) {
+        if self.written_stretch_end().is_some() || !self.history_allows_fetch() {
+            return;
+        }
+        for (origin, track) in self.tracks.iter_mut().filter(|(_, track)| track.already_written > 0) {
+            let written = std::mem::take(&mut track.already_written);
+            track.next_sequence = track.next_sequence.advance(written);
+            self.position.sequences.set(*origin, track.next_sequence);
+            self.position.target_offset += written;
+            self.position_changed = true;
+            self.repeated += written.unsigned_abs();
+        }
     }
 
     fn enqueue(&mut self, item: Prepared) -> Result<(), IntakeError> {
@@ -166,6 +186,15 @@ impl PartitionReplicator {
         sequences.set(origin, sequences.get(origin).advance(records));
         *target_offset = (*target_offset + records).max(self.map.end().target);
     }
+}
+
+/// Whether records are missing before or inside an item that should begin at `expected_offset`.
+fn was_compacted(item: &Prepared, expected_offset: i64) -> bool {
+    item.source_base > expected_offset
+        || match item.kind {
+            PreparedKind::Data { .. } => item.source_base + item.records() < item.source_next,
+            PreparedKind::Skipped(reason) => reason == SkipReason::Empty,
+        }
 }
 
 /// The runs of the first `records` records.

@@ -88,6 +88,24 @@ fn a_commit_that_was_retried_is_followed_by_a_new_epoch() {
 }
 
 #[test]
+fn after_a_partition_was_removed_none_joins_before_the_next_epoch() {
+    let mut shard = Shard::open();
+    shard.cycle.on_removed(1);
+    shard.cycle.want(0);
+    assert!(shard.poll().is_none());
+    shard.conditions.now_ms = OPEN_MS;
+    assert!(matches!(shard.poll(), Some(TransactionRequest::WritePositions { .. })));
+    shard.on(TransactionEvent::PositionsWritten);
+    shard.poll();
+    shard.on(TransactionEvent::Committed);
+    assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
+    shard.on(TransactionEvent::InitializationFailed);
+    assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
+    shard.on(TransactionEvent::Initialized(TRANSACTIONAL));
+    assert!(matches!(shard.poll(), Some(TransactionRequest::AddPartitions { .. })));
+}
+
+#[test]
 fn what_only_the_state_topic_knows_is_reloaded() {
     let mut unknown_result = Shard::committing();
     unknown_result.on(TransactionEvent::CommitFailed);

@@ -1,10 +1,11 @@
 //! New, moved and ended partitions.
 
-use strait_replicator_core::copy::{Loss, PartitionState, StateName};
+use strait_replicator_core::copy::{Loss, PartitionState, Sequences, StateName};
 use tracing::info;
 
 use super::CopyTask;
 use super::partition::CopiedPartition;
+use crate::configuration::Delivery;
 use crate::flow::assignment::Assignment;
 
 impl CopyTask {
@@ -61,7 +62,9 @@ impl CopyTask {
     fn unpark(&mut self, assignment: Assignment) -> Assignment {
         let Some(parked) = self.parked.remove(&assignment.name) else { return assignment };
         if parked.source_topic_id == assignment.source.topic_id {
-            return Assignment { position: parked, adopt_sequences: false, ..assignment };
+            let adopt_sequences =
+                parked.sequences.is_empty() && self.context.flow.delivery != Delivery::AtLeastOnce;
+            return Assignment { position: parked, adopt_sequences, ..assignment };
         }
         // What of the old topic was not copied has no known end.
         self.record_loss(&assignment.name, Loss::new(StateName::Recreated, (parked.source_offset, -1)));
@@ -135,7 +138,11 @@ impl CopyTask {
 
     fn remove(&mut self, index: usize) {
         let Some(copied) = self.copied[index].as_mut() else { return };
-        let (position, chunks) = copied.replicator.position_to_store();
+        let (mut position, chunks) = copied.replicator.position_to_store();
+        if copied.assignment.adopt_sequences {
+            // The target's end was never read, so its sequences must still be taken over.
+            position.sequences = Sequences::default();
+        }
         self.keep_chunks(index, chunks);
         let Some(copied) = self.copied[index].take() else { return };
         let (name, topic_id) = (copied.assignment.name.clone(), copied.assignment.source.topic_id);
@@ -153,6 +160,6 @@ impl CopyTask {
         source.want(index, None);
         // Its name is gone, so that it can't be taken out of a session that continues.
         source.reset();
-        self.transaction.on_failure(index);
+        self.transaction.on_removed(index);
     }
 }

@@ -11,7 +11,7 @@ use strait_client::ConnectionError;
 use strait_replicator_core::copy::PartitionState;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
-use tracing::error;
+use tracing::{error, warn};
 
 use super::partition::{Intake, IntakeError, record_bytes};
 use super::{CopyTask, Event};
@@ -65,12 +65,22 @@ impl CopyTask {
         let leader = self.copied[index].as_ref().map(|copied| copied.assignment.target.leader);
         let request_limit = leader.and_then(|id| self.targets.get(id).1.request_limit.reported());
         let intake = Intake { verdicts: &verdicts, old_before_ms, request_limit };
+        let mut repeated = 0;
         let taken = self.with_partition(index, |copied| {
+            let before = copied.replicator.repeated();
             let taken = copied.take_in(data, offset, intake);
+            repeated = copied.replicator.repeated() - before;
             copied.note_progress(now_ms);
             taken
         });
         self.verdicts = verdicts;
+        if let Some(copied) = self.copied[index].as_ref().filter(|_| repeated > 0) {
+            let name = &copied.assignment.name;
+            warn!(
+                flow = %self.context.shard, topic = %name.topic, partition = name.partition, repeated,
+                "compaction at the source hides which records were already copied: at most this many are written twice"
+            );
+        }
         match taken {
             None | Some(Ok(())) => {}
             Some(Err(IntakeError::UnknownProducers(unknown))) => self.classify(index, unknown),

@@ -150,6 +150,13 @@ impl CopyTask {
         match tail {
             Ok(tail) => {
                 let flow = self.context.flow.id();
+                // A restart could not count what is written from now on with the sequences that are stored.
+                let is_outdated = !tail.sequences.is_empty()
+                    || copied.assignment.recreated_at.is_some()
+                    || copied.replicator.position().sequences.is_empty();
+                if copied.assignment.adopt_sequences && is_outdated {
+                    self.publisher.store_position(asked.index, &mut self.copied);
+                }
                 self.with_partition(asked.index, |copied| {
                     let before = copied.replicator.repeated();
                     copied.replicator.on_target_end(&tail, now_ms);

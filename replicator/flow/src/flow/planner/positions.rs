@@ -152,7 +152,13 @@ impl Planner {
             if self.context.flow.delivery == Delivery::AtLeastOnce {
                 position.sequences = Sequences::default();
             }
-            records.push(self.record(&name, &position));
+            let mut stored = position.clone();
+            if self.was_begun(&name, &fresh) {
+                // The target has the sequences of the old topic. After a crash they must be taken over, and not be
+                // counted as records of the new one.
+                stored.sequences = Sequences::default();
+            }
+            records.push(self.record(&name, &stored));
             begun.push((name, Begun { position, adopt_sequences: true, recreated_at: found.recreated_at }));
         }
         let flow = self.context.flow.id();
