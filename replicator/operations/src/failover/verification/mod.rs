@@ -28,13 +28,14 @@ mod work;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationState};
+use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 use tracing::{error, warn};
 
 use super::FailoverContext;
@@ -45,8 +46,6 @@ use run::{Running, Shown, run};
 
 /// Between looks at verifications that this daemon should resume.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
-/// Another daemon continues a verification that did not change for so long.
-const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 /// Work that waits for the thread.
 const MOST_WAITING: usize = 64;
 
@@ -95,8 +94,8 @@ impl Verifications {
         strait_replicator_flow::thread::spawn("verification".to_owned(), &self.context.status, work).map(drop)
     }
 
-    /// `unchanged` has since when each verification of others looks as it does.
-    fn resume(&self, unchanged: &mut BTreeMap<(String, String), (Option<Verification>, Instant)>) {
+    /// `unchanged` has the leases of the verifications that other daemons run.
+    fn resume(&self, unchanged: &mut BTreeMap<(String, String), LeaseWatch<Option<Verification>, Instant>>) {
         for flow in self.context.control.applied_flows().flows.iter().map(Flow::id) {
             let kept = self.kept(&flow);
             let orders = kept.orders();
@@ -113,11 +112,11 @@ impl Verifications {
                     continue;
                 }
                 let is_ours = known.as_ref().is_some_and(|run| run.instance == self.context.instance);
-                let seen = unchanged.entry(place.clone()).or_insert_with(|| (known.clone(), Instant::now()));
-                if seen.0 != known {
-                    *seen = (known.clone(), Instant::now());
-                }
-                if is_ours || seen.1.elapsed() >= ABANDONED_AFTER {
+                let read = ReadTime::at(Instant::now());
+                let first_seen = || LeaseWatch::new(LeaseTerms::VERIFICATION, known.clone(), read);
+                let watch = unchanged.entry(place.clone()).or_insert_with(first_seen);
+                watch.observe(known, read);
+                if is_ours || watch.is_abandoned() {
                     unchanged.remove(&place);
                     if let Err(error) = self.begin(&kept, &id, &order) {
                         warn!(flow, id, %error, "a verification does not continue");

@@ -8,6 +8,7 @@ use futures_util::future::try_join_all;
 use strait_failover::verification::{
     PartitionProgress, PartitionVerification, Scope, Verification, VerificationState,
 };
+use strait_replicator_core::lease::LeaseTerms;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::flow::CopiedPartition;
 use tokio::time::{Instant, sleep};
@@ -22,7 +23,7 @@ use crate::control::ControlError;
 use crate::failover::FailoverContext;
 
 /// Between writes of how far it is.
-const KEEP_INTERVAL: Duration = Duration::from_secs(5);
+const KEEP_INTERVAL: Duration = LeaseTerms::VERIFICATION.renewal_interval;
 /// The partitions are written so seldom that it is no more than this on average.
 const KEPT_BYTES_PER_SECOND: usize = 100_000;
 /// Bytes of a partition among them, about.
