@@ -82,8 +82,7 @@ const _: () = assert!(
 /// from the moment at which it *began* to confirm that the work is still its own. The others count from the moment at which they had
 /// *finished* reading the renewal ([`LeaseWatch`]), which is later. So the holder's lease has expired before anybody takes over.
 ///
-/// A lease can't stop a request that was sent while it was valid, or by a process that was suspended right after it had checked. And if
-/// a holder wakes up and renews just as another daemon claims the work, both act until the holder's next renewal. Work
+/// A lease can't stop a request that was sent while it was valid, or by a process that was suspended right after it had checked. Work
 /// that must not overlap also needs fencing at the receiver: generations, sequences or producer epochs.
 #[derive(Clone, Copy, Debug)]
 pub struct Lease<T> {
@@ -100,6 +99,12 @@ impl<T: Moment> Lease<T> {
     /// Extends the lease. It has no effect on the validity of a fenced one.
     pub fn renew(&mut self, at: T) {
         self.renewed_at = at;
+    }
+
+    /// Whether the holder must read its record once more before a renewal counts that was acknowledged at this moment. If the lease had
+    /// expired by then, another daemon's claim may have been written just ahead of the renewal.
+    pub fn must_confirm_renewal(&self, acknowledged_at: T) -> bool {
+        !self.is_valid_at(acknowledged_at)
     }
 
     pub fn renewed_at(&self) -> T {

@@ -52,6 +52,28 @@ pub fn living_owner(
     living.map(|(_, owner)| owner.instance)
 }
 
+/// Notices an owner that woke up and renewed its lease between the read that found it abandoned and the claim that displaces it.
+/// That lease is valid, so the new owner must wait until it has expired.
+#[derive(Clone, Copy, Debug)]
+pub struct TakeOver {
+    /// `None` if the claim displaces nobody.
+    renewals_before: Option<u64>,
+}
+
+impl TakeOver {
+    /// Call this with the state on which `instance` bases its claim.
+    pub fn begin(state: &State, shard: &Shard, instance: &str) -> Self {
+        let name = shard.to_string();
+        let displaced = state.owner(&name).filter(|owner| owner.instance != instance && !owner.is_released());
+        Self { renewals_before: displaced.map(|_| state.lease_renewals(&name)) }
+    }
+
+    /// Call this with the same state once it includes the claim, which counts as one renewal.
+    pub fn has_met_renewal(self, state: &State, shard: &Shard) -> bool {
+        self.renewals_before.is_some_and(|before| state.lease_renewals(&shard.to_string()) > before + 1)
+    }
+}
+
 impl Owner {
     /// The claim that an instance makes on a shard. Its generation is above all that the flow has had.
     pub fn claim(state: &State, shard: &Shard, instance: &str) -> Self {
@@ -110,6 +132,22 @@ mod tests {
         write(&mut state, &shard, &two);
         assert!(two.holds(&state, &shard) && !one.holds(&state, &shard));
         assert!(!leases.is_abandoned("a--b", &two), "the silence was that of the earlier owner");
+    }
+
+    #[test]
+    fn a_renewal_just_before_the_claim_is_noticed() {
+        for wakes_up in [false, true] {
+            let (shard, mut state) = (Shard::whole("a--b"), State::default());
+            let one = Owner::claim(&state, &shard, "one");
+            write(&mut state, &shard, &one);
+            let (take_over, two) =
+                (TakeOver::begin(&state, &shard, "two"), Owner::claim(&state, &shard, "two"));
+            if wakes_up {
+                write(&mut state, &shard, &one);
+            }
+            write(&mut state, &shard, &two);
+            assert_eq!(take_over.has_met_renewal(&state, &shard), wakes_up);
+        }
     }
 
     #[test]

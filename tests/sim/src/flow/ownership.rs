@@ -1,7 +1,7 @@
 //! The reads and writes behind a flow's lease (`flow/ownership/mod.rs`). The core decides who may claim, and when a lease has expired.
 
 use strait_replicator_core::lease::{Lease, LeaseTerms, ReadTime};
-use strait_replicator_core::ownership::{OwnerLeases, living_owner};
+use strait_replicator_core::ownership::{OwnerLeases, TakeOver, living_owner};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::Owner;
 
@@ -29,9 +29,12 @@ impl FlowContext {
                 continue;
             }
             let claim = Owner::claim(&view.state, &shard, &self.instance);
+            let take_over = TakeOver::begin(&view.state, &shard, &self.instance);
             self.state.write(&[claim.record(&shard)]).await?;
             self.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
-            if claim.holds(&view.state, &shard) {
+            if take_over.has_met_renewal(&view.state, &shard) {
+                self.executor.sleep(LeaseTerms::FLOW.valid_for.as_millis() as u64).await;
+            } else if claim.holds(&view.state, &shard) {
                 self.lease.set(Some(Lease::new(LeaseTerms::FLOW, began)));
                 return Ok((claim, view));
             }
@@ -50,7 +53,12 @@ impl FlowContext {
             if !owner.holds(&view.state, &self.shard()) {
                 lease.fence();
             } else if self.state.write_once(&[owner.record(&self.shard())]).await.is_ok() {
-                lease.renew(began);
+                let is_confirmed = !lease.must_confirm_renewal(self.executor.now())
+                    || self.state.catch_up(&mut view, Isolation::OutsideTransactions).await.is_ok()
+                        && owner.holds(&view.state, &self.shard());
+                if is_confirmed {
+                    lease.renew(began);
+                }
             }
             self.lease.set(Some(lease));
         }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{self, LeaseTerms};
-use strait_replicator_core::ownership::living_owner;
+use strait_replicator_core::ownership::{TakeOver, living_owner};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Owner, State};
 use tokio::sync::{Mutex, watch};
@@ -139,10 +139,14 @@ impl Ownership {
                 continue;
             }
             let claim = Owner::claim(&view.state, &shard, &instance);
-            let generation = claim.generation;
+            let (generation, take_over) = (claim.generation, TakeOver::begin(&view.state, &shard, &instance));
             state.write(vec![claim.record(&shard)]).await?;
             state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
             if view.state.owner(&shard.to_string()) != Some(claim.clone()) {
+                continue;
+            }
+            if take_over.has_met_renewal(&view.state, &shard) {
+                tokio::time::sleep(TERMS.valid_for).await;
                 continue;
             }
             let rival = waiting.living_owner(&view.state, looked_at);
@@ -273,12 +277,18 @@ impl Renewed {
             }
             is_ours
         });
-        let awake: Vec<&Arc<Claim>> =
-            self.claims.iter().filter(|claim| claim.is_awake(verified_at)).collect();
+        let mut awake: Vec<Arc<Claim>> =
+            self.claims.iter().filter(|claim| claim.is_awake(verified_at)).cloned().collect();
         let mut records = known.contested(&flow);
         records.extend(awake.iter().map(|claim| claim.owner.record(&claim.shard)));
         // A topic that is gone is seen at the next look, so this must not wait for it.
         state.write_once(&records).await?;
+        let acknowledged_at = Instant::now().into_std();
+        if awake.iter().any(|claim| claim.lease.borrow().held.must_confirm_renewal(acknowledged_at)) {
+            self.follow(state, &flow).await?;
+            // The next renewal fences the others.
+            awake.retain(|claim| claim.owner.holds(&self.view.state, &claim.shard));
+        }
         for claim in awake {
             status.end_error(&claim.shard, Subject::Owner);
             // Nobody waits for this: who is about to write looks at the lease.
