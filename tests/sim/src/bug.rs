@@ -34,7 +34,7 @@ pub enum Bug {
     EndsArriveAgain,
     /// When the source reports a truncation, the partition jumps there at once, although batches are queued or in flight.
     MovesBeforeDrain,
-    /// Records beyond the position are counted off at the source without a check that it still has the same ones. Few seeds get there.
+    /// Records beyond the position are counted off at the source without a check that it still has the same ones.
     CountsAcrossTruncation,
     /// Several batches are in flight although the target may have expired the producer, and would write them behind a refused one.
     TrustsExpiredProducer,
@@ -50,7 +50,7 @@ pub enum Bug {
 
 impl Bug {
     /// Those that a few hundred seeds find.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,
         Self::SequenceStandsStill,
@@ -66,6 +66,7 @@ impl Bug {
         Self::PositionsArriveAgain,
         Self::EndsArriveAgain,
         Self::MovesBeforeDrain,
+        Self::CountsAcrossTruncation,
         Self::TrustsExpiredProducer,
         Self::LosesLedgerEntries,
         Self::IgnoresLateRequests,

@@ -157,6 +157,10 @@ impl Executor {
         self.end(|scope| scope.process == process);
     }
 
+    pub(crate) fn is_dead(&self, process: ProcessId) -> bool {
+        self.0.processes.borrow()[process].is_dead
+    }
+
     /// Tasks end where they are.
     pub(crate) fn end_scope(&self, ended: Scope) {
         self.end(|scope| scope == ended);

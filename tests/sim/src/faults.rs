@@ -47,6 +47,10 @@ async fn truncate_source(world: Rc<World>) {
             return;
         }
         elect(&world, source, &place, true);
+        if executor.one_in(4) {
+            // No daemon sees the truncation, and the stored position may well be before it.
+            world.daemons.take().into_iter().for_each(|process| executor.kill(process));
+        }
     }
 }
 
@@ -87,13 +91,14 @@ async fn live(world: Rc<World>, instance: String) {
     let executor = &world.executor;
     loop {
         let process = executor.start_process();
+        world.daemons.borrow_mut().push(process);
         for of in &world.flows {
             let running =
                 flow::run(of.clone(), instance.clone(), process, executor.clone(), world.network.clone());
             executor.spawn(executor.scope(process), running);
         }
         let end_ms = executor.now() + executor.between(1_000, 20_000);
-        while executor.now() < end_ms || world.is_calm() {
+        while (executor.now() < end_ms || world.is_calm()) && !executor.is_dead(process) {
             suspend(&world, executor, process).await;
         }
         executor.note(|| format!("{instance} is killed"));

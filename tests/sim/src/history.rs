@@ -49,6 +49,8 @@ pub(crate) struct History {
     next_id: Cell<RecordId>,
     written: RefCell<BTreeMap<RecordId, Written>>,
     gone: RefCell<BTreeMap<RecordId, Gone>>,
+    /// Where the copy of each partition began. Records that retention had deleted before are no loss.
+    pub(crate) first_offsets: RefCell<BTreeMap<TopicPartition, i64>>,
     /// Records with a timestamp that the target refuses.
     pub(crate) refusable: RefCell<BTreeSet<RecordId>>,
     /// Partitions of which retention deleted offsets behind a flow's position, with how many records the flow said since that it may
@@ -70,6 +72,7 @@ impl History {
             next_id: Cell::new(1),
             written: RefCell::default(),
             gone: RefCell::default(),
+            first_offsets: RefCell::default(),
             refusable: RefCell::default(),
             repeats: RefCell::default(),
             unsent: RefCell::default(),
@@ -136,6 +139,10 @@ impl History {
         self.unclean.borrow().iter().any(|(unclean, _)| unclean == place)
     }
 
+    pub(crate) fn is_unclean_at(&self, place: &TopicPartition, cluster: &str) -> bool {
+        self.unclean.borrow().contains(&(place.clone(), cluster.to_owned()))
+    }
+
     /// Whether a ledger says that a record was not copied. Entries about a truncation of the source are about records that it no longer
     /// has, so they excuse none that took their offsets.
     fn is_in_ledger(&self, flow: &Flow, ledger: &PartitionLedger, id: RecordId) -> bool {
@@ -190,7 +197,7 @@ impl History {
                 self.violate(format!("{at}: record {id} of an aborted transaction is at the target"));
             }
             // A target that loses acknowledged records and gets others in their place can look as if it had lost nothing.
-            let is_unclean = self.unclean.borrow().contains(&(place.clone(), flow.target_id.clone()));
+            let is_unclean = self.is_unclean_at(place, &flow.target_id);
             if !flow.is_wanted.get() && !flow.is_drained.get() {
                 continue;
             }
@@ -243,9 +250,11 @@ impl History {
         copied: &BTreeSet<RecordId>,
     ) {
         let (gone, written) = (self.gone.borrow(), self.written.borrow());
+        let first_offset = self.first_offsets.borrow().get(place).copied().unwrap_or(0);
         for (id, why) in gone.iter().filter(|(_, why)| **why == Gone::Retention) {
-            let is_here =
-                written.get(id).is_some_and(|found| found.place == *place && found.cluster == flow.source_id);
+            let is_here = written.get(id).is_some_and(|found| {
+                found.place == *place && found.cluster == flow.source_id && found.offset >= first_offset
+            });
             if is_here
                 && !copied.contains(id)
                 && !self.is_in_ledger(flow, ledger, *id)

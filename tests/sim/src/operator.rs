@@ -27,6 +27,14 @@ pub(crate) async fn attend(world: Rc<World>, flow: Rc<Flow>) {
                 StateName::Diverged if shown.position < log_start => {
                     flow.resets.borrow_mut().insert(place.clone(), log_start);
                 }
+                // No policy helps if the target lost records and its offsets no longer fit the sequences.
+                StateName::Diverged
+                    if flow.policies.get().on_diverged == LossPolicy::Continue
+                        && world.history.is_unclean_at(place, &flow.target_id) =>
+                {
+                    let end = flow.source.borrow().partition(place).last_stable();
+                    flow.resets.borrow_mut().insert(place.clone(), end);
+                }
                 _ => accept(&mut policies, state),
             }
         }

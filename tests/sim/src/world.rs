@@ -9,7 +9,7 @@ use strait_replicator_core::copy::{LossPolicy, Policies, RefusalPolicy};
 use crate::applications;
 use crate::bug::Bug;
 use crate::cluster::{Cluster, ClusterRef};
-use crate::executor::{Executor, WORLD};
+use crate::executor::{Executor, ProcessId, WORLD};
 use crate::faults;
 use crate::flow::Flow;
 use crate::history::{Gone, History};
@@ -125,6 +125,8 @@ pub(crate) struct World {
     pub(crate) readers: Cell<usize>,
     /// Nothing more is written, and nothing more fails.
     pub(crate) is_ending: Cell<bool>,
+    /// The processes that daemons have run in.
+    pub(crate) daemons: RefCell<Vec<ProcessId>>,
     /// Applications write nothing for now.
     pub(crate) is_idle: Cell<bool>,
     /// All operations have ended.
@@ -204,6 +206,7 @@ impl World {
             groups_at: Cell::new(Some(0)),
             readers: Cell::new(0),
             is_ending: Cell::new(false),
+            daemons: RefCell::default(),
             is_idle: Cell::new(false),
             has_operated: Cell::new(plan.scene != Scene::Operated),
         })

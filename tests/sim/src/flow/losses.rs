@@ -3,14 +3,12 @@
 
 use std::rc::Rc;
 
-use bytes::Bytes;
 use strait_replicator_core::copy::{
     EpochEnd, Loss, LossAction, LossRules, PartitionState, RejectedFetch, TargetRecord,
 };
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
-use strait_wire::batch::{DecompressionLimit, Entry, closed_batches, open};
-use strait_wire::message::fetch::PartitionData;
+use strait_wire::batch::DecompressionLimit;
 
 use super::copy::Copy;
 use super::positions::place_name;
@@ -98,8 +96,15 @@ impl Copy {
         let (now, compares) = (self.now(), !self.context.flow.has(Bug::CountsAcrossTruncation));
         self.with(index, |copied| match fetched {
             Ok(data) => {
-                let record = record_at(data, offset).filter(|_| compares);
-                copied.replicator.on_target_record(generation, record.as_ref(), now);
+                let bytes = data.records.unwrap_or_default().into_bytes();
+                let found = TargetRecord::find(
+                    bytes,
+                    offset,
+                    &self.identities.borrow(),
+                    DecompressionLimit(16 << 20),
+                );
+                let record = found.expect("the target has whole batches").filter(|_| compares);
+                copied.replicator.on_target_record(generation, record.as_ref());
             }
             Err(Lost) => {
                 let state = PartitionState::Unreachable { detail: "no answer".to_owned() };
@@ -174,14 +179,4 @@ impl Copy {
             self.context.flow.resets.borrow_mut().remove(&self.place(index));
         }
     }
-}
-
-fn record_at(data: PartitionData, offset: i64) -> Option<TargetRecord> {
-    let bytes = data.records.map_or_else(Bytes::new, |records| records.into_bytes());
-    let Ok(Entry::Closed(batch)) = closed_batches(bytes).next()? else {
-        panic!("the target has whole batches")
-    };
-    let records = open(&batch, DecompressionLimit(16 << 20)).expect("the target has whole batches");
-    let record = records.into_iter().find(|record| record.offset == offset)?;
-    Some(TargetRecord { record, has_append_time: false })
 }

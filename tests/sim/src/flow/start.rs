@@ -115,6 +115,7 @@ impl FlowContext {
         }
         let of = place.clone();
         let offset = self.fetches.call(move |cluster| cluster.partition(&of).start).await?;
+        self.flow.history.first_offsets.borrow_mut().insert(place.clone(), offset);
         let position = Position::beginning_at(Uuid::ZERO, offset);
         self.state.write(&[self.position_record(place, &position, generation)]).await?;
         Ok((position, true))

@@ -3,7 +3,7 @@ use strait_wire::error_code::ErrorCode;
 
 use super::*;
 use crate::copy::testing::{batch, fetch, running, send, target_with, write_all};
-use crate::copy::{BatchOutcome, TargetRecord};
+use crate::copy::{BatchOutcome, Origin, Sequence, TargetRecord};
 use crate::rewrite::{Prepared, SkipReason};
 
 struct Partition {
@@ -61,7 +61,11 @@ fn continues_after(reason: StateName, range: (i64, i64)) -> [LossAction; 2] {
 fn copy_of(value: &'static str) -> TargetRecord {
     let record =
         Record { offset: 0, timestamp: 0, key: None, value: Some(value.into()), headers: Vec::new() };
-    TargetRecord { record, has_append_time: false }
+    TargetRecord {
+        record,
+        has_append_time: false,
+        written_as: Some((Origin::SOURCE, Sequence::from_offset(110))),
+    }
 }
 
 #[test]
@@ -142,22 +146,19 @@ fn counted_up_to_a_later_epoch() -> (Partition, u64) {
 #[test]
 fn after_a_restart_the_count_stops_at_an_epoch_whose_records_the_target_does_not_have() {
     let (mut partition, generation) = counted_up_to_a_later_epoch();
-    partition.replicator.on_target_record(generation, Some(&copy_of("old")), 0);
-    assert!(partition.replicator.is_recovering(), "it looks a second time");
-    partition.replicator.on_target_end(&target_with(140), 0);
-    fetch(&mut partition.replicator, vec![batch(111, 1, "new")]);
-    let generation = partition.replicator.generation();
-    assert_eq!(partition.poll(), [LossAction::ReadTargetRecord { offset: 110, generation }]);
-    partition.replicator.on_target_record(generation, Some(&copy_of("old")), 0);
+    partition.replicator.on_target_record(generation, Some(&copy_of("old")));
     assert_eq!(partition.poll(), continues_after(StateName::Diverged, (110, 139)));
     assert_eq!(partition.position(), 110);
 }
 
 #[test]
 fn after_a_clean_leader_change_the_count_continues() {
-    for copy in [Some(copy_of("new")), None] {
+    let of_another_writer = TargetRecord { written_as: None, ..copy_of("other") };
+    let earlier =
+        TargetRecord { written_as: Some((Origin::SOURCE, Sequence::from_offset(109))), ..copy_of("old") };
+    for copy in [Some(copy_of("new")), None, Some(of_another_writer), Some(earlier)] {
         let (mut partition, generation) = counted_up_to_a_later_epoch();
-        partition.replicator.on_target_record(generation, copy.as_ref(), 0);
+        partition.replicator.on_target_record(generation, copy.as_ref());
         assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], Some(111)));
         fetch(&mut partition.replicator, vec![batch(111, 1, "new")]);
         assert_eq!((partition.position(), partition.replicator.is_idle()), (121, true));

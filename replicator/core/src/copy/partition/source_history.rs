@@ -8,9 +8,12 @@
 //! place of the lost ones. New records always have a later leader epoch, so the count only enters a later epoch once the target has
 //! shown that it holds that epoch's first record.
 
-use strait_wire::batch::{Record, open};
+use bytes::Bytes;
+use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
 
 use super::{PartitionReplicator, Phase, data_of};
+use crate::copy::identity::{Identities, Origin};
+use crate::copy::position::Sequence;
 use crate::copy::state::PartitionState;
 use crate::rewrite::Prepared;
 
@@ -39,6 +42,36 @@ pub struct TargetRecord {
     pub record: Record,
     /// The target replaced its timestamp.
     pub has_append_time: bool,
+    /// Its origin and sequence, if the flow wrote it outside a transaction.
+    pub written_as: Option<(Origin, Sequence)>,
+}
+
+impl TargetRecord {
+    /// The record at `offset` in the response to a fetch from there, or `None` if compaction has removed it.
+    pub fn find(
+        fetched: Bytes,
+        offset: i64,
+        identities: &Identities,
+        limit: DecompressionLimit,
+    ) -> Result<Option<Self>, BatchError> {
+        let Some(Entry::Closed(batch)) = closed_batches(fetched).next().transpose()? else { return Ok(None) };
+        let header = batch.header();
+        let sequence = Sequence::new(header.base_sequence)
+            .map(|first| first.advance(offset.saturating_sub(header.base_offset)));
+        let written_as = identities.origin_of(header.producer_id).zip(sequence);
+        let record = open(&batch, limit)?.into_iter().find(|record| record.offset == offset);
+        Ok(record.map(|record| Self {
+            record,
+            has_append_time: header.attributes.is_log_append_time(),
+            written_as,
+        }))
+    }
+
+    /// Whether the flow wrote it for this origin, with this sequence or a later one.
+    fn is_written_from(&self, origin: Origin, first: Sequence) -> bool {
+        self.written_as
+            .is_some_and(|(of, sequence)| of == origin && sequence.since(first) <= first.since(sequence))
+    }
 }
 
 /// The first record of a later leader epoch, which the count says is already at the target.
@@ -47,6 +80,7 @@ struct Comparison {
     /// Any reset of the partition voids the comparison.
     generation: u64,
     record: Record,
+    origin: Origin,
     source_offset: i64,
     leader_epoch: i32,
     /// `None` if the target has no record for it at all.
@@ -59,8 +93,6 @@ pub(super) struct SourceHistory {
     /// It outlives resets: a source that keeps its leader epoch can't report it again once its log has grown.
     truncation: Option<Truncation>,
     comparison: Option<Box<Comparison>>,
-    /// The source offset of a record whose comparison has failed once.
-    suspected_offset: Option<i64>,
     /// The position has jumped. Records written from there on could not be counted from the stored position.
     is_jump_unstored: bool,
 }
@@ -142,6 +174,7 @@ impl PartitionReplicator {
                 self.history.comparison = Some(Box::new(Comparison {
                     generation: self.generation,
                     record,
+                    origin: item.origin,
                     source_offset: item.source_base,
                     leader_epoch: item.leader_epoch,
                     target_offset: self.next_uncounted_offset(item),
@@ -194,17 +227,13 @@ impl PartitionReplicator {
     }
 
     /// The answer to `poll_comparison` in a generation. Without a record, because the target has deleted it, the count is trusted.
-    pub fn on_target_record(&mut self, generation: u64, copy: Option<&TargetRecord>, now_ms: u64) {
+    pub fn on_target_record(&mut self, generation: u64, copy: Option<&TargetRecord>) {
         let Some(asked) = self.comparison().filter(|asked| asked.generation == generation) else { return };
-        let (is_same, offset) =
-            (copy.is_none_or(|copy| is_copy_of(copy, &asked.record)), asked.source_offset);
-        // While our last batch is not replicated, records of other writers can make the copy seem to be at another target offset.
-        // So a difference only counts when it is found again after a second look at the target's end.
-        if !is_same && self.history.suspected_offset.replace(offset) != Some(offset) {
-            return self.reset(now_ms);
-        }
-        self.history.suspected_offset = None;
-        self.end_comparison(is_same);
+        // While our last batch is not replicated, records of other writers can make the copy seem to be at an earlier target offset.
+        // The record there says nothing about the source.
+        let uncounted = self.position.sequences.get(asked.origin);
+        let copy = copy.filter(|copy| copy.is_written_from(asked.origin, uncounted));
+        self.end_comparison(copy.is_none_or(|copy| is_copy_of(copy, &asked.record)));
     }
 
     /// The record that `poll_comparison` asked for could not be read: the partition starts over from the target's end.

@@ -3,9 +3,11 @@
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
 pub(super) use strait_replicator_core::copy::EpochEnd;
 use strait_replicator_core::copy::{
-    LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy, RejectedFetch, TargetRecord,
+    Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy, RejectedFetch,
+    TargetRecord,
 };
 use strait_replicator_core::rewrite::Poison;
+use strait_wire::batch::DecompressionLimit;
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::list_offsets::ListOffsetsRequest;
@@ -145,8 +147,10 @@ impl CopyTask {
         let (target, partition) = (&assignment.target, assignment.name.partition);
         let reader = PartitionReader::new(self.context.target.clone(), target.topic.clone(), partition);
         let leader = Leader { id: target.leader, topic_id: target.topic_id };
+        let (identities, limit) =
+            (self.context.identities.clone(), self.context.settings.decompression_limit);
         self.events.push(Box::pin(async move {
-            let record = record_at(&reader, &leader, offset).await;
+            let record = record_at(&reader, &leader, offset, &identities, limit).await;
             Event::TargetRecord(Box::new(TargetRecordRead { index, generation, record }))
         }));
     }
@@ -156,7 +160,7 @@ impl CopyTask {
         match record {
             Ok(record) => {
                 self.with_partition(index, |copied| {
-                    copied.replicator.on_target_record(generation, record.as_ref(), now_ms)
+                    copied.replicator.on_target_record(generation, record.as_ref())
                 });
             }
             Err(error) => {
@@ -213,15 +217,18 @@ async fn record_at(
     reader: &PartitionReader,
     leader: &Leader,
     offset: i64,
+    identities: &Identities,
+    limit: DecompressionLimit,
 ) -> Result<Option<TargetRecord>, PartitionError> {
-    let batch = match reader.batch_at(leader, offset).await {
+    // A broker returns one batch however few bytes are asked for.
+    let found = match reader.fetch(leader, offset, 1).await {
         Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => None,
-        batch => batch?,
+        fetched => {
+            let bytes = fetched?.records.unwrap_or_default().into_bytes();
+            TargetRecord::find(bytes, offset, identities, limit)
+                .map_err(|error| reader.batch(offset, error))?
+        }
     };
-    let found = batch.and_then(|batch| {
-        let record = batch.records.into_iter().find(|record| record.offset == offset)?;
-        Some(TargetRecord { record, has_append_time: batch.has_append_time })
-    });
     if found.is_none() {
         warn!(
             topic = reader.topic,
