@@ -48,6 +48,8 @@ pub struct RejectedFetch {
     pub epoch_end: Option<EpochEnd>,
     pub log_start: i64,
     pub log_end: i64,
+    /// The current leader epoch of the source partition, or -1 if it is unknown.
+    pub leader_epoch: i32,
 }
 
 /// What the rules ask their caller to do. The actions of one call are carried out in order.
@@ -98,16 +100,25 @@ impl LossRules<'_> {
 
     /// The source rejected a fetch: retention has overtaken the partition, or the log was truncated.
     pub fn on_rejected_fetch(&mut self, rejected: RejectedFetch) -> Vec<LossAction> {
-        let RejectedFetch { fetch_offset, epoch_end, log_start, log_end } = rejected;
+        let RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch } = rejected;
+        let fetched_epoch = self.replicator.fetched_epoch();
         let (offset, leader_epoch, kind) = match epoch_end {
             // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
             Some(end) if end.end_offset >= fetch_offset => {
                 (fetch_offset, end.epoch, TruncationKind::ReplacedEarlier)
             }
+            // The source never had our last epoch, which may have begun before its own earlier one ended (KIP-279).
+            Some(end) if log_end > end.end_offset && end.epoch < fetched_epoch => {
+                (end.end_offset, end.epoch, TruncationKind::ReplacedEarlier)
+            }
             Some(end) if log_end > end.end_offset => (end.end_offset, end.epoch, TruncationKind::Replaced),
             Some(end) => (end.end_offset, end.epoch, TruncationKind::Shortened),
             None if log_start > fetch_offset => return self.on_retention_gap(log_start),
             None if log_end < fetch_offset => (log_end, -1, TruncationKind::Shortened),
+            // The source was restored from an older state and has grown since. It rejects an epoch that it does not know.
+            None if (0..fetched_epoch).contains(&leader_epoch) => {
+                (fetch_offset, -1, TruncationKind::ReplacedEarlier)
+            }
             None => return vec![LossAction::RefreshMetadata],
         };
         self.replicator.on_truncation(Truncation { offset, leader_epoch, kind });

@@ -124,11 +124,11 @@ impl Copy {
         let place = self.place(index);
         let range = self.context.fetches.call(move |cluster| {
             let partition = cluster.partition(&place);
-            (partition.start, partition.high_watermark)
+            (partition.start, partition.high_watermark, partition.leader_epoch)
         });
         let range = range.await;
         self.with(index, |copied| copied.is_asking = false);
-        let Ok((log_start, log_end)) = range else { return };
+        let Ok((log_start, log_end, leader_epoch)) = range else { return };
         let (flow, now) = (&self.context.flow, self.now());
         if log_start > fetch_offset {
             flow.history.meet_retention(&self.place(index));
@@ -139,7 +139,7 @@ impl Copy {
                 copied.replicator.resume(now);
             });
         }
-        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end };
+        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch };
         self.apply_loss_rules(index, |rules| rules.on_rejected_fetch(rejected));
     }
 

@@ -38,7 +38,7 @@ impl Partition {
     fn truncate(&mut self, end_offset: i64, log_end: i64) {
         let fetch_offset = self.replicator.next_offset().expect("it fetches");
         let epoch_end = Some(EpochEnd { epoch: 0, end_offset });
-        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start: 0, log_end };
+        let rejected = RejectedFetch { fetch_offset, epoch_end, log_start: 0, log_end, leader_epoch: 2 };
         assert_eq!(self.apply(|rules| rules.on_rejected_fetch(rejected)), []);
     }
 
@@ -131,6 +131,21 @@ fn an_epoch_that_ends_beyond_the_fetch_offset_does_not_move_the_partition_forwar
     assert_eq!(partition.position(), 100);
 }
 
+#[test]
+fn a_source_that_never_had_the_last_epoch_diverged_at_an_unknown_offset() {
+    let earlier_epoch = Some(EpochEnd { epoch: 0, end_offset: 105 });
+    for (epoch_end, leader_epoch, position) in [(earlier_epoch, 2, 105), (None, 0, 110)] {
+        let mut partition = Partition::new(running(100, 100), LossPolicy::Continue);
+        fetch(&mut partition.replicator, vec![batch(100, 1, "old")]);
+        write_all(&mut partition.replicator, 100);
+        let rejected =
+            RejectedFetch { fetch_offset: 110, epoch_end, log_start: 0, log_end: 200, leader_epoch };
+        partition.apply(|rules| rules.on_rejected_fetch(rejected));
+        assert_eq!(partition.poll(), continues_after(StateName::Diverged, (-1, 109)));
+        assert_eq!(partition.position(), position);
+    }
+}
+
 /// Restarted at position 100 with 40 more records at the target. The source's next epoch begins with a marker at 110.
 fn counted_up_to_a_later_epoch() -> (Partition, u64) {
     let mut partition = Partition::new(running(100, 140), LossPolicy::Continue);
@@ -184,7 +199,13 @@ fn an_offset_that_was_refused_is_not_left_out_once_another_record_has_it() {
 fn a_retention_gap_is_recorded_under_both_policies() {
     for (policy, is_stopped) in [(LossPolicy::Continue, false), (LossPolicy::Stop, true)] {
         let mut partition = with_backlog(policy);
-        let rejected = RejectedFetch { fetch_offset: 140, epoch_end: None, log_start: 150, log_end: 200 };
+        let rejected = RejectedFetch {
+            fetch_offset: 140,
+            epoch_end: None,
+            log_start: 150,
+            log_end: 200,
+            leader_epoch: 0,
+        };
         assert_eq!(
             partition.apply(|rules| rules.on_rejected_fetch(rejected)),
             [],

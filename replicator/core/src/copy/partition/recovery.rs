@@ -2,7 +2,7 @@
 
 use super::{Delivery, PartitionReplicator, Phase, Stretch, TargetEnd};
 use crate::copy::identity::Origin;
-use crate::copy::position::{Beyond, Sequence, Sequences, beyond, skipped_sequences};
+use crate::copy::position::{Beyond, Position, Sequence, Sequences, beyond, skipped_sequences};
 use crate::copy::state::{PartitionState, Side};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
@@ -282,8 +282,14 @@ impl PartitionReplicator {
     pub fn accept_truncated_target(&mut self, tail: &TargetEnd, now_ms: u64) -> Option<i64> {
         let from = self.source_of_tail(tail);
         let sequence = tail.sequences.iter().next();
+        // If the position stays, batches that the target accepted beyond it after its loss must still be counted off.
+        let written = match beyond(&Position { target_offset: 0, ..self.position.clone() }, tail) {
+            Beyond::Records(written) if from.is_none() => written.iter().map(|(_, records)| records).sum(),
+            Beyond::Records(_) | Beyond::Truncated { .. } => 0,
+        };
         self.position.sequences = match (self.settings.delivery, sequence, from) {
             (Delivery::AtLeastOnce, ..) => Sequences::default(),
+            (Delivery::Once, ..) if written > 0 => self.position.sequences.clone(),
             (Delivery::Once, Some(_), _) => tail.sequences.iter().collect(),
             // A target that does not know the producer accepts any sequence. If it is empty, the next look at its end
             // restarts the sequences.
@@ -292,7 +298,7 @@ impl PartitionReplicator {
                 [(Origin::SOURCE, sequence)].into_iter().collect()
             }
         };
-        self.position.target_offset = tail.log_end;
+        self.position.target_offset = (tail.log_end - written).max(0);
         (self.position.marker_follows, self.position.continues_by_sequence) = (false, false);
         self.position_changed = true;
         self.restart_map();

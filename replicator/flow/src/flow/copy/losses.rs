@@ -135,7 +135,9 @@ impl CopyTask {
                         "the source's log was truncated; the records that were already fetched are written first"
                     );
                 }
-                let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end };
+                let leader_epoch =
+                    self.copied[index].as_ref().map_or(-1, |copied| copied.assignment.source.leader_epoch);
+                let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch };
                 self.apply_loss_rules(index, |rules| rules.on_rejected_fetch(rejected));
             }
             Err(error) => self.report(format!("source: {error}")),
