@@ -46,3 +46,13 @@ fn nothing_is_killed_where_no_demo_runs() {
     assert_eq!(killed.status.code(), Some(2));
     assert!(said(&killed).contains("no demo runs"), "{}", said(&killed));
 }
+
+#[test]
+fn a_configuration_of_the_user_is_not_overwritten() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("strait.toml");
+    std::fs::write(&file, "# mine").expect("written");
+    let refused = demo(folder.path(), &["--for", "1s"]).output().expect("it ends");
+    assert_eq!(refused.status.code(), Some(2), "{}", said(&refused));
+    assert_eq!(std::fs::read_to_string(&file).expect("the file"), "# mine");
+}

@@ -51,6 +51,13 @@ impl Folder {
         if !self.is_kept {
             self.release();
         }
+        // The log of a broker shows that the configuration beside it is that of an earlier demo.
+        let configuration = self.path.join("strait.toml");
+        if configuration.exists() && !self.path.join("east.log").exists() {
+            let path = configuration.display();
+            let message = format!("error: the demo would overwrite {path}; name another folder with --keep");
+            return Err(Failure::WrongInput(message));
+        }
         let made = std::fs::create_dir_all(&self.path);
         made.map_err(|error| Failure::WrongInput(format!("error: {}: {error}", self.path.display())))
     }

@@ -51,8 +51,8 @@ enum Action {
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// Looks between two lines where there is no terminal.
 const LINE_LOOKS: u64 = 5;
-/// For the rest of the copy at the end.
-const SETTLE: Duration = Duration::from_secs(10);
+/// The longest wait for the rest of the copy at the end. A killed replicator must first get its lease back.
+const SETTLE: Duration = Duration::from_secs(60);
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let folder = Folder::at(arguments.keep.clone());
@@ -79,7 +79,7 @@ async fn show(arguments: &Arguments, folder: &Folder) -> anyhow::Result<()> {
     screen::show("")?;
     ended?;
     let summary = tokio::select! {
-        summary = report.settle(SETTLE) => summary,
+        summary = report.settle(&mut processes, SETTLE) => summary?,
         () = stop_requested(None) => bail!("interrupted before the copy was complete"),
     };
     processes.stop();

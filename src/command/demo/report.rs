@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use comfy_table::{Table, presets};
 use serde_json::Value;
 use strait_client::{ClientConfig, Cluster, IsolationLevel, ListOffsetsAt};
@@ -29,8 +29,9 @@ pub(super) struct Report {
 
 /// How it ended.
 pub(super) struct Summary {
-    at_east: i64,
-    at_west: i64,
+    /// `None` if the cluster did not say how many orders it has.
+    at_east: Option<i64>,
+    at_west: Option<i64>,
     group: Vec<GroupOffsets>,
     group_state: String,
 }
@@ -113,14 +114,19 @@ impl Report {
         of_topic.map(place).collect()
     }
 
-    /// Waits until everything is copied and the group stands there, as far as that takes no longer than `limit`.
-    pub(super) async fn settle(&mut self, limit: Duration) -> Summary {
+    /// Waits until everything is copied and the group is synced, for at most `limit`. Killed processes start again meanwhile.
+    pub(super) async fn settle(
+        &mut self,
+        processes: &mut Processes,
+        limit: Duration,
+    ) -> anyhow::Result<Summary> {
         let begun = Instant::now();
         loop {
+            processes.keep_running()?;
             self.look().await;
             let summary = self.summary().await;
             if summary.is_complete() || begun.elapsed() > limit {
-                return summary;
+                return Ok(summary);
             }
             sleep(LOOK_AGAIN).await;
         }
@@ -128,8 +134,8 @@ impl Report {
 
     async fn summary(&self) -> Summary {
         Summary {
-            at_east: records(&self.clusters[0], TOPIC).await.unwrap_or(-1),
-            at_west: records(&self.clusters[1], REMOTE_TOPIC).await.unwrap_or(-1),
+            at_east: records(&self.clusters[0], TOPIC).await,
+            at_west: records(&self.clusters[1], REMOTE_TOPIC).await,
             group: self.places(),
             group_state: self.group_state().to_owned(),
         }
@@ -154,7 +160,7 @@ async fn records(cluster: &ClientConfig, topic: &str) -> Option<i64> {
 
 impl Summary {
     fn is_complete(&self) -> bool {
-        self.at_east > 0 && self.at_west == self.at_east && self.is_group_there()
+        self.verdict().is_ok()
     }
 
     fn is_group_there(&self) -> bool {
@@ -165,8 +171,10 @@ impl Summary {
 
     /// An error where something is missing at west.
     pub(super) fn verdict(&self) -> anyhow::Result<()> {
-        ensure!(self.at_east > 0, "no order was written");
-        ensure!(self.at_west == self.at_east, "{} of {} orders are at west", self.at_west, self.at_east);
+        let at_east = self.at_east.context("east did not report its orders, so the copy was not compared")?;
+        let at_west = self.at_west.context("west did not report its orders, so the copy was not compared")?;
+        ensure!(at_east > 0, "no order was written");
+        ensure!(at_west == at_east, "{at_west} of {at_east} orders are at west");
         ensure!(self.is_group_there(), "group {GROUP} is not at west: {}", self.group_state);
         Ok(())
     }
@@ -174,16 +182,13 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(
-            out,
-            "{} orders in {TOPIC} at east, {} in {REMOTE_TOPIC} at west",
-            self.at_east, self.at_west
-        )?;
-        write!(
-            out,
-            "group {GROUP} is {}: it would resume at west with its very next order",
-            self.group_state
-        )?;
+        let [at_east, at_west] =
+            [self.at_east, self.at_west].map(|count| count.map_or("?".to_owned(), |count| count.to_string()));
+        writeln!(out, "{at_east} orders in {TOPIC} at east, {at_west} in {REMOTE_TOPIC} at west")?;
+        write!(out, "group {GROUP} is {}", self.group_state)?;
+        if self.is_group_there() {
+            write!(out, ": it would resume at west with its very next order")?;
+        }
         for place in &self.group {
             let west = place.west.map_or_else(|| "nowhere".to_owned(), |west| west.to_string());
             write!(
