@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use acl::{ANY_HOST, EVERY_TOPIC, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern};
 pub use restriction::Restriction;
-use restriction::Restrictions;
+use restriction::{Restrictions, is_placeholder};
 pub use subnet::{Subnet, SubnetSupport};
 
 use crate::selection::FlowSelection;
@@ -99,10 +99,9 @@ impl AclRules {
                 Some(Ok(renamed)) => {
                     let (remote, restriction) = restrictions.apply(acl, renamed.clone());
                     plan.restricted.extend(restriction.map(|restriction| (acl.clone(), restriction)));
-                    if remote.as_ref() != Some(&renamed) {
+                    if remote != renamed {
                         replaced.insert(renamed);
                     }
-                    let Some(remote) = remote else { continue };
                     if !sides.target.contains(&remote) {
                         plan.create.entry(remote.clone()).or_insert_with(|| self.origin(acl, sides));
                     }
@@ -117,6 +116,12 @@ impl AclRules {
             if wanted.contains(remote)
                 || !replaced.contains(remote) && origin.is_still_at(sides.source, remote)
             {
+                continue;
+            }
+            let is_last_guard = is_placeholder(remote)
+                && !wanted.iter().any(|acl| acl.topics == remote.topics)
+                && sides.source.iter().any(|acl| acl.topics == origin.topics);
+            if is_last_guard {
                 continue;
             }
             let gone = if sides.target.contains(remote) { &mut remove } else { &mut forget };
@@ -138,7 +143,9 @@ impl AclRules {
         };
         let at_target = |acl: &TopicAcl| {
             let topics = self.topics_at_target(&acl.topics, topics)?.ok()?;
-            restrictions.apply(acl, TopicAcl { topics, operation: Operation::WRITE, ..acl.clone() }).0
+            let (granted, _) =
+                restrictions.apply(acl, TopicAcl { topics, operation: Operation::WRITE, ..acl.clone() });
+            (!is_placeholder(&granted)).then_some(granted)
         };
         source.iter().filter(lets_write).filter_map(at_target).collect()
     }

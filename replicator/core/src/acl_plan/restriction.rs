@@ -5,6 +5,14 @@ use std::collections::BTreeSet;
 use super::subnet::{Subnet, SubnetSupport, hosts_overlap};
 use super::{AclRules, EVERYBODY, Operation, Permission, TopicAcl};
 
+/// The unspecified address, from which no client connects. A DENY for it denies nothing, but its topics count as having an ACL.
+const NO_HOST: &str = "0.0.0.0";
+
+/// Whether an ACL of the target only keeps its topics closed in place of a withheld ALLOW.
+pub(super) fn is_placeholder(acl: &TopicAcl) -> bool {
+    acl.permission == Permission::Deny && acl.host == NO_HOST
+}
+
 /// Why the target does not get an ACL as the source has it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -50,23 +58,24 @@ impl<'a> Restrictions<'a> {
 
     /// Returns what the target gets in place of `remote`, the renamed form of `acl`, and why that is less than the source has.
     ///
-    /// A subnet is narrowed and not dropped, so that the topic keeps an ACL: `allow.everyone.if.no.acl.found` would otherwise
-    /// open it to everybody.
-    pub(super) fn apply(&self, acl: &TopicAcl, remote: TopicAcl) -> (Option<TopicAcl>, Option<Restriction>) {
+    /// No ACL is simply dropped, because `allow.everyone.if.no.acl.found` would open a topic without ACLs to everybody. A subnet is
+    /// narrowed, and a withheld ALLOW leaves a placeholder.
+    pub(super) fn apply(&self, acl: &TopicAcl, remote: TopicAcl) -> (TopicAcl, Option<Restriction>) {
         let is_allow = acl.permission == Permission::Allow;
         if is_allow
             && let Some(deny) = self.unenforced.iter().find(|deny| limits(deny, acl, remote.operation))
         {
-            return (None, Some(Restriction::Withheld { deny: (*deny).clone() }));
+            let placeholder = TopicAcl { host: NO_HOST.to_owned(), permission: Permission::Deny, ..remote };
+            return (placeholder, Some(Restriction::Withheld { deny: (*deny).clone() }));
         }
         // An ALLOW that matches no client at the source must not begin to match at the target.
         let keeps_subnets = self.subnets.at_target && (self.subnets.at_source || !is_allow);
         match Subnet::parse(&acl.host).filter(|_| !keeps_subnets) {
-            None => (Some(remote), None),
+            None => (remote, None),
             Some(subnet) => {
                 let narrowed = Restriction::Narrowed { subnet: acl.host.clone() };
                 (
-                    Some(TopicAcl { host: subnet.address(), ..remote }),
+                    TopicAcl { host: subnet.address(), ..remote },
                     (!subnet.is_one_address()).then_some(narrowed),
                 )
             }

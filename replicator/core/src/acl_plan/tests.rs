@@ -305,7 +305,7 @@ fn an_allow_is_withheld_while_the_target_cannot_enforce_a_deny_that_limits_it() 
         Some(&Restriction::Withheld { deny: subnet.clone() })
     );
     world.settle(&rules);
-    assert_eq!(world.target, [from("10.0.0.0", subnet)].into());
+    assert_eq!(world.target, [from("0.0.0.0", subnet.clone()), from("10.0.0.0", subnet)].into());
     world.subnets.at_target = true;
     world.settle(&rules);
     assert_eq!((&world.target, world.plan(&rules).restricted.len()), (&world.source, 0));
@@ -331,15 +331,43 @@ fn only_allows_that_a_deny_limits_are_withheld() {
         (allow(orders(), read), from("10.0.0.1/32", deny(orders(), read)), false),
     ] {
         let plan = World::new(&["orders"], &[allow.clone(), deny.clone()]).plan(&rules(identity()));
-        assert_eq!(!plan.wanted.contains_key(&allow), is_withheld, "{allow:?} with {deny:?}");
+        assert_eq!(
+            plan.wanted[&allow].permission == Permission::Deny,
+            is_withheld,
+            "{allow:?} with {deny:?}"
+        );
     }
 }
 
 #[test]
 fn a_deny_without_a_prefix_at_the_target_withholds_its_allows_too() {
     let source = [allow(literal("orders"), Operation::READ), deny(prefixed("or"), Operation::READ)];
-    let plan = World::new(&["orders"], &source).plan(&rules(template("{topic}-copy")));
-    assert!(plan.create.is_empty() && plan.restricted.contains_key(&source[0]), "{plan:?}");
+    let (mut world, rules) = (World::new(&["orders"], &source), rules(template("{topic}-copy")));
+    assert!(world.plan(&rules).restricted.contains_key(&source[0]));
+    world.settle(&rules);
+    assert_eq!(world.target, [from("0.0.0.0", deny(literal("orders-copy"), Operation::READ))].into());
+}
+
+#[test]
+fn every_topic_of_a_withheld_allow_keeps_an_acl() {
+    let source = [
+        allow(prefixed("or"), Operation::READ),
+        from("10.0.0.0/8", deny(literal("orders"), Operation::READ)),
+    ];
+    let (mut world, rules) = (World::new(&["orders", "origins"], &source), rules(identity()));
+    let is_guarded = |world: &World| world.target.iter().any(|acl| acl.topics.matches("origins"));
+    world.settle(&rules);
+    assert!(
+        is_guarded(&world) && world.target.iter().all(|acl| acl.permission == Permission::Deny),
+        "{world:?}"
+    );
+    // The copies stay at the target when the source's topics are deleted.
+    world.topics.clear();
+    world.settle(&rules);
+    assert!(is_guarded(&world), "{world:?}");
+    world.source.clear();
+    world.settle(&rules);
+    assert_eq!(world.target, BTreeSet::new());
 }
 
 #[test]

@@ -156,22 +156,22 @@ fn share_groups_and_acls_with_subnets_are_named() {
     create_orders(&east);
     create_acls(&east, &[allow(TOPIC, "orders", READ)]);
     let mut strait = start(&world, &east, &west);
-    let wait_acls = |strait: &mut Strait, expected: Acl| {
+    let wait_acls = |strait: &mut Strait, expected: &[Acl]| {
         let look = |_: &Strait| {
             let acls = with_client(&west, async |cluster| cluster.describe_acls().await)?;
-            Ok(if acls == [expected.clone()] {
+            Ok(if acls.len() == expected.len() && expected.iter().all(|acl| acls.contains(acl)) {
                 Attempt::Done(())
             } else {
                 Attempt::NotYet(format!("{acls:?}"))
             })
         };
-        strait.wait("the target has only this ACL", SOON, look).expect("synced");
+        strait.wait("the target has only these ACLs", SOON, look).expect("synced");
     };
-    wait_acls(&mut strait, allow(TOPIC, "east.orders", READ));
+    wait_acls(&mut strait, &[allow(TOPIC, "east.orders", READ)]);
     let deny =
         |topic, host: &str| Acl { host: host.to_owned(), permission: DENY, ..allow(TOPIC, topic, READ) };
     create_acls(&east, &[deny("orders", "127.0.0.0/8")]);
-    wait_acls(&mut strait, deny("east.orders", "127.0.0.0"));
+    wait_acls(&mut strait, &[deny("east.orders", "127.0.0.0"), deny("east.orders", "0.0.0.0")]);
     strait.wait_log("127.0.0.0/8", SOON).expect("a warning");
     wait_check(&mut strait, "permissions", "failure", &["differ at the target: 2"]);
 
