@@ -158,6 +158,10 @@ fn complete(path: &str, method: &str, operation: &mut Value) {
     let asked = operation["parameters"].take();
     let asked = asked.as_array().into_iter().flatten().cloned();
     let mut parameters: Vec<Value> = parameters.chain(asked).collect();
+    // utoipa drops the description of a parameter that has `schema_with`.
+    for parameter in parameters.iter_mut().filter(|parameter| parameter.get("description").is_none()) {
+        parameter["description"] = parameter["schema"]["description"].clone();
+    }
     // Access control writes the reason of any call to the audit log, so handlers need not know of it.
     if method != "get" && !parameters.iter().any(|parameter| parameter["name"] == "reason") {
         parameters.push(json!({
