@@ -14,6 +14,9 @@ const PLACES: &[(&str, &str)] = &[
     ("/tmp/east", "data"),
     ("127.0.0.1:9092", "127.0.0.1:0"),
     ("--for 5m", "--for 1s"),
+    // A verification that compares no record exits with 3, and the demo has only a few records, all from today.
+    ("--sample 1%", "--sample 100%"),
+    ("--to 2026-02-01T00:00:00Z", "--to 2100-01-01T00:00:00Z"),
 ];
 /// These run until they are stopped.
 const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
