@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::support::demo::wait_running;
+use crate::support::demo::{claim_ports, wait_running};
 
 fn demo(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
@@ -18,6 +18,7 @@ fn said(output: &Output) -> String {
 
 #[test]
 fn orders_and_their_group_arrive_though_a_cluster_is_killed() {
+    let _ports = claim_ports();
     let folder = tempfile::tempdir().expect("a folder");
     let mut running = demo(folder.path(), &["--for", "15s"]).spawn().expect("the demo starts");
     wait_running(folder.path(), &mut running);

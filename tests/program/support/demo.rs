@@ -3,10 +3,17 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 const LIMIT: Duration = Duration::from_secs(120);
+
+/// Keeps other demos from starting. Each demo prefers the same ports, so another one could take a port that this one has
+/// chosen but does not listen on: during its start, or while one of its processes is killed.
+pub(crate) fn claim_ports() -> MutexGuard<'static, ()> {
+    static PORTS: Mutex<()> = Mutex::new(());
+    PORTS.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// Waits until the demo in a folder has written which processes run.
 pub(crate) fn wait_running(folder: &Path, demo: &mut Child) {
@@ -26,9 +33,7 @@ pub(crate) struct Demo {
 
 impl Demo {
     pub(crate) fn start(folder: PathBuf) -> Self {
-        // Demos that start at the same time would choose the same ports.
-        static STARTING: Mutex<()> = Mutex::new(());
-        let _turn = STARTING.lock().unwrap_or_else(PoisonError::into_inner);
+        let _ports = claim_ports();
         let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
         command.args(["demo", "--keep"]).arg(&folder).stdin(Stdio::null()).stdout(Stdio::null());
         let process = command.spawn().expect("the demo starts");
