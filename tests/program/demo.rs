@@ -41,6 +41,15 @@ fn orders_and_their_group_arrive_though_a_cluster_is_killed() {
 }
 
 #[test]
+fn a_demo_of_one_second_still_syncs_its_group() {
+    let _ports = claim_ports();
+    let folder = tempfile::tempdir().expect("a folder");
+    let ended = demo(folder.path(), &["--for", "1s"]).output().expect("it ends");
+    assert_eq!(ended.status.code(), Some(0), "{}", said(&ended));
+    assert!(said(&ended).contains("group billing is synced"), "{}", said(&ended));
+}
+
+#[test]
 fn nothing_is_killed_where_no_demo_runs() {
     let folder = tempfile::tempdir().expect("a folder");
     let killed = demo(folder.path(), &["kill", "east"]).output().expect("it ends");

@@ -15,12 +15,13 @@ use std::time::Duration;
 
 use anyhow::bail;
 use clap::Subcommand;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use crate::stop::stop_requested;
 use crate::{Failure, output, screen};
 
 use folder::Folder;
+use orders::Orders;
 use processes::Processes;
 use report::Report;
 
@@ -75,7 +76,7 @@ async fn show(arguments: &Arguments, folder: &Folder) -> anyhow::Result<()> {
     let orders = orders::start(processes.east(), arguments.rate);
     let mut report = Report::new(&processes);
     let ended = watch(arguments, &mut processes, &mut report).await;
-    orders.stop().await;
+    stop_orders(orders, &mut processes).await?;
     screen::show("")?;
     ended?;
     let summary = tokio::select! {
@@ -85,6 +86,16 @@ async fn show(arguments: &Arguments, folder: &Folder) -> anyhow::Result<()> {
     processes.stop();
     output::print_line(&summary.to_string())?;
     summary.verdict()
+}
+
+/// The producer and the consumer need east in order to finish, so a killed process still starts again.
+async fn stop_orders(orders: Orders, processes: &mut Processes) -> anyhow::Result<()> {
+    let stopped = orders.stop();
+    tokio::pin!(stopped);
+    while timeout(LOOK_INTERVAL, &mut stopped).await.is_err() {
+        processes.keep_running()?;
+    }
+    Ok(())
 }
 
 /// Where everything is, and what can be tried.

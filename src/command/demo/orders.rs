@@ -5,7 +5,7 @@ use std::time::Duration;
 use strait_client::{ClientConfig, Consumer, ConsumerConfig, Producer, ProducerConfig, ProducerRecord};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 pub(super) const TOPIC: &str = "orders";
 pub(super) const GROUP: &str = "billing";
@@ -13,6 +13,7 @@ pub(super) const GROUP: &str = "billing";
 const TICKS_PER_SECOND: u32 = 20;
 const RETRY: Duration = Duration::from_millis(500);
 const CLOSE_LIMIT: Duration = Duration::from_secs(5);
+const FIRST_READ_LIMIT: Duration = Duration::from_secs(30);
 const FRUITS: [&str; 5] = ["apples", "cherries", "figs", "pears", "plums"];
 
 /// Both tasks.
@@ -104,8 +105,11 @@ async fn read_until_stopped(
     let config = ConsumerConfig::from_properties(settings).map_err(|error| error.to_string())?;
     let mut consumer = Consumer::new(cluster, config).map_err(|error| error.to_string())?;
     consumer.subscribe(&[TOPIC]).map_err(|error| error.to_string())?;
-    while !*stopped.borrow_and_update() {
-        consumer.poll(Duration::from_millis(200)).await.map_err(|error| error.to_string())?;
+    // A very short demo ends before the group has formed, and would have no offsets to compare.
+    let (deadline, mut has_read) = (Instant::now() + FIRST_READ_LIMIT, false);
+    while !*stopped.borrow_and_update() || (!has_read && Instant::now() < deadline) {
+        let records = consumer.poll(Duration::from_millis(200)).await.map_err(|error| error.to_string())?;
+        has_read |= !records.is_empty();
     }
     consumer.close(CLOSE_LIMIT).await.map_err(|error| error.to_string())
 }
