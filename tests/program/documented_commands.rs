@@ -14,10 +14,11 @@ const PLACES: &[(&str, &str)] = &[
     ("/tmp/east", "data"),
     ("127.0.0.1:9092", "127.0.0.1:0"),
     ("--for 5m", "--for 1s"),
-    // A verification that compares no record exits with 3, and the demo has only a few records, all from today.
+    // The demo has so few records that a small sample may have none.
     ("--sample 1%", "--sample 100%"),
-    ("--to 2026-02-01T00:00:00Z", "--to 2100-01-01T00:00:00Z"),
 ];
+/// The demo has no records from this time, so their verification is incomplete and must exit with 3.
+const EMPTY_RANGE: &str = "--from 2026-01-31T08:00:00Z --to 2026-02-01T00:00:00Z --wait";
 /// These run until they are stopped.
 const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
 /// The demo has no workers, and is itself tested by `demo.rs`; contexts by `control_commands.rs`, clients that are
@@ -103,7 +104,8 @@ fn documented_commands_run() {
             }
             count += 1;
             let output = run(&line, folder.path(), &addresses);
-            if !output.status.success() {
+            let expected = if line.ends_with(EMPTY_RANGE) { 3 } else { 0 };
+            if output.status.code() != Some(expected) {
                 let said = String::from_utf8_lossy(&output.stderr).into_owned();
                 wrong.push_str(&format!("{}: {line}: {}: {said}\n", page.display(), output.status));
             }
