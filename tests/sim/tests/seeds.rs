@@ -11,7 +11,7 @@ fn number(name: &str) -> Option<u64> {
 }
 
 fn repeat(seed: u64) -> String {
-    format!("STRAIT_SEED={seed} cargo test --profile ci -p strait-sim --test seeds no_seed -- --nocapture")
+    format!("STRAIT_SEED={seed} tests/run only no_seed_breaks_a_promise --nocapture")
 }
 
 #[test]
