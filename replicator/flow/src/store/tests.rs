@@ -1,5 +1,8 @@
+use std::path::Path;
+
 use strait_replicator_core::state_record::{Key, State, Value};
 use strait_wire::ids::Uuid;
+use tempfile::TempDir;
 
 use super::{PROGRESS, Progress, Store, StoreError, TopicIdentity};
 
@@ -23,6 +26,16 @@ fn entries(state: &State) -> Vec<(Key, Value)> {
     state.iter().map(|(key, value)| (key.clone(), value.clone())).collect()
 }
 
+/// Returns what a process that ends now would leave on disk. The folder itself cannot be opened again at once, because sled's
+/// threads keep its lock for a moment after the last handle is dropped.
+fn left_on_disk(folder: &Path) -> TempDir {
+    let copy = tempfile::tempdir().expect("a folder");
+    for name in ["conf", "db"] {
+        std::fs::copy(folder.join(name), copy.path().join(name)).expect("a file of sled");
+    }
+    copy
+}
+
 #[test]
 fn a_copy_is_found_again_by_its_topic() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -31,7 +44,8 @@ fn a_copy_is_found_again_by_its_topic() {
     let state = owners(&[("one", 1), ("two", 2)]);
     store.keep(&topic(1), &state, at(10)).expect("kept");
     drop(store);
-    let store = Store::open(folder.path()).expect("opened again");
+    let left = left_on_disk(folder.path());
+    let store = Store::open(left.path()).expect("opened again");
     let (loaded, progress) = store.load(&topic(1)).expect("read").expect("a copy");
     assert_eq!((entries(&loaded), progress), (entries(&state), at(10)));
     assert!(store.load(&topic(2)).expect("read").is_none());
