@@ -4,9 +4,6 @@ use strait_replicator_core::copy::{PartitionState, Position};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 
-/// A partition of the source.
-pub type PartitionName = TopicPartition;
-
 /// One end of a copied partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct End {
@@ -20,7 +17,7 @@ pub struct End {
 /// One partition to copy.
 #[derive(Clone, Debug)]
 pub struct Assignment {
-    pub name: PartitionName,
+    pub name: TopicPartition,
     pub source: End,
     pub target: End,
     /// Where to begin; used when the copy task does not have the partition yet.

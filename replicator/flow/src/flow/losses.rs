@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use strait_replicator_core::copy::{Loss, PartitionLedger, StateName};
+use strait_replicator_core::topic_partition::TopicPartition;
 
-use super::assignment::PartitionName;
 use crate::clock::unix_ms;
 use crate::status::{DaemonStatus, LOSS_REASONS, LedgerEntry};
 
@@ -16,18 +16,18 @@ use crate::status::{DaemonStatus, LOSS_REASONS, LedgerEntry};
 pub(super) struct Losses {
     flow: String,
     status: DaemonStatus,
-    lost: Rc<RefCell<BTreeMap<PartitionName, PartitionLedger>>>,
+    lost: Rc<RefCell<BTreeMap<TopicPartition, PartitionLedger>>>,
 }
 
 impl Losses {
     /// Continues from what was lost before.
     pub(super) fn new(flow: String, status: DaemonStatus, before: &[LedgerEntry]) -> Self {
-        let mut lost: BTreeMap<PartitionName, PartitionLedger> = BTreeMap::new();
+        let mut lost: BTreeMap<TopicPartition, PartitionLedger> = BTreeMap::new();
         for entry in before {
             let reason = LOSS_REASONS.into_iter().find(|reason| reason.as_str() == entry.reason);
             // A later version may know more reasons.
             let Some(reason) = reason else { continue };
-            let name = PartitionName { topic: entry.topic.clone(), partition: entry.partition };
+            let name = TopicPartition { topic: entry.topic.clone(), partition: entry.partition };
             let loss = Loss::new(reason, (entry.first_offset, entry.last_offset));
             lost.entry(name).or_default().add(loss, entry.at_ms);
         }
@@ -35,7 +35,7 @@ impl Losses {
     }
 
     /// Takes in a range; false when it was known. -1 stands for an end that is not known.
-    pub(super) fn record(&self, name: &PartitionName, reason: StateName, range: (i64, i64)) -> bool {
+    pub(super) fn record(&self, name: &TopicPartition, reason: StateName, range: (i64, i64)) -> bool {
         let (first_offset, last_offset) = range;
         let at_ms = unix_ms();
         if !self.lost.borrow_mut().entry(name.clone()).or_default().add(Loss::new(reason, range), at_ms) {
@@ -54,17 +54,21 @@ impl Losses {
     }
 
     /// Lends the ledger of a partition.
-    pub(super) fn with_ledger<T>(&self, name: &PartitionName, read: impl FnOnce(&PartitionLedger) -> T) -> T {
+    pub(super) fn with_ledger<T>(
+        &self,
+        name: &TopicPartition,
+        read: impl FnOnce(&PartitionLedger) -> T,
+    ) -> T {
         read(self.lost.borrow().get(name).unwrap_or(&PartitionLedger::default()))
     }
 
     /// Ranges that the target refused and that are left out.
-    pub(super) fn refused(&self, name: &PartitionName) -> Vec<(i64, i64)> {
+    pub(super) fn refused(&self, name: &TopicPartition) -> Vec<(i64, i64)> {
         self.with_ledger(name, |ledger| ledger.refused().collect())
     }
 
     /// The partition's topic was recreated after it was copied.
-    pub(super) fn is_recreated(&self, name: &PartitionName) -> bool {
+    pub(super) fn is_recreated(&self, name: &TopicPartition) -> bool {
         self.with_ledger(name, PartitionLedger::is_recreated)
     }
 }
@@ -77,7 +81,7 @@ mod tests {
     fn decisions_know_all_losses_and_each_counts_once() {
         let status = DaemonStatus::default();
         status.add("a--b", "a", "b");
-        let name = |partition| PartitionName { topic: "orders".to_owned(), partition };
+        let name = |partition| TopicPartition { topic: "orders".to_owned(), partition };
         let before = LedgerEntry {
             topic: "orders".to_owned(),
             partition: 0,
@@ -113,7 +117,7 @@ mod tests {
         };
         let before = [entry("refused", 5, 6, 1), entry("recreated", 9, -1, 2), entry("refused", 1, 1, 3)];
         let losses = Losses::new("a--b".to_owned(), DaemonStatus::default(), &before);
-        let name = PartitionName { topic: "orders".to_owned(), partition: 0 };
+        let name = TopicPartition { topic: "orders".to_owned(), partition: 0 };
         assert_eq!(losses.refused(&name), [(1, 1)]);
     }
 }

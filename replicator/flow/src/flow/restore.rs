@@ -6,10 +6,10 @@ use strait_replicator_core::copy::{Identities, Identity, Origin, Position};
 use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic, State, StoredPosition, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{error, info, warn};
 
 use super::acls::MadeAcls;
-use super::assignment::PartitionName;
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, new_producer, producer_entry};
 use crate::configuration::{Delivery, Flow};
@@ -22,7 +22,7 @@ pub(super) struct Loaded {
     pub(super) identities: Identities,
     /// Cluster ids by number; the first is the source's.
     pub(super) origins: Vec<String>,
-    pub(super) positions: BTreeMap<PartitionName, Position>,
+    pub(super) positions: BTreeMap<TopicPartition, Position>,
     pub(super) losses: Vec<LedgerEntry>,
     pub(super) acls: MadeAcls,
     pub(super) principals: MadePrincipals,
@@ -75,7 +75,7 @@ pub(super) async fn load(
             (Key::Position { flow: of, source_cluster_id, topic, partition }, Value::Position(stored))
                 if *of == flow.id() && *source_cluster_id == ends.source_cluster_id =>
             {
-                let name = PartitionName { topic: topic.clone(), partition: *partition };
+                let name = TopicPartition { topic: topic.clone(), partition: *partition };
                 say_unreadable_map(&flow.id(), &name, &stored.map);
                 loaded.positions.insert(name, Position::from_stored(stored, &loaded.origins));
             }
@@ -169,11 +169,11 @@ fn check(view: &StateView, state: &StateTopic, flow: &Flow, shard: &Shard) -> Re
 }
 
 /// The map restarts at the position then: what is before is not translated.
-fn say_unreadable_map(flow: &str, name: &PartitionName, map: &bytes::Bytes) {
+fn say_unreadable_map(flow: &str, name: &TopicPartition, map: &bytes::Bytes) {
     if !map.is_empty()
         && let Err(error) = OffsetMap::restore(map)
     {
-        let PartitionName { topic, partition } = name;
+        let TopicPartition { topic, partition } = name;
         error!(flow, topic, partition, %error, "the offset map can't be read, offsets before the position are not translated");
     }
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::sync::watch;
 
-use super::assignment::PartitionName;
 use crate::configuration::Flow;
 
 /// The settings of a flow, and what was asked of single partitions.
@@ -31,7 +31,7 @@ pub struct Unreadable {
     pub is_unauthorized: bool,
 }
 
-pub type Requests = BTreeMap<PartitionName, Request>;
+pub type Requests = BTreeMap<TopicPartition, Request>;
 
 /// What is asked of a partition, with the setting of the flow that asks for it.
 #[derive(Clone, Debug, PartialEq, Eq)]

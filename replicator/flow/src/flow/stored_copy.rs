@@ -7,9 +7,9 @@ use strait_client::Cluster;
 use strait_replicator_core::copy::Identities;
 use strait_replicator_core::group::ByPartition;
 use strait_replicator_core::shares::Shard;
+use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::sync::Mutex;
 
-use super::assignment::PartitionName;
 use super::offsets::chunk_topic::ChunkTopic;
 use super::offsets::peers::{CopiedPartition, PeerOffsets};
 use super::offsets::question::Direction;
@@ -79,7 +79,7 @@ impl StoredCopy {
     }
 
     /// The offset at the other side of the record at an offset, or of the next one that was copied. Nothing where that is not known.
-    pub async fn translate(&self, direction: Direction, name: &PartitionName, offset: i64) -> Option<i64> {
+    pub async fn translate(&self, direction: Direction, name: &TopicPartition, offset: i64) -> Option<i64> {
         let answers = self.offsets.answers(direction, &[(name.clone(), vec![offset])]).await;
         let answer = answers.into_iter().flatten().next()?;
         self.translator.finish(direction, name, offset, answer).await.exact()

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use strait_replicator_core::state_record::Setting;
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
-use strait_replicator_flow::flow::assignment::PartitionName;
 use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
 use super::documents::DOCUMENT;
@@ -132,9 +132,9 @@ fn existence(settings: &Settings) -> Option<Existence> {
     serde_json::from_str(&settings.get(EXISTENCE)?.value).ok()
 }
 
-fn request(place: &str, name: &str, setting: &Setting) -> Option<(PartitionName, Request)> {
+fn request(place: &str, name: &str, setting: &Setting) -> Option<(TopicPartition, Request)> {
     let (topic, partition) = place.rsplit_once('/')?;
-    let partition = PartitionName { topic: topic.to_owned(), partition: partition.parse().ok()? };
+    let partition = TopicPartition { topic: topic.to_owned(), partition: partition.parse().ok()? };
     let kind = match serde_json::from_str(&setting.value).ok()? {
         Asked::Reset { offset } => RequestKind::Reset { offset },
         Asked::Skip { first_offset, last_offset } => RequestKind::Skip { first_offset, last_offset },
@@ -222,7 +222,7 @@ mod tests {
     fn requests_name_their_partition() {
         let name = request_name("a/b", 3);
         let flows = changed("a--b", "b", &[(&name, r#"{"reset":{"offset":17}}"#), (RESTART, "1")]);
-        let place = PartitionName { topic: "a/b".to_owned(), partition: 3 };
+        let place = TopicPartition { topic: "a/b".to_owned(), partition: 3 };
         let expected = Request { setting: name, kind: RequestKind::Reset { offset: 17 } };
         assert_eq!(flows["a--b"].requests.get(&place), Some(&expected));
     }

@@ -4,11 +4,11 @@
 use std::collections::HashMap;
 
 use strait_replicator_core::mirror_maker::{DEDICATED_CONNECTOR, SourcePartition, position_value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{info, warn};
 
 use super::{CopyTask, Event};
 use crate::clock::unix_ms;
-use crate::flow::assignment::PartitionName;
 use crate::internal_topic::{InternalTopicError, KeyedRecord};
 use crate::last_failure::LastFailure;
 
@@ -17,12 +17,12 @@ use crate::last_failure::LastFailure;
 pub(super) struct HandOver {
     is_writing: bool,
     /// Next source offsets as the topic has them.
-    written: HashMap<PartitionName, i64>,
+    written: HashMap<TopicPartition, i64>,
     last_failure: LastFailure,
 }
 
 /// Next source offsets that were to be written.
-pub(super) type Handed = Vec<(PartitionName, i64)>;
+pub(super) type Handed = Vec<(TopicPartition, i64)>;
 
 impl CopyTask {
     pub(super) fn is_handing_over(&self) -> bool {
@@ -93,7 +93,7 @@ impl CopyTask {
         (due, records)
     }
 
-    fn position_for_mirror_maker(&self, name: &PartitionName, next_offset: i64) -> KeyedRecord {
+    fn position_for_mirror_maker(&self, name: &TopicPartition, next_offset: i64) -> KeyedRecord {
         let flow = &self.context.flow;
         let connector = match flow.mirror_maker_connector.as_str() {
             "" => DEDICATED_CONNECTOR,

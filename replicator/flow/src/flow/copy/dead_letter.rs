@@ -7,6 +7,7 @@ use bytes::Bytes;
 use strait_client::{
     BrokerError, ClientError, Cluster, ConnectionError, NewTopic, ProduceOutcome, UnsupportedApiError,
 };
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::{
     BatchBuilder, BatchError, Compression, DecompressionLimit, Entry, Header, Record, Stamp, closed_batches,
     open,
@@ -18,7 +19,6 @@ use strait_wire::record_data::RecordData;
 
 use crate::clock::unix_ms;
 use crate::create_topic::{Wishes, create_topic};
-use crate::flow::assignment::PartitionName;
 use crate::state_topic::StateError;
 
 const FETCH_BYTES: i32 = 1 << 20;
@@ -62,7 +62,7 @@ pub(in crate::flow) struct DeadLetter {
     pub(in crate::flow) target: Cluster,
     pub(in crate::flow) topic: String,
     pub(in crate::flow) replication_factor: i16,
-    pub(in crate::flow) name: PartitionName,
+    pub(in crate::flow) name: TopicPartition,
     pub(in crate::flow) source_topic_id: Uuid,
     pub(in crate::flow) range: (i64, i64),
     pub(in crate::flow) reason: String,

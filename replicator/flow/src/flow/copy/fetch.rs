@@ -9,6 +9,7 @@ mod sessions;
 
 use strait_client::ConnectionError;
 use strait_replicator_core::copy::PartitionState;
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use tracing::{error, warn};
@@ -16,7 +17,6 @@ use tracing::{error, warn};
 use super::partition::{Intake, IntakeError, record_bytes};
 use super::{CopyTask, Event};
 use crate::clock::unix_ms;
-use crate::flow::assignment::PartitionName;
 use crate::flow::provenance::Classified;
 use crate::state_topic::StateError;
 pub(super) use ranges::RangeFetch;
@@ -54,7 +54,7 @@ impl CopyTask {
         if topic_id != Uuid::ZERO {
             return self.by_topic_id.get(&(topic_id, partition)).copied();
         }
-        let name = PartitionName { topic: topic.to_owned(), partition };
+        let name = TopicPartition { topic: topic.to_owned(), partition };
         self.by_name.get(&name).copied()
     }
 

@@ -2,13 +2,13 @@
 
 use strait_replicator_core::copy::Loss;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::Compression;
 use tracing::error;
 
 use super::dead_letter::{DeadLetter, DeadLetterError};
 use super::{CopyTask, Event};
 use crate::clock::unix_ms;
-use crate::flow::assignment::PartitionName;
 
 /// The result of setting refused records aside.
 pub(super) struct SetAside {
@@ -64,13 +64,13 @@ impl CopyTask {
     }
 
     /// Adds a loss to the ledger, and has it published ahead of the next positions.
-    pub(super) fn record_loss(&mut self, name: &PartitionName, loss: Loss) {
+    pub(super) fn record_loss(&mut self, name: &TopicPartition, loss: Loss) {
         let entry = self.ledger_entry(name, loss);
         self.publisher.record_loss(entry);
     }
 
     /// Counts and logs a loss, unless it is already known, and returns its record for the state topic.
-    fn ledger_entry(&self, name: &PartitionName, loss: Loss) -> (Key, Value) {
+    fn ledger_entry(&self, name: &TopicPartition, loss: Loss) -> (Key, Value) {
         let (flow, Loss { reason, first_offset, last_offset }) = (self.context.flow.id(), loss);
         if self.context.losses.record(name, reason, (first_offset, last_offset)) {
             error!(

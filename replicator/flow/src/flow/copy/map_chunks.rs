@@ -3,10 +3,10 @@
 
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::offset_map::{ChunkPlace, SealedChunk};
+use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
 
 use super::CopyTask;
-use crate::flow::assignment::PartitionName;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, PartitionChunk};
 use crate::flow::offsets::question::{Answer, Asked, Direction, Question, answer};
 use crate::internal_topic::InternalTopicError;
@@ -35,7 +35,7 @@ pub(super) async fn store(topic: ChunkTopic, chunks: Vec<PartitionChunk>) -> Sto
 
 impl MapChunks {
     /// The bytes of a chunk that is not stored yet.
-    pub(super) fn find(&self, name: &PartitionName, place: ChunkPlace) -> Option<&SealedChunk> {
+    pub(super) fn find(&self, name: &TopicPartition, place: ChunkPlace) -> Option<&SealedChunk> {
         let found = self.unstored.iter().find(|of| of.name == *name && of.chunk.place.from == place.from);
         found.map(|of| &of.chunk)
     }
@@ -88,7 +88,7 @@ impl CopyTask {
     }
 
     /// Chunks of what the source no longer holds, and those that became part of larger ones, now and then.
-    pub(super) fn forgotten_chunks(&mut self) -> Vec<(PartitionName, i64)> {
+    pub(super) fn forgotten_chunks(&mut self) -> Vec<(TopicPartition, i64)> {
         self.map_chunks.publications += 1;
         if !self.map_chunks.publications.is_multiple_of(FORGET_INTERVAL) {
             return Vec::new();

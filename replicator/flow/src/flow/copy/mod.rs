@@ -69,6 +69,7 @@ use strait_replicator_core::copy::{
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::token_bucket::TokenBucket;
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::FetchResponse;
 use strait_wire::message::produce::ProduceResponse;
@@ -76,7 +77,7 @@ use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 use tracing::info;
 
-use super::assignment::{Assignment, PartitionName};
+use super::assignment::Assignment;
 use super::live::LiveFlow;
 use super::losses::Losses;
 use super::ownership::Lease;
@@ -211,10 +212,10 @@ pub(super) struct CopyTask {
     context: CopyContext,
     started: Instant,
     copied: Vec<Option<CopiedPartition>>,
-    by_name: HashMap<PartitionName, usize>,
+    by_name: HashMap<TopicPartition, usize>,
     by_topic_id: HashMap<(Uuid, i32), usize>,
     /// How far partitions were copied that are gone, or have no leader, for now.
-    parked: HashMap<PartitionName, Position>,
+    parked: HashMap<TopicPartition, Position>,
     sources: Brokers<SourceSide>,
     targets: Brokers<TargetSide>,
     events: FuturesUnordered<LocalBoxFuture<'static, Event>>,

@@ -7,10 +7,10 @@ use strait_client::{ClientError, Cluster, CommittedOffset, CommittedOffsets, Gro
 use strait_replicator_core::group::{
     ByPartition, GroupChoice, GroupKind, GroupState, NotSyncedReason, Translated,
 };
+use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
 
 use super::{Direction, GroupTask, Groups, Side, SyncError};
-use crate::flow::assignment::PartitionName;
 use crate::status::{TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups};
 
 /// The groups of a cluster that concern the flow.
@@ -125,7 +125,7 @@ impl GroupTask {
 
     /// What MirrorMaker 2 copied is before the offset map begins: its syncs tell where, unless the topic is another now.
     /// The ledger of partitions that run elsewhere is not here, so that this is not known of them.
-    fn roughly(&self, name: &PartitionName, offset: i64) -> Translated {
+    fn roughly(&self, name: &TopicPartition, offset: i64) -> Translated {
         if !self.context.shard.has(&name.topic, name.partition) {
             return Translated::NoMapping;
         }
@@ -187,7 +187,7 @@ impl GroupTask {
                 Translated::NoOffset
             }
             Translated::NoMapping => {
-                self.roughly(&PartitionName { topic: topic.to_owned(), partition }, committed)
+                self.roughly(&TopicPartition { topic: topic.to_owned(), partition }, committed)
             }
             answer => answer,
         }

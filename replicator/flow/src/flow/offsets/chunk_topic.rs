@@ -6,12 +6,12 @@ use bytes::Bytes;
 use strait_client::Cluster;
 use strait_replicator_core::offset_map::{Chunk, ChunkError, ChunkPlace, SealedChunk, StoredChunk};
 use strait_replicator_core::state_record::{Key, StateRecordError, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::Record;
 use strait_wire::ids::Uuid;
 use tracing::warn;
 
 use crate::clock::unix_ms;
-use crate::flow::assignment::PartitionName;
 use crate::internal_topic::{InternalTopic, InternalTopicError, KeyedRecord};
 
 /// Why a chunk can't be had.
@@ -30,13 +30,13 @@ pub(crate) enum ChunkTopicError {
 /// A chunk with the partition that it is of.
 #[derive(Clone, Debug)]
 pub(in crate::flow) struct PartitionChunk {
-    pub(in crate::flow) name: PartitionName,
+    pub(in crate::flow) name: TopicPartition,
     pub(in crate::flow) source_topic_id: Uuid,
     pub(in crate::flow) chunk: SealedChunk,
 }
 
 /// The chunks of partitions, each with the topic id that it is of.
-pub(in crate::flow) type StoredChunks = BTreeMap<PartitionName, Vec<(Uuid, StoredChunk)>>;
+pub(in crate::flow) type StoredChunks = BTreeMap<TopicPartition, Vec<(Uuid, StoredChunk)>>;
 
 /// Newest chunks of a partition whose bytes are kept at a start, to be merged.
 const KEPT_BYTES: usize = 128;
@@ -87,7 +87,7 @@ impl ChunkTopic {
     /// Removes chunks by their first source offsets.
     pub(in crate::flow) async fn forget(
         &self,
-        chunks: &[(PartitionName, i64)],
+        chunks: &[(TopicPartition, i64)],
     ) -> Result<(), InternalTopicError> {
         let records: Vec<KeyedRecord> =
             chunks.iter().map(|(name, first)| (self.key(name, *first).encode(), None)).collect();
@@ -96,7 +96,7 @@ impl ChunkTopic {
 
     /// This flow's chunks. What can't be read is left out: offsets in it will not be translated.
     pub(in crate::flow) async fn read(&self) -> Result<StoredChunks, InternalTopicError> {
-        let mut chunks: BTreeMap<PartitionName, BTreeMap<i64, (Uuid, StoredChunk)>> = BTreeMap::new();
+        let mut chunks: BTreeMap<TopicPartition, BTreeMap<i64, (Uuid, StoredChunk)>> = BTreeMap::new();
         let read = self.topic.read(|record| {
             let offset = record.offset;
             let Some(key) = &record.key else { return };
@@ -107,7 +107,7 @@ impl ChunkTopic {
                 Ok((Key::MapChunk { flow, source_cluster_id, topic, partition, first_offset }, chunk))
                     if flow == self.flow && source_cluster_id == self.source_cluster_id =>
                 {
-                    let of_partition = chunks.entry(PartitionName { topic, partition }).or_default();
+                    let of_partition = chunks.entry(TopicPartition { topic, partition }).or_default();
                     match chunk {
                         Some((topic_id, chunk, bytes)) => {
                             let place = ChunkPlace { stored_at: offset, ..chunk.place() };
@@ -133,7 +133,7 @@ impl ChunkTopic {
     /// The chunk that was stored: in a topic that was recreated there may be another at its offset.
     pub(in crate::flow) async fn chunk(
         &self,
-        name: &PartitionName,
+        name: &TopicPartition,
         stored: ChunkAt,
     ) -> Result<Chunk, ChunkTopicError> {
         let ChunkAt { place, source_topic_id } = stored;
@@ -170,7 +170,7 @@ impl ChunkTopic {
         ChunkTopicError::Record { topic: self.topic.name.clone(), offset, source }
     }
 
-    fn key(&self, name: &PartitionName, first_offset: i64) -> Key {
+    fn key(&self, name: &TopicPartition, first_offset: i64) -> Key {
         Key::MapChunk {
             flow: self.flow.clone(),
             source_cluster_id: self.source_cluster_id.clone(),

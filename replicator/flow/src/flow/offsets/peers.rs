@@ -10,6 +10,7 @@ use strait_replicator_core::group::Translated;
 use strait_replicator_core::offset_map::{Bound, Located, OffsetMap, StoredChunk, Translation};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -17,7 +18,6 @@ use tracing::warn;
 
 use super::chunk_topic::{ChunkTopic, StoredChunks};
 use super::question::{Answer, Asked, Direction, Location, answer};
-use crate::flow::assignment::PartitionName;
 use crate::flow::provenance::FlowClusters;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::MISSED_TOMBSTONES;
@@ -39,7 +39,7 @@ pub(in crate::flow) struct PeerOffsets {
 /// A partition as it was copied until now.
 #[derive(Clone, Debug)]
 pub struct CopiedPartition {
-    pub name: PartitionName,
+    pub name: TopicPartition,
     /// The source topic that it is of.
     pub source_topic_id: Uuid,
     /// Offsets from here on can be translated. What is before was copied by others or before positions were lost, or is forgotten.
@@ -104,7 +104,7 @@ impl PeerOffsets {
             if *flow != self.shard.flow || *source_cluster_id != self.source_cluster_id {
                 continue;
             }
-            let name = PartitionName { topic: topic.clone(), partition: *partition };
+            let name = TopicPartition { topic: topic.clone(), partition: *partition };
             let mut map = map_of(position);
             map.restore_stored(chunks_of(chunks, &name, position.source_topic_id));
             copied.push(CopiedPartition {
@@ -119,9 +119,9 @@ impl PeerOffsets {
     }
 
     /// Source offsets that are in the ledger, by partition. Those of an earlier topic of the same name do not count.
-    fn losses(&self, state: &State) -> BTreeMap<PartitionName, Vec<(i64, i64)>> {
-        let mut lost: BTreeMap<PartitionName, Vec<(i64, i64, i64)>> = BTreeMap::new();
-        let mut recreated_at: BTreeMap<PartitionName, i64> = BTreeMap::new();
+    fn losses(&self, state: &State) -> BTreeMap<TopicPartition, Vec<(i64, i64)>> {
+        let mut lost: BTreeMap<TopicPartition, Vec<(i64, i64, i64)>> = BTreeMap::new();
+        let mut recreated_at: BTreeMap<TopicPartition, i64> = BTreeMap::new();
         for (key, value) in state.iter() {
             let (
                 Key::Loss { flow, source_cluster_id, topic, partition, first_offset },
@@ -137,7 +137,7 @@ impl PeerOffsets {
                 // Every record that the source still has in such a range was copied.
                 continue;
             }
-            let name = PartitionName { topic: topic.clone(), partition: *partition };
+            let name = TopicPartition { topic: topic.clone(), partition: *partition };
             if reason == StateName::Recreated.as_str() {
                 let newest = recreated_at.entry(name.clone()).or_insert(*at_ms);
                 *newest = (*newest).max(*at_ms);
@@ -153,7 +153,7 @@ impl PeerOffsets {
         of_topic.collect()
     }
 
-    pub(in crate::flow) fn has(&self, name: &PartitionName) -> bool {
+    pub(in crate::flow) fn has(&self, name: &TopicPartition) -> bool {
         !self.shard.has(&name.topic, name.partition)
     }
 
@@ -230,7 +230,7 @@ impl PeerOffsets {
         self.state.catch_up(&mut known.view, Isolation::Committed).await
     }
 
-    fn position<'a>(&self, state: &'a State, name: &PartitionName) -> Option<&'a StoredPosition> {
+    fn position<'a>(&self, state: &'a State, name: &TopicPartition) -> Option<&'a StoredPosition> {
         let key = Key::Position {
             flow: self.shard.flow.clone(),
             source_cluster_id: self.source_cluster_id.clone(),
@@ -261,7 +261,7 @@ fn not_copied(offsets: &[i64]) -> Vec<Answer> {
     offsets.iter().map(|_| Answer::Known(Translated::NotCopied)).collect()
 }
 
-fn chunks_of(chunks: &StoredChunks, name: &PartitionName, topic_id: Uuid) -> Vec<StoredChunk> {
+fn chunks_of(chunks: &StoredChunks, name: &TopicPartition, topic_id: Uuid) -> Vec<StoredChunk> {
     let of_partition = chunks.get(name).into_iter().flatten();
     of_partition.filter(|(of, _)| *of == topic_id).map(|(_, chunk)| chunk.clone()).collect()
 }

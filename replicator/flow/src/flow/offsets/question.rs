@@ -6,11 +6,11 @@ use strait_replicator_core::offset_map::{
     Chunk, ChunkError, ChunkPlace, Located, NOT_STORED, OffsetMap, Translation,
 };
 use strait_replicator_core::offsets::{Downstream, Offset, Upstream};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tokio::sync::oneshot;
 
 use super::chunk_topic::ChunkAt;
-use crate::flow::assignment::PartitionName;
 
 /// Which way offsets are translated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub enum Direction {
 }
 
 /// Offsets of partitions by their source names; each is the next that somebody will read.
-pub(in crate::flow) type Asked = (PartitionName, Vec<i64>);
+pub(in crate::flow) type Asked = (TopicPartition, Vec<i64>);
 
 /// Offsets to translate. The answers are in the same order, those of each partition together.
 pub(crate) struct Question {

@@ -7,13 +7,13 @@ use std::{mem, vec};
 
 use strait_replicator_core::group::{ByPartition, Translated, each};
 use strait_replicator_core::offset_map::{Chunk, ChunkError, NOT_STORED};
+use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::sync::{mpsc, oneshot};
 use tracing::warn;
 
 use super::chunk_topic::{ChunkAt, ChunkTopic, ChunkTopicError};
 use super::peers::PeerOffsets;
 use super::question::{Answer, Asked, Direction, Question};
-use crate::flow::assignment::PartitionName;
 use crate::state_topic::StateError;
 
 /// Offsets asked about at once, so that the copy task is not held up.
@@ -38,7 +38,7 @@ enum LookUpError {
 #[derive(Default)]
 struct Cache {
     /// The last used at the end.
-    chunks: VecDeque<(PartitionName, ChunkAt, Chunk)>,
+    chunks: VecDeque<(TopicPartition, ChunkAt, Chunk)>,
     bytes: usize,
     /// By the offset at which they are stored: why they could not be read, as it was logged.
     failed: BTreeMap<i64, String>,
@@ -164,7 +164,7 @@ impl Translator {
     pub(in crate::flow) async fn finish(
         &self,
         direction: Direction,
-        name: &PartitionName,
+        name: &TopicPartition,
         offset: i64,
         answer: Answer,
     ) -> Translated {
@@ -189,7 +189,7 @@ impl Translator {
     }
 
     /// What can't be read is logged once for each chunk, not for each offset in it.
-    fn say(&self, name: &PartitionName, chunk: i64, error: &LookUpError) {
+    fn say(&self, name: &TopicPartition, chunk: i64, error: &LookUpError) {
         let reason = error.to_string();
         let mut cache = self.cache();
         if cache.failed.len() == SAID {
@@ -201,7 +201,7 @@ impl Translator {
         }
     }
 
-    async fn stored(&self, name: &PartitionName, stored: ChunkAt) -> Result<Chunk, ChunkTopicError> {
+    async fn stored(&self, name: &TopicPartition, stored: ChunkAt) -> Result<Chunk, ChunkTopicError> {
         if let Some(chunk) = self.cache().get(name, stored) {
             return Ok(chunk);
         }
@@ -216,7 +216,7 @@ impl Translator {
 }
 
 impl Cache {
-    fn get(&mut self, name: &PartitionName, stored: ChunkAt) -> Option<Chunk> {
+    fn get(&mut self, name: &TopicPartition, stored: ChunkAt) -> Option<Chunk> {
         let index = self.chunks.iter().position(|(of, known, _)| *known == stored && of == name)?;
         let found = self.chunks.remove(index)?;
         let chunk = found.2.clone();
@@ -224,7 +224,7 @@ impl Cache {
         Some(chunk)
     }
 
-    fn add(&mut self, name: PartitionName, stored: ChunkAt, chunk: Chunk) {
+    fn add(&mut self, name: TopicPartition, stored: ChunkAt, chunk: Chunk) {
         self.bytes += chunk.resident_bytes();
         self.chunks.push_back((name, stored, chunk));
         while self.bytes > CACHED_BYTES
@@ -242,7 +242,7 @@ fn questions(offsets: &ByPartition<Vec<i64>>) -> Vec<Vec<Asked>> {
         let mut offsets = offsets.as_slice();
         while !offsets.is_empty() {
             let (now, later) = offsets.split_at(offsets.len().min(room));
-            let name = PartitionName { topic: topic.to_owned(), partition };
+            let name = TopicPartition { topic: topic.to_owned(), partition };
             question.push((name, now.to_vec()));
             offsets = later;
             room -= now.len();

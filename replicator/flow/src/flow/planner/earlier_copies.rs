@@ -15,6 +15,7 @@ use strait_replicator_core::copy::PartitionState;
 use strait_replicator_core::existing_copy::{OverlapEnd, OverlapRules, Predecessors};
 use strait_replicator_core::mirror_maker::Alignment;
 use strait_replicator_core::state_record::State;
+use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
@@ -22,7 +23,6 @@ use super::listing::Listing;
 use super::positions::Fresh;
 use super::{PlanError, Planner};
 use crate::configuration::{Delivery, Timestamps};
-use crate::flow::assignment::PartitionName;
 use crate::flow::copy_end;
 use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
 use crate::flow::mm2::take_over::TakeOverError;
@@ -62,7 +62,7 @@ impl Held {
 
 /// The result of comparing a remote partition with its source.
 struct Comparison {
-    name: PartitionName,
+    name: TopicPartition,
     /// First and last offset of the remote partition.
     log: (i64, i64),
     predecessors: BTreeSet<String>,
@@ -76,8 +76,8 @@ impl Planner {
     pub(super) async fn find_earlier_copies(
         &mut self,
         listing: &Listing,
-        fresh: &mut BTreeMap<PartitionName, Fresh>,
-    ) -> Result<BTreeMap<PartitionName, Resumed>, PlanError> {
+        fresh: &mut BTreeMap<TopicPartition, Fresh>,
+    ) -> Result<BTreeMap<TopicPartition, Resumed>, PlanError> {
         let mut found = BTreeMap::new();
         let filled = self.filled_partitions(fresh).await?;
         if filled.is_empty() {
@@ -114,9 +114,9 @@ impl Planner {
     /// offset. Partitions that have to wait are taken out of `fresh`.
     async fn filled_partitions(
         &mut self,
-        fresh: &mut BTreeMap<PartitionName, Fresh>,
-    ) -> Result<Vec<(PartitionName, (i64, i64))>, PlanError> {
-        let new: Vec<PartitionName> =
+        fresh: &mut BTreeMap<TopicPartition, Fresh>,
+    ) -> Result<Vec<(TopicPartition, (i64, i64))>, PlanError> {
+        let new: Vec<TopicPartition> =
             fresh.keys().filter(|name| !self.was_begun(name, fresh)).cloned().collect();
         if new.is_empty() {
             return Ok(Vec::new());
@@ -160,12 +160,12 @@ impl Planner {
     }
 
     /// Whether an operator has decided where the partition continues.
-    fn is_reset(&self, name: &PartitionName) -> bool {
+    fn is_reset(&self, name: &TopicPartition) -> bool {
         let live = self.context.live.borrow();
         live.requests.get(name).is_some_and(|request| matches!(request.kind, RequestKind::Reset { .. }))
     }
 
-    fn reset_command(&self, name: &PartitionName) -> String {
+    fn reset_command(&self, name: &TopicPartition) -> String {
         format!(
             "strait flow topic reset {} {} --partition {}",
             self.context.flow.id(),
@@ -174,7 +174,7 @@ impl Planner {
         )
     }
 
-    fn continued_state(&self, name: &PartitionName, successor: &str) -> PartitionState {
+    fn continued_state(&self, name: &TopicPartition, successor: &str) -> PartitionState {
         let (flow, reset) = (self.context.flow.id(), self.reset_command(name));
         let detail = format!(
             "the flow {successor} has continued this copy, and both flows would bring the same records. To keep it that way, \
@@ -210,7 +210,7 @@ impl Planner {
     /// Where a partition continues; nothing where it begins as configured, and an error where it does not begin.
     fn begins_at(
         &self,
-        name: &PartitionName,
+        name: &TopicPartition,
         end: Result<CopyEnd, TakeOverError>,
     ) -> Result<Option<Resumed>, PartitionState> {
         let (flow, topic, partition) = (self.context.flow.id(), &name.topic, name.partition);
@@ -249,7 +249,7 @@ impl Planner {
     }
 
     /// Does not begin a partition, and logs the reason whenever it changes.
-    fn hold(&mut self, name: PartitionName, held: Held) {
+    fn hold(&mut self, name: TopicPartition, held: Held) {
         if self.held.get(&name).is_none_or(|known| known.state != held.state) {
             let (flow, state_topic) = (self.context.flow.id(), self.context.state.name());
             let (topic, partition, detail) = (&name.topic, name.partition, held.state.to_string());
@@ -273,7 +273,7 @@ impl Planner {
     async fn compare(
         &self,
         listing: &Listing,
-        (name, log): (PartitionName, (i64, i64)),
+        (name, log): (TopicPartition, (i64, i64)),
         beside: &WritersBeside,
         target_state: &State,
     ) -> Comparison {
@@ -298,7 +298,7 @@ impl Planner {
     async fn copy_end(
         &self,
         listing: &Listing,
-        name: &PartitionName,
+        name: &TopicPartition,
         beside: &WritersBeside,
         predecessors: &Predecessors,
     ) -> Result<(CopyEnd, bool), PartitionError> {
@@ -363,7 +363,7 @@ impl Planner {
         }
     }
 
-    pub(super) fn remote(&self, name: &PartitionName) -> (String, i32) {
+    pub(super) fn remote(&self, name: &TopicPartition) -> (String, i32) {
         let policy = &self.context.selection.policy;
         (policy.remote_topic(self.context.flow.name_of_source(), &name.topic), name.partition)
     }
@@ -371,7 +371,7 @@ impl Planner {
     /// First and last offsets of remote partitions.
     async fn remote_logs(
         &self,
-        names: &[PartitionName],
+        names: &[TopicPartition],
     ) -> Result<BTreeMap<(String, i32), (i64, i64)>, PlanError> {
         let places: Vec<(String, i32)> = names.iter().map(|name| self.remote(name)).collect();
         let (target, isolation) = (&self.context.target, IsolationLevel::ReadUncommitted);

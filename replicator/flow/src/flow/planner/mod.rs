@@ -43,13 +43,14 @@ use strait_replicator_core::copy::Position;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_core::topic_plan::{TopicRules, UnmadeChanges};
 use strait_wire::ids::Uuid;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::assignment::{Assignment, End, PartitionName};
+use super::assignment::{Assignment, End};
 use super::live::LiveFlow;
 use super::losses::Losses;
 use super::provenance::Provenance;
@@ -119,7 +120,7 @@ pub(super) struct PlannerContext {
     /// What MirrorMaker 2 left, where the flow continues with it.
     pub(super) take_over: Option<Rc<TakeOver>>,
     /// Positions that were stored when the flow started.
-    pub(super) stored: BTreeMap<PartitionName, Position>,
+    pub(super) stored: BTreeMap<TopicPartition, Position>,
     /// Partitions without one may have had one.
     pub(super) has_lost_positions: bool,
     /// Whose records are copies.
@@ -166,7 +167,7 @@ pub(super) struct Planner {
     /// What was planned last.
     planned: Option<Planned>,
     /// Positions given to the copy task, so that each partition is begun once.
-    begun: BTreeMap<PartitionName, Begun>,
+    begun: BTreeMap<TopicPartition, Begun>,
     /// Remote topics that can't be, and why.
     conflicts: BTreeMap<String, String>,
     /// Remote topics that the target does not make.
@@ -176,7 +177,7 @@ pub(super) struct Planner {
     started: Instant,
     said: BTreeSet<String>,
     /// Partitions that are not begun, since it is unknown how far they were copied.
-    held: BTreeMap<PartitionName, Held>,
+    held: BTreeMap<TopicPartition, Held>,
     /// The reading of settings that was compared last.
     compared: Option<Instant>,
     /// The version of the listing that it was in.
@@ -383,7 +384,7 @@ impl Planner {
             let own =
                 topic.partitions.iter().filter(|(index, _)| self.context.shard.has(&topic.name, **index));
             for (index, partition) in own {
-                let name = PartitionName { topic: topic.name.clone(), partition: *index };
+                let name = TopicPartition { topic: topic.name.clone(), partition: *index };
                 let remote_partition = remote_topic.and_then(|topic| topic.partitions.get(index));
                 let held = self.held.get(&name).map(|held| held.state.clone());
                 let not_begun = held.as_ref().map(|_| Begun::not_yet(topic.id));

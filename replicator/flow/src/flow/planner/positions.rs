@@ -6,6 +6,7 @@ use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{Position, Sequences, StateName};
 use strait_replicator_core::selection::full_match;
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tracing::error;
 
@@ -13,7 +14,6 @@ use super::listing::Listing;
 use super::{Begun, PlanError, Planner, Selected};
 use crate::clock::unix_ms;
 use crate::configuration::{Delivery, OnLoss, Start};
-use crate::flow::assignment::PartitionName;
 use crate::flow::copy_end::Resumed;
 
 /// A partition without a position of its own topic.
@@ -35,7 +35,7 @@ impl Planner {
         for Selected { topic, remote } in selected {
             let ready = listing.target.topics.get(remote);
             for partition in topic.partitions.keys() {
-                let name = PartitionName { topic: topic.name.clone(), partition: *partition };
+                let name = TopicPartition { topic: topic.name.clone(), partition: *partition };
                 if !self.context.shard.has(&name.topic, name.partition) {
                     continue;
                 }
@@ -81,7 +81,7 @@ impl Planner {
     /// Continues from what is known; gives what must be begun.
     async fn begin_known(
         &mut self,
-        name: &PartitionName,
+        name: &TopicPartition,
         topic_id: Uuid,
     ) -> Result<Option<Fresh>, PlanError> {
         if let Some(begun) = self.begun.get(name) {
@@ -112,7 +112,7 @@ impl Planner {
         Ok(Some(Fresh { topic_id, recreated_at: Some(stopped_at) }))
     }
 
-    async fn record_recreated(&self, name: &PartitionName, first_offset: i64) -> Result<(), PlanError> {
+    async fn record_recreated(&self, name: &TopicPartition, first_offset: i64) -> Result<(), PlanError> {
         let flow = self.context.flow.id();
         let (reason, last_offset, at_ms) = (StateName::Recreated, -1, unix_ms());
         let key = Key::Loss {
@@ -136,8 +136,8 @@ impl Planner {
     async fn begin_fresh(
         &mut self,
         listing: &Listing,
-        fresh: BTreeMap<PartitionName, Fresh>,
-        mut resumed: BTreeMap<PartitionName, Resumed>,
+        fresh: BTreeMap<TopicPartition, Fresh>,
+        mut resumed: BTreeMap<TopicPartition, Resumed>,
     ) -> Result<(), PlanError> {
         let mut records = Vec::new();
         let mut begun = Vec::new();
@@ -178,7 +178,7 @@ impl Planner {
     }
 
     /// The partition was copied under the same name before.
-    pub(super) fn was_begun(&self, name: &PartitionName, fresh: &BTreeMap<PartitionName, Fresh>) -> bool {
+    pub(super) fn was_begun(&self, name: &TopicPartition, fresh: &BTreeMap<TopicPartition, Fresh>) -> bool {
         let is_recreated = fresh.get(name).is_some_and(|found| found.recreated_at.is_some());
         is_recreated || self.begun.contains_key(name)
     }
@@ -186,8 +186,8 @@ impl Planner {
     /// Where each partition begins: a topic that was recreated at its beginning, others as the flow says.
     async fn start_offsets(
         &self,
-        fresh: &BTreeMap<PartitionName, Fresh>,
-    ) -> Result<Vec<(PartitionName, i64)>, PlanError> {
+        fresh: &BTreeMap<TopicPartition, Fresh>,
+    ) -> Result<Vec<(TopicPartition, i64)>, PlanError> {
         let mut by_start: BTreeMap<i64, Vec<(String, i32)>> = BTreeMap::new();
         for name in fresh.keys() {
             let start =
@@ -202,14 +202,14 @@ impl Planner {
                 if offset < 0 {
                     behind_end.push((topic, partition));
                 } else {
-                    offsets.push((PartitionName { topic, partition }, offset));
+                    offsets.push((TopicPartition { topic, partition }, offset));
                 }
             }
             if !behind_end.is_empty() {
                 let ends = self.list(&behind_end, ListOffsetsAt::Latest).await?;
                 offsets.extend(
                     ends.into_iter()
-                        .map(|((topic, partition), offset)| (PartitionName { topic, partition }, offset)),
+                        .map(|((topic, partition), offset)| (TopicPartition { topic, partition }, offset)),
                 );
             }
         }
@@ -237,7 +237,7 @@ impl Planner {
         matching.map_or(self.context.flow.start, |(_, start)| *start)
     }
 
-    fn record(&self, name: &PartitionName, position: &Position) -> (Key, Value) {
+    fn record(&self, name: &TopicPartition, position: &Position) -> (Key, Value) {
         let key = Key::Position {
             flow: self.context.flow.id(),
             source_cluster_id: self.context.source_cluster_id.clone(),

@@ -12,6 +12,7 @@ use serde_json::json;
 use strait_client::{ClientError, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::missed_tombstones::{CopyProgress, GapSearch, TombstoneWatch, find_gap};
 use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::closed_batches;
 use tokio::time::Instant;
 use tracing::{debug, error, warn};
@@ -20,7 +21,6 @@ use super::Planner;
 use super::notes::{self, Notes};
 use super::topic_configs::Settings;
 use crate::clock::unix_ms;
-use crate::flow::assignment::PartitionName;
 use crate::partition_reader::{PartitionError, PartitionReader};
 use crate::state_topic::StateError;
 use crate::status::{LedgerEntry, MISSED_TOMBSTONES};
@@ -44,9 +44,9 @@ type StoredWatch = (String, i32, i64, Option<i64>);
 #[derive(Default)]
 pub(super) struct TombstoneWatches {
     /// What earlier runs stored, until the partition begins.
-    stored: BTreeMap<PartitionName, (i64, Option<i64>)>,
+    stored: BTreeMap<TopicPartition, (i64, Option<i64>)>,
     /// Each watch with the `delete.retention.ms` of its topic.
-    watches: BTreeMap<PartitionName, (TombstoneWatch, i64)>,
+    watches: BTreeMap<TopicPartition, (TombstoneWatch, i64)>,
     /// The notes as they were written last.
     written: Vec<StoredWatch>,
     has_new_watches: bool,
@@ -60,14 +60,20 @@ impl TombstoneWatches {
         let watches = notes.starting_with::<Vec<StoredWatch>>(flow, NOTE).into_iter().flatten();
         for (topic, partition, caught_up_at_ms, overdue_from) in watches {
             let newest =
-                stored.entry(PartitionName { topic, partition }).or_insert((caught_up_at_ms, overdue_from));
+                stored.entry(TopicPartition { topic, partition }).or_insert((caught_up_at_ms, overdue_from));
             *newest = (caught_up_at_ms, overdue_from).max(*newest);
         }
         Self { stored, ..Self::default() }
     }
 
     /// Begins to watch a partition if its topic is compacted. `has_copy` says that the target has earlier records of it.
-    pub(super) fn begin(&mut self, name: &PartitionName, position: i64, has_copy: bool, settings: &Settings) {
+    pub(super) fn begin(
+        &mut self,
+        name: &TopicPartition,
+        position: i64,
+        has_copy: bool,
+        settings: &Settings,
+    ) {
         let stored = self.stored.remove(name);
         let Some(retention_ms) = settings.delete_retention_ms(&name.topic) else { return };
         let (caught_up_at_ms, overdue_from) =
@@ -143,7 +149,7 @@ impl Planner {
     async fn progress_of_compacted(
         &self,
         settings: &Settings,
-    ) -> Result<Vec<(PartitionName, CopyProgress, i64)>, ClientError> {
+    ) -> Result<Vec<(TopicPartition, CopyProgress, i64)>, ClientError> {
         let compacted = self.begun.keys().filter(|name| settings.delete_retention_ms(&name.topic).is_some());
         let places: Vec<(String, i32)> = compacted.map(|name| (name.topic.clone(), name.partition)).collect();
         if places.is_empty() {
@@ -164,7 +170,7 @@ impl Planner {
             let source_end = *ends.get(&(shown.topic.clone(), shown.partition))?;
             let progress = CopyProgress { position: shown.position?, source_end, measured_at_ms };
             let retention_ms = settings.delete_retention_ms(&shown.topic)?;
-            Some((PartitionName { topic: shown.topic, partition: shown.partition }, progress, retention_ms))
+            Some((TopicPartition { topic: shown.topic, partition: shown.partition }, progress, retention_ms))
         });
         Ok(progress.collect())
     }
@@ -172,7 +178,7 @@ impl Planner {
     /// Searches offsets that were copied too late for a gap.
     async fn check(
         &self,
-        name: &PartitionName,
+        name: &TopicPartition,
         watch: &mut TombstoneWatch,
         offsets: Range<i64>,
         progress: CopyProgress,
@@ -207,7 +213,7 @@ impl Planner {
 
     async fn record_missed_tombstones(
         &self,
-        name: &PartitionName,
+        name: &TopicPartition,
         (first_offset, last_offset): (i64, i64),
     ) -> Result<(), StateError> {
         let (flow, topic, partition) = (self.context.flow.id(), name.topic.clone(), name.partition);

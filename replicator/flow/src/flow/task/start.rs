@@ -9,6 +9,7 @@ use strait_client::Cluster;
 use strait_replicator_core::copy::{Identities, Position, Settings};
 use strait_replicator_core::distance::MOST_IN_FLIGHT;
 use strait_replicator_core::state_record::RemoteTopic;
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::DecompressionLimit;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tracing::info;
@@ -17,7 +18,7 @@ use super::error::StartError;
 use super::shared::Shared;
 use super::{Ready, Running, ShardContext, once};
 use crate::configuration::{Flow, OffsetSyncs};
-use crate::flow::assignment::{Assignment, PartitionName};
+use crate::flow::assignment::Assignment;
 use crate::flow::copy::{CopyContext, CopyTask, producer_expiry};
 use crate::flow::live::LiveFlow;
 use crate::flow::losses::Losses;
@@ -148,7 +149,7 @@ impl Shared {
 
     fn planner(
         &self,
-        (stored, has_lost_positions): (BTreeMap<PartitionName, Position>, bool),
+        (stored, has_lost_positions): (BTreeMap<TopicPartition, Position>, bool),
         remote_topics: BTreeMap<String, RemoteTopic>,
         assignments: mpsc::Sender<Vec<Assignment>>,
     ) -> Planner {

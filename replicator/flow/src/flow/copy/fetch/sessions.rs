@@ -10,12 +10,12 @@ use std::time::Duration;
 use strait_client::{Connection, ConnectionError};
 use strait_replicator_core::copy::{FetchPosition, FetchSession, PartitionState};
 use strait_replicator_core::distance::{FetchKind, MOST_SESSIONS, session_count};
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{EpochEndOffset as DivergingEpoch, FetchResponse, PartitionData};
 use tracing::debug;
 
 use super::request::Fetch;
-use crate::flow::assignment::PartitionName;
 use crate::flow::copy::losses::EpochEnd;
 use crate::flow::copy::partition::record_bytes;
 use crate::flow::copy::{CopyTask, Event};
@@ -296,7 +296,7 @@ impl CopyTask {
         for (code, indexes) in refusals {
             self.count_source_error(&ErrorCode(*code));
             let name = indexes.first().and_then(|index| Some(&self.copied[*index].as_ref()?.assignment.name));
-            let Some(PartitionName { topic, partition }) = name else { continue };
+            let Some(TopicPartition { topic, partition }) = name else { continue };
             let others = match indexes.len() - 1 {
                 0 => String::new(),
                 others => format!(" and {others} more partitions"),

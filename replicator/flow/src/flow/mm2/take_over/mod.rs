@@ -11,13 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use strait_client::{ClientError, Cluster, IsolationLevel, ListOffsetsAt, TopicConfig};
 use strait_replicator_core::mirror_maker::{Alignment, RoughMap, StoredPosition, StoredPositions};
 use strait_replicator_core::rename::ReplicationPolicy;
+use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::Record;
 use strait_wire::mm2::OffsetSync;
 use tracing::{info, warn};
 
 use crate::clock::unix_ms;
 use crate::configuration::{Flow, OffsetSyncs, Problem};
-use crate::flow::assignment::PartitionName;
 use crate::flow::copy_end;
 use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
 use crate::partition_reader::{PartitionError, PartitionReader};
@@ -64,8 +64,8 @@ impl TakeOverError {
 pub(crate) struct TakeOver {
     source: Cluster,
     target: Cluster,
-    positions: BTreeMap<PartitionName, StoredPosition>,
-    pub(crate) syncs: BTreeMap<PartitionName, RoughMap>,
+    positions: BTreeMap<TopicPartition, StoredPosition>,
+    pub(crate) syncs: BTreeMap<TopicPartition, RoughMap>,
 }
 
 /// Records of the source that are looked through for the end of a copy.
@@ -92,14 +92,14 @@ impl TakeOver {
     }
 
     /// Whether MirrorMaker 2 stored something of a partition.
-    pub(crate) fn knows(&self, name: &PartitionName) -> bool {
+    pub(crate) fn knows(&self, name: &TopicPartition) -> bool {
         self.positions.contains_key(name)
     }
 
     /// Where MirrorMaker 2's copy of a partition ends. What was stored of it only says where to look first.
     pub(crate) async fn copy_end(
         &self,
-        name: &PartitionName,
+        name: &TopicPartition,
         remote_topic: &str,
     ) -> Result<CopyEnd, TakeOverError> {
         let source = PartitionReader::new(self.source.clone(), name.topic.clone(), name.partition);
@@ -240,7 +240,7 @@ fn said_of(offset: i64, last_copied: Option<i64>) -> String {
 async fn positions(
     flow: &Flow,
     target: &Cluster,
-) -> Result<BTreeMap<PartitionName, StoredPosition>, TakeOverError> {
+) -> Result<BTreeMap<TopicPartition, StoredPosition>, TakeOverError> {
     let mut positions = StoredPositions::of(&flow.mirror_maker_connector);
     let mut malformed = 0_u64;
     for reader in partitions_of(target, &flow.take_over).await? {
@@ -257,7 +257,7 @@ async fn positions(
             let Some(key) = &record.key else { return true };
             match SourceOffset::decode(key, record.value.as_deref()) {
                 Ok(Some(found)) if found.cluster == flow.name_of_source() => {
-                    let name = PartitionName { topic: found.topic, partition: found.partition };
+                    let name = TopicPartition { topic: found.topic, partition: found.partition };
                     positions.push(name, found.connector, found.last_copied);
                 }
                 Ok(_) => {}
@@ -281,14 +281,14 @@ async fn syncs(
     flow: &Flow,
     source: &Cluster,
     target: &Cluster,
-) -> Result<BTreeMap<PartitionName, RoughMap>, TakeOverError> {
+) -> Result<BTreeMap<TopicPartition, RoughMap>, TakeOverError> {
     let policy = flow.policy().map_err(TakeOverError::Configuration)?;
     let (cluster, other) = match flow.offset_syncs {
         OffsetSyncs::Off => return Ok(BTreeMap::new()),
         OffsetSyncs::Source => (source, flow.name_of_target()),
         OffsetSyncs::Target => (target, flow.name_of_source()),
     };
-    let mut syncs: BTreeMap<PartitionName, RoughMap> = BTreeMap::new();
+    let mut syncs: BTreeMap<TopicPartition, RoughMap> = BTreeMap::new();
     for reader in partitions_of(cluster, &policy.offset_syncs_topic(other)).await? {
         let Some(leader) = reader.leader().await? else { continue };
         let begin = reader.offset(ListOffsetsAt::Earliest).await?;
@@ -296,7 +296,7 @@ async fn syncs(
             if let (Some(key), Some(value)) = (&record.key, &record.value)
                 && let Ok(sync) = OffsetSync::decode(key, value)
             {
-                let name = PartitionName { topic: sync.topic, partition: sync.partition };
+                let name = TopicPartition { topic: sync.topic, partition: sync.partition };
                 syncs.entry(name).or_default().push(sync.upstream_offset, sync.downstream_offset);
             }
             true
@@ -310,13 +310,13 @@ async fn syncs(
 /// Syncs stay where they are when a target is recreated or goes back to an earlier state: those of records that its logs do
 /// not reach translate nothing.
 async fn forget_unproven(
-    syncs: &mut BTreeMap<PartitionName, RoughMap>,
+    syncs: &mut BTreeMap<TopicPartition, RoughMap>,
     flow: &Flow,
     policy: &ReplicationPolicy,
     target: &Cluster,
 ) -> Result<(), TakeOverError> {
     let remote =
-        |name: &PartitionName| (policy.remote_topic(flow.name_of_source(), &name.topic), name.partition);
+        |name: &TopicPartition| (policy.remote_topic(flow.name_of_source(), &name.topic), name.partition);
     let topics: BTreeSet<String> = syncs.keys().map(|name| remote(name).0).collect();
     let metadata = target.refresh(Some(&topics.into_iter().collect::<Vec<_>>())).await?;
     let is_there = |(topic, partition): &(String, i32)| {

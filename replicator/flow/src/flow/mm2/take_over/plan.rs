@@ -2,11 +2,11 @@
 
 use serde::Serialize;
 use strait_client::{Cluster, ListOffsetsAt};
+use strait_replicator_core::topic_partition::TopicPartition;
 
 use super::{TakeOver, TakeOverError};
 use crate::configuration;
 use crate::configuration::Flow;
-use crate::flow::assignment::PartitionName;
 use crate::flow::copy_end::{CopyEnd, Resumed};
 use crate::flow::selected_topics::renamed_before;
 use crate::partition_reader::PartitionReader;
@@ -53,7 +53,7 @@ pub async fn plan(
         }
         let remote_topic = selection.policy.remote_topic(flow.name_of_source(), &topic.name);
         for partition in topic.partitions.keys() {
-            let name = PartitionName { topic: topic.name.clone(), partition: *partition };
+            let name = TopicPartition { topic: topic.name.clone(), partition: *partition };
             let end = match &take_over {
                 Some(take_over) => take_over.copy_end(&name, &remote_topic).await?,
                 None => CopyEnd::Nothing { said: "import_mm2_offsets_from names no topic".to_owned() },
