@@ -48,6 +48,14 @@ pub enum DaemonError {
     Panicked { flow: String },
 }
 
+/// Options of the process that are not part of the configuration, so that neither a reload nor REST can change them.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct RunOptions {
+    /// Reads the configuration again, on SIGHUP or by REST.
+    pub reload: Option<Reload>,
+}
+
 /// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile.
 pub async fn run(
     configuration: Configuration,
@@ -66,6 +74,18 @@ pub async fn run_with(
     started: impl FnOnce(),
     shutdown: impl Future<Output = ()>,
 ) -> Result<(), DaemonError> {
+    run_with_options(configuration, RunOptions { reload }, status, started, shutdown).await
+}
+
+/// As `run_with`, with all options of the process.
+pub async fn run_with_options(
+    configuration: Configuration,
+    options: RunOptions,
+    status: DaemonStatus,
+    started: impl FnOnce(),
+    shutdown: impl Future<Output = ()>,
+) -> Result<(), DaemonError> {
+    let RunOptions { reload } = options;
     let listen = configuration.http.listen.clone();
     let failed = |source| DaemonError::Listen { listen: listen.clone(), source };
     // First of all: the address may be that of another daemon, whose flows continue.

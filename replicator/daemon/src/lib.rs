@@ -10,7 +10,7 @@ mod console;
 mod metrics;
 mod rest;
 
-pub use daemon::{DaemonError, run, run_with};
+pub use daemon::{DaemonError, RunOptions, run, run_with, run_with_options};
 pub use strait_replicator_operations::control::Reload;
 
 /// The typed configuration of the daemon. The caller reads files and the environment.
