@@ -14,6 +14,8 @@ mod error_counts;
 mod errors;
 // Groups.
 mod groups;
+// Flows whose target is the active side.
+mod inactive;
 // Partitions without a leader.
 mod leaders;
 // Ranges that were not copied.
@@ -64,6 +66,7 @@ pub use groups::{GroupPartitionStatus, GroupStatus};
 pub(crate) use groups::{
     GroupSnapshot, Outcomes, TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups,
 };
+pub use inactive::Inactive;
 pub(crate) use leaders::WithoutLeader;
 pub(crate) use losses::{LOSS_REASONS, LossStatus};
 pub use losses::{LedgerEntry, MISSED_TOMBSTONES};
@@ -102,6 +105,11 @@ pub struct FlowStatus {
     #[serde(serialize_with = "as_name")]
     #[schema(value_type = FlowState)]
     pub state: StateName,
+    /// Null unless clients work at the target of this flow.
+    pub inactive: Option<Inactive>,
+    /// The groups work at the target, so the flow does not commit offsets there.
+    #[serde(skip)]
+    pub holds_groups: bool,
     /// The first of `errors`.
     pub last_error: Option<String>,
     /// When it was met last, milliseconds since 1970.
@@ -194,6 +202,8 @@ impl DaemonStatus {
             source: source.to_owned(),
             target: target.to_owned(),
             state: StateName::Waiting,
+            inactive: None,
+            holds_groups: false,
             last_error: None,
             last_error_at_ms: None,
             errors: Vec::new(),

@@ -33,6 +33,8 @@ pub struct Assignment {
     pub(crate) target_log_append_time: bool,
     /// Records may vanish from the source's log one by one, so that they can't be counted again.
     pub(crate) source_is_compacted: bool,
+    /// Batches below this source offset are copied even if they came from the target, which has lost them.
+    pub(crate) refills_until: i64,
 }
 
 impl Assignment {

@@ -30,6 +30,8 @@ mod principals;
 mod provenance;
 // Running flows, for questions of REST.
 mod registry;
+// Records that a flow copies back to the cluster that lost them.
+mod refill;
 // The flow's records in the state topic, read at a start.
 mod restore;
 // Topics that are copied.
@@ -45,13 +47,15 @@ mod task;
 
 pub use acls::{acl_as_request, subnet_support, topic_acls};
 pub use copy::records_beyond;
-pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side};
+pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use monitor::{MonitorContext, Monitored, monitor};
 pub use offsets::peers::CopiedPartition;
 pub use offsets::question::Direction;
+pub use offsets::stored::StoredOffsets;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
 pub use planner::Listings;
+pub use refill::Refill;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;
 pub use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};

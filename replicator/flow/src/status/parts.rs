@@ -202,6 +202,7 @@ impl FlowStatus {
         }
         merged.set_partitions(partitions, is_split);
         merged.see_clusters(clusters);
+        merged.forget_lag_if_resting();
         merged.errors.sort_by_key(|error| error.subject);
         merged.last_error = merged.errors.first().map(|error| error.error.clone());
         merged.last_error = merged.last_error.or_else(|| problem_of(&merged.not_copied));

@@ -20,7 +20,8 @@ pub struct Rpo<'a> {
 
 impl<'a> Rpo<'a> {
     pub fn of(flow: &'a FlowStatus, counts: &ByTopic, now_ms: i64) -> Self {
-        let since_proven = flow.proven_at_ms.map(|at_ms| seconds_since(at_ms, now_ms));
+        let since_proven =
+            flow.proven_at_ms.filter(|_| !flow.is_resting()).map(|at_ms| seconds_since(at_ms, now_ms));
         let mut by_topic: BTreeMap<&str, Option<f64>> = BTreeMap::new();
         for partition in &flow.partitions {
             let counted =

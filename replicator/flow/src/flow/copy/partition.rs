@@ -330,8 +330,10 @@ impl CopiedPartition {
     ) -> Result<(), Poison> {
         let begin = out.len();
         let producer_id = match &entry {
-            Entry::Closed(batch) => batch.header().producer_id,
-            Entry::Legacy(_) => -1,
+            Entry::Closed(batch) if batch.header().next_offset() > self.assignment.refills_until => {
+                batch.header().producer_id
+            }
+            Entry::Closed(_) | Entry::Legacy(_) => -1,
         };
         let verdict = intake.verdicts.of(producer_id).unwrap_or(Verdict::Copy(Default::default()));
         let rewritten = match (verdict, entry) {

@@ -1,10 +1,8 @@
-//! Records of the source that came from the target, where topics keep their names: groups must not be moved beyond those that they have not
-//! read.
+//! Records of the source that the reverse flow brought from the target. A group must not be moved beyond those that it has not read.
 
 use strait_replicator_core::group::ByPartition;
 
 use super::{GroupTask, SyncError};
-use crate::configuration::Rename;
 use crate::flow::offsets::translator::InTurn;
 use crate::flow::stored_copy::StoredCopy;
 
@@ -17,17 +15,19 @@ impl GroupTask {
         asks_source: bool,
     ) -> Result<InTurn, SyncError> {
         let flow = &self.context.flow;
-        if flow.rename != Rename::Identity {
-            return Ok(InTurn::new());
-        }
         let mut reverse = self.reverse.lock().await;
         if reverse.is_none() && asks_source {
             let (source, target) = (&self.context.target, &self.context.source);
             *reverse = StoredCopy::find(&flow.reversed(), source, target).await?;
         }
-        match &*reverse {
-            Some(reverse) => Ok(reverse.copied_from(offsets, asks_source).await?),
-            None => Ok(InTurn::new()),
-        }
+        let Some(reverse) = &*reverse else { return Ok(InTurn::new()) };
+        // The reverse flow knows each topic by its name at our target.
+        let remote = |topic: &str| self.policy.remote_topic(flow.name_of_source(), topic);
+        let asked = offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();
+        let mut answers = reverse.copied_from(&asked, asks_source).await?;
+        Ok(offsets
+            .keys()
+            .filter_map(|topic| Some((topic.clone(), answers.remove(&remote(topic))?)))
+            .collect())
     }
 }

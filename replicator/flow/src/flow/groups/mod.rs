@@ -43,6 +43,7 @@ use crate::status::{DaemonStatus, ErrorKind as _, GroupSnapshot};
 use crate::flow::mm2::checkpoints::Publisher;
 pub use commit::IDLE_STATES;
 pub use questions::{GroupOffsets, GroupQuestion, Groups, Side};
+pub use source_offsets::group_kind;
 use sync_round::{AtTarget, SyncRound};
 
 /// What the task is made with.
@@ -192,7 +193,9 @@ impl GroupTask {
 
     /// One pass: gives how many groups were looked at.
     async fn pass(&mut self) -> Result<usize, SyncError> {
-        let at_target = if self.context.flow.sync_groups { AtTarget::Commit } else { AtTarget::Nothing };
+        let commits =
+            self.context.flow.sync_groups && !self.context.status.holds_groups(&self.context.flow.id());
+        let at_target = if commits { AtTarget::Commit } else { AtTarget::Nothing };
         let SyncRound { found, target_error, .. } = self.pass_over(&Groups::All, at_target).await?;
         let found = Arc::new(found);
         self.found.send_replace(Arc::clone(&found));

@@ -20,7 +20,8 @@ pub(super) struct ListedGroups {
     pub(super) not_synced: Vec<(String, NotSyncedReason)>,
 }
 
-fn kind_of(group: &GroupListing) -> GroupKind {
+/// Tells consumer groups from share groups and from groups of other protocols.
+pub fn group_kind(group: &GroupListing) -> GroupKind {
     match group {
         _ if group.is_of_consumers() => GroupKind::CommitsOffsets,
         _ if group.is_share_group() => GroupKind::Share,
@@ -61,7 +62,7 @@ impl GroupTask {
             if !asked.has(&group.group_id) {
                 continue;
             }
-            match self.groups.choose(&group.group_id, kind_of(&group)) {
+            match self.groups.choose(&group.group_id, group_kind(&group)) {
                 GroupChoice::Sync => listed.synced.push(group),
                 GroupChoice::List(reason) => listed.not_synced.push((group.group_id, reason)),
                 GroupChoice::Ignore => {}

@@ -8,3 +8,5 @@ pub(in crate::flow) mod peers;
 pub(in crate::flow) mod question;
 // Asks whoever has the offset map.
 pub(in crate::flow) mod translator;
+// Translation by what the target stores, without the source.
+pub(super) mod stored;

@@ -19,6 +19,7 @@ use tracing::warn;
 use super::chunk_topic::{ChunkTopic, StoredChunks};
 use super::question::{Answer, Asked, Direction, Location, answer};
 use crate::flow::provenance::FlowClusters;
+use crate::flow::refill::Refill;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::MISSED_TOMBSTONES;
 
@@ -30,7 +31,8 @@ const CHUNKS_INTERVAL: Duration = Duration::from_secs(30);
 pub(in crate::flow) struct PeerOffsets {
     shard: Shard,
     source_cluster_id: String,
-    source: Cluster,
+    /// Without it, a position is trusted to belong to the topic that has its name now.
+    source: Option<Cluster>,
     state: StateTopic,
     map_topic: ChunkTopic,
     known: Arc<Mutex<Known>>,
@@ -48,6 +50,8 @@ pub struct CopiedPartition {
     pub end: Bound,
     /// First and last source offsets that were not copied, as the ledger has them.
     pub losses: Vec<(i64, i64)>,
+    /// Below this source offset the flow also copied the records that had come from its target.
+    pub refills_until: i64,
 }
 
 /// What the target's topics say, as of the last look.
@@ -80,7 +84,24 @@ impl PeerOffsets {
         Self {
             shard: shard.clone(),
             source_cluster_id: ends.source_cluster_id.clone(),
-            source: ends.source.clone(),
+            source: Some(ends.source.clone()),
+            state,
+            map_topic,
+            known: Arc::default(),
+        }
+    }
+
+    /// For a flow whose source may be gone.
+    pub(super) fn without_source(
+        flow: &str,
+        source_cluster_id: String,
+        state: StateTopic,
+        map_topic: ChunkTopic,
+    ) -> Self {
+        Self {
+            shard: Shard::whole(flow),
+            source_cluster_id,
+            source: None,
             state,
             map_topic,
             known: Arc::default(),
@@ -94,6 +115,7 @@ impl PeerOffsets {
         self.read_chunks(&mut known).await;
         let Known { view, chunks, .. } = &*known;
         let mut losses = self.losses(&view.state);
+        let refills = Refill::ends(&view.state, &self.shard.flow);
         let mut copied = Vec::new();
         for (key, value) in view.state.iter() {
             let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =
@@ -112,6 +134,7 @@ impl PeerOffsets {
                 begin: map.translates_from(),
                 end: map.end(),
                 losses: losses.remove(&name).unwrap_or_default(),
+                refills_until: refills.get(&name).copied().unwrap_or(0),
                 name,
             });
         }
@@ -164,7 +187,18 @@ impl PeerOffsets {
             warn!(flow = %self.shard, %error, "positions of other workers can't be read, their offsets are not translated");
             return asked.iter().map(|(_, offsets)| not_copied(offsets)).collect();
         }
-        self.look_up(&mut known, asked, |map, offset| direction.locate(map, offset)).await
+        self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await
+    }
+
+    /// As `answers`, but a state topic that cannot be read is an error.
+    pub(super) async fn stored_answers(
+        &self,
+        direction: Direction,
+        asked: &[Asked],
+    ) -> Result<Vec<Vec<Answer>>, StateError> {
+        let mut known = self.known.lock().await;
+        self.follow(&mut known).await?;
+        Ok(self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await)
     }
 
     /// For offsets of the target where at the source the next record is that was copied; behind the copy there is none. If the target is not
@@ -178,31 +212,37 @@ impl PeerOffsets {
         if asks_target {
             self.follow(&mut known).await?;
         }
-        let locate = |map: &OffsetMap, offset| match offset < map.end().target {
-            true => Direction::ToSource.locate(map, offset),
-            false => Located::Known(Translation::NotYetReplicated(map.end().source)),
+        // The copy can begin in the middle of the target's log, after records that applications wrote there.
+        let locate = |map: &OffsetMap, offset: i64| match offset.max(map.translates_from().target) {
+            offset if offset < map.end().target => Direction::ToSource.locate(map, offset),
+            _ => Located::Known(Translation::NotYetReplicated(map.end().source)),
         };
-        Ok(self.look_up(&mut known, asked, locate).await)
+        Ok(self.look_up(&mut known, Direction::ToSource, asked, locate).await)
     }
 
     async fn look_up(
         &self,
         known: &mut Known,
+        direction: Direction,
         asked: &[Asked],
         locate: impl Fn(&OffsetMap, i64) -> Location,
     ) -> Vec<Vec<Answer>> {
         let metadata = self.metadata(asked).await;
         let mut answers = Vec::with_capacity(asked.len());
         for (name, offsets) in asked {
-            let topic_id = metadata.topics.get(&name.topic).map(|topic| topic.id);
+            let is_current = |at: &&StoredPosition| {
+                let topic_id =
+                    |metadata: &Arc<Metadata>| metadata.topics.get(&name.topic).map(|topic| topic.id);
+                metadata.as_ref().is_none_or(|metadata| topic_id(metadata) == Some(at.source_topic_id))
+            };
             // Of a topic that was recreated the old one's map says nothing.
-            let position =
-                self.position(&known.view.state, name).filter(|at| Some(at.source_topic_id) == topic_id);
+            let position = self.position(&known.view.state, name).filter(is_current);
             let Some((topic_id, mut map)) = position.map(|at| (at.source_topic_id, map_of(at))) else {
                 answers.push(not_copied(offsets));
                 continue;
             };
-            let is_forgotten = |offset: &i64| locate(&map, *offset) == Located::Known(Translation::Forgotten);
+            let is_forgotten =
+                |offset: &i64| direction.locate(&map, *offset) == Located::Known(Translation::Forgotten);
             if map.chunks().len() == 0 && offsets.iter().any(is_forgotten) {
                 self.read_chunks(known).await;
                 map.restore_stored(chunks_of(&known.chunks, name, topic_id));
@@ -214,16 +254,17 @@ impl PeerOffsets {
     }
 
     /// Topics of the source with their ids.
-    async fn metadata(&self, asked: &[Asked]) -> Arc<Metadata> {
-        let metadata = self.source.metadata().await;
+    async fn metadata(&self, asked: &[Asked]) -> Option<Arc<Metadata>> {
+        let source = self.source.as_ref()?;
+        let metadata = source.metadata().await;
         let unknown =
             asked.iter().map(|(name, _)| &name.topic).filter(|topic| !metadata.topics.contains_key(*topic));
         let unknown: BTreeSet<String> = unknown.cloned().collect();
         if unknown.is_empty() {
-            return metadata;
+            return Some(metadata);
         }
         let unknown: Vec<String> = unknown.into_iter().collect();
-        self.source.refresh(Some(&unknown)).await.unwrap_or(metadata)
+        Some(source.refresh(Some(&unknown)).await.unwrap_or(metadata))
     }
 
     async fn follow(&self, known: &mut Known) -> Result<(), StateError> {

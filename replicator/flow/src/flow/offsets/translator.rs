@@ -109,6 +109,21 @@ impl Translator {
         Ok(in_turn(translated))
     }
 
+    /// Translates by what is stored, without asking a copy task.
+    pub(super) async fn translate_stored(
+        &self,
+        direction: Direction,
+        offsets: &ByPartition<Vec<i64>>,
+    ) -> Result<InTurn, StateError> {
+        let mut translated = ByPartition::new();
+        let Some(peers) = &self.peers else { return Ok(InTurn::new()) };
+        for asked in questions(offsets) {
+            let answers = peers.stored_answers(direction, &asked).await?;
+            self.finish_all(direction, asked, answers, &mut translated).await;
+        }
+        Ok(in_turn(translated))
+    }
+
     /// Where at the source the next record is that was copied, as `PeerOffsets::copied_from` has it.
     pub(in crate::flow) async fn copied_from(
         &self,

@@ -191,6 +191,7 @@ pub(super) struct Planner {
     has_notes: bool,
     /// Whether an operation has ever moved the clients of this flow.
     has_operation: bool,
+    refills: BTreeMap<TopicPartition, i64>,
     succession: Succession,
     tombstones: TombstoneWatches,
 }
@@ -220,6 +221,7 @@ impl Planner {
             recorded_upstream: BTreeSet::new(),
             has_notes: false,
             has_operation: false,
+            refills: BTreeMap::new(),
             succession: Succession::default(),
             tombstones: TombstoneWatches::default(),
         }
@@ -297,6 +299,7 @@ impl Planner {
         if !self.has_notes {
             let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
             self.has_operation = notes.has_operation(&flow);
+            self.refills = notes.refills(&flow);
             self.succession = Succession::of(&notes, &flow);
             self.tombstones = TombstoneWatches::of(&notes, &flow);
             self.has_notes = true;
@@ -408,6 +411,7 @@ impl Planner {
                     target_max_message_bytes: settings.max_message_bytes(remote),
                     target_log_append_time: settings.is_log_append_time(remote),
                     source_is_compacted: settings.is_compacted(&topic.name),
+                    refills_until: self.refills.get(&name).copied().unwrap_or(0),
                     name,
                 });
             }

@@ -2,11 +2,15 @@
 //!
 //! A note has the form of a flow's document, because every released version of Strait leaves unknown documents alone.
 
+use std::collections::BTreeMap;
+
 use serde::de::DeserializeOwned;
 use strait_replicator_core::state_record::{Key, Setting, State, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
 
 use crate::clock::unix_ms;
+use crate::flow::refill::Refill;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 const PREFIX: &str = "document/";
@@ -27,6 +31,10 @@ impl Notes {
     /// Whether clients were ever moved by an operation of this flow. Its reverse flow has no such document.
     pub(super) fn has_operation(&self, flow: &str) -> bool {
         self.0.get(&key(flow, "operation")).is_some()
+    }
+
+    pub(super) fn refills(&self, flow: &str) -> BTreeMap<TopicPartition, i64> {
+        Refill::ends(&self.0, flow)
     }
 
     /// Whether somebody deleted a flow by REST or by the command line.

@@ -1,0 +1,58 @@
+//! A flow whose target is the active side, so that there is nothing for it to copy.
+
+use serde::Serialize;
+use strait_replicator_core::copy::StateName;
+use utoipa::ToSchema;
+
+use super::{DaemonStatus, FlowStatus};
+
+/// Clients work at the target of this flow.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct Inactive {
+    /// True after a promote or failover of this flow; false for the reverse flow of a pair whose clients are at home.
+    pub is_failed_over: bool,
+    /// When clients moved, in milliseconds since 1970.
+    pub since_ms: i64,
+    /// What the operator can do next.
+    pub next_step: String,
+}
+
+impl Inactive {
+    pub fn new(is_failed_over: bool, since_ms: i64, next_step: String) -> Self {
+        Self { is_failed_over, since_ms, next_step }
+    }
+}
+
+impl FlowStatus {
+    /// Whether the flow rests because clients work at its target. It has neither a lag nor an RPO then.
+    pub fn is_resting(&self) -> bool {
+        self.inactive.is_some() && self.state == StateName::Paused
+    }
+
+    /// The state as people see it. Programs still read `paused` in `state`.
+    pub fn shown_state(&self) -> &'static str {
+        match &self.inactive {
+            Some(inactive) if self.is_resting() && inactive.is_failed_over => "failed_over",
+            Some(_) if self.is_resting() => "inactive",
+            _ => self.state.as_str(),
+        }
+    }
+
+    /// What the source holds beyond the position came from the target, so it is not a backlog.
+    pub(super) fn forget_lag_if_resting(&mut self) {
+        if self.is_resting() {
+            (self.lag_records, self.lag_seconds) = (None, None);
+            for partition in &mut self.partitions {
+                (partition.lag_records, partition.lag_seconds) = (None, None);
+            }
+        }
+    }
+}
+
+impl DaemonStatus {
+    /// Whether the flow must leave the offsets at its target alone, because the groups work there.
+    pub(crate) fn holds_groups(&self, flow: &str) -> bool {
+        self.lock().get(flow).is_some_and(|flow| flow.holds_groups)
+    }
+}
