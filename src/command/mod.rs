@@ -16,6 +16,7 @@ pub(crate) mod flow;
 pub(crate) mod group;
 pub(crate) mod health;
 // What commands on any Kafka cluster share.
+mod hooks;
 mod kafka;
 // The table that `replicate` shows on a terminal.
 mod live;

@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_replicator::Reload;
 use strait_replicator::configuration::Configuration;
 use strait_replicator::status::DaemonStatus;
+use strait_replicator::{Reload, RunOptions};
 
+use super::hooks::HookArguments;
 use super::live;
 use super::systemd::{self, Reloading};
 use crate::import::{self, Purpose};
@@ -28,6 +29,8 @@ pub(crate) struct Arguments {
     /// Stop after this time, such as `30s`; also --duration.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
+    #[command(flatten)]
+    hooks: HookArguments,
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -35,7 +38,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     let configuration = configuration(arguments)?;
-    let reload = reload(arguments);
+    let mut options = RunOptions::default();
+    options.reload = Some(reload(arguments));
+    options.hooks = arguments.hooks.hooks()?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
@@ -44,7 +49,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let stop = systemd::stopping(daemon_stop_requested(arguments.stop_after, "reloading the configuration"));
     let status = DaemonStatus::default();
     let daemon =
-        strait_replicator::run_with(configuration, Some(reload), status.clone(), systemd::ready, stop);
+        strait_replicator::run_with_options(configuration, options, status.clone(), systemd::ready, stop);
     let run = async {
         tokio::select! {
             ended = daemon => ended,

@@ -108,6 +108,14 @@ fn known(state: &str) -> Known {
             "Verify the topic to find keys that only the target has.",
         ),
         "standby" => (Tone::Off, "Another instance runs the flow.", ""),
+        "failed_over" => (
+            Tone::Warning,
+            "Clients work at the target, so this flow has nothing to copy. Do not resume it.",
+            "On the Failover page, choose Reverse once the source is back, and Fail back to move clients home.",
+        ),
+        "inactive" => {
+            (Tone::Off, "Clients work at this flow's target. The next promote or failover resumes it.", "")
+        }
         "paused" => (Tone::Warning, "Paused by a person.", "Resume it when the reason is gone."),
         "failed" | "conflict" | "failure" | "not_ready" => (Tone::Bad, "", ""),
         "warning" | "aborted" | "aborting" | "awaiting_approval" | "incomplete" => (Tone::Warning, "", ""),

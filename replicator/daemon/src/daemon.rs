@@ -16,7 +16,7 @@ use strait_replicator_flow::status::DaemonStatus;
 use strait_replicator_flow::store::Store;
 use strait_replicator_flow::thread::spawn;
 use strait_replicator_operations::control::{AuditLog, Common, Control, Parts, Reload, run_all, told};
-use strait_replicator_operations::failover::{Failover, FailoverContext};
+use strait_replicator_operations::failover::{Failover, FailoverContext, Hook};
 use strait_replicator_operations::worker;
 use strait_replicator_operations::worker::{WorkerContext, WorkerRegistry};
 use tokio::signal::unix::{SignalKind, signal};
@@ -54,6 +54,8 @@ pub enum DaemonError {
 pub struct RunOptions {
     /// Reads the configuration again, on SIGHUP or by REST.
     pub reload: Option<Reload>,
+    /// Called when an operation closes or opens a side, or moves the groups.
+    pub hooks: Vec<Hook>,
 }
 
 /// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile.
@@ -74,7 +76,8 @@ pub async fn run_with(
     started: impl FnOnce(),
     shutdown: impl Future<Output = ()>,
 ) -> Result<(), DaemonError> {
-    run_with_options(configuration, RunOptions { reload }, status, started, shutdown).await
+    run_with_options(configuration, RunOptions { reload, ..RunOptions::default() }, status, started, shutdown)
+        .await
 }
 
 /// As `run_with`, with all options of the process.
@@ -85,7 +88,7 @@ pub async fn run_with_options(
     started: impl FnOnce(),
     shutdown: impl Future<Output = ()>,
 ) -> Result<(), DaemonError> {
-    let RunOptions { reload } = options;
+    let RunOptions { reload, hooks } = options;
     let listen = configuration.http.listen.clone();
     let failed = |source| DaemonError::Listen { listen: listen.clone(), source };
     // First of all: the address may be that of another daemon, whose flows continue.
@@ -121,6 +124,7 @@ pub async fn run_with_options(
         status: status.clone(),
         flows: flows.clone(),
         instance: instance.clone(),
+        hooks,
     });
     let audit = AuditLog::new(access.audit(), instance.clone());
     let mut supervisor = Supervisor {

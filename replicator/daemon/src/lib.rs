@@ -12,6 +12,7 @@ mod rest;
 
 pub use daemon::{DaemonError, RunOptions, run, run_with, run_with_options};
 pub use strait_replicator_operations::control::Reload;
+pub use strait_replicator_operations::failover::{Hook, HookEvent};
 
 /// The typed configuration of the daemon. The caller reads files and the environment.
 pub mod configuration {
@@ -27,9 +28,9 @@ pub mod status {
     pub use strait_replicator_flow::status::{
         AclRuleState, AclStatus, AclsState, AclsStatus, BrokerStatus, ClusterStatus, ConfigState,
         ConfigStatus, ConfigsStatus, DaemonStatus, ErrorStatus, FlowState, FlowStatus, GroupPartitionStatus,
-        GroupState, GroupStatus, GroupSync, GroupTranslation, LedgerEntry, PartitionStatus, PrincipalRow,
-        PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, Subject, TargetLimit,
-        TopicNotCopied, TopicState, TopicStatus,
+        GroupState, GroupStatus, GroupSync, GroupTranslation, Inactive, LedgerEntry, PartitionStatus,
+        PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, Subject,
+        TargetLimit, TopicNotCopied, TopicState, TopicStatus,
     };
 }
 

@@ -47,7 +47,8 @@ fn collect(status: &DaemonStatus, failover: &Failover, metrics: &Metrics, famili
         sync::collect(&flow, metrics.detail, families);
         verification::collect(status, &flow.id, families);
         let (operation, drill) = (failover.operations.latest(&flow.id), failover.drills.last(&flow.id));
-        operations::collect(&flow.id, operation.as_ref(), drill.as_ref(), families);
+        let active = failover.operations.active(&flow.id, None).ok();
+        operations::collect(&flow.id, active.as_ref(), operation.as_ref(), drill.as_ref(), families);
         partitions::collect(&flow, &topics, (&counts, &rpo), metrics.detail, families);
         if metrics.mirror_maker_names {
             mirror_maker::collect(&flow, &counts, now_ms, families);

@@ -4,6 +4,12 @@
 pub mod readiness;
 // The steps of promote, failover, reverse and failback.
 pub mod operation;
+// Where the clients of a pair of clusters work.
+pub mod active_side;
+// The topic names of the flow that copies back.
+pub mod way_back;
+// Producer ids that two clusters must not share.
+pub mod producer_ids;
 // Kinds of drills, and what they measure.
 pub mod drill;
 // Who may write where.

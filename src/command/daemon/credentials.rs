@@ -61,7 +61,7 @@ pub(super) fn trusting(authorities: Vec<Certificate<'static>>) -> TlsConfig {
     builder.unversioned_rustls_crypto_provider(Arc::new(default_provider())).build()
 }
 
-fn authorities(file: Option<&Path>) -> Result<Vec<Certificate<'static>>, Failure> {
+pub(super) fn authorities(file: Option<&Path>) -> Result<Vec<Certificate<'static>>, Failure> {
     let found = match file {
         Some(file) => {
             let store = Store { file: file.to_owned(), password: None };

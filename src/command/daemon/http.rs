@@ -13,7 +13,7 @@ use ureq::http::response::Parts;
 use ureq::http::{Response, StatusCode, Uri};
 use ureq::tls::TlsConfig;
 
-use super::credentials::{Credentials, trusting};
+use super::credentials::{Credentials, authorities, trusting};
 use super::problem::failure;
 use crate::{Cause, Failure};
 
@@ -30,6 +30,11 @@ const FLOW_NOT_FOUND: &str = "urn:strait:problem:flow-not-found";
 /// An HTTP client for `address`, which is asked directly where it is on this machine, whatever proxy is set.
 pub(in crate::command) fn agent(address: &str, within: Duration) -> ureq::Agent {
     agent_with(address, Some(within), trusting(Vec::new()))
+}
+
+/// The same for an address of the user's, whose certificate one of the system's authorities has signed.
+pub(in crate::command) fn public_agent(address: &str, within: Duration) -> ureq::Agent {
+    agent_with(address, Some(within), trusting(authorities(None).unwrap_or_default()))
 }
 
 /// Without a limit for all of the answer its begin still has one.

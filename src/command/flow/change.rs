@@ -1,5 +1,7 @@
 //! What is changed of flows.
 
+use std::io::IsTerminal;
+
 use clap::Subcommand;
 use serde_json::{Map, Value, json};
 
@@ -9,7 +11,7 @@ use super::limit::{self, LimitArguments};
 use super::settings::{Setting, body, key, setting};
 use crate::Failure;
 use crate::command::daemon::{DaemonArguments, Request, change_rows, flow, show_values};
-use crate::command::kafka::Output;
+use crate::command::kafka::{Output, confirm};
 
 #[derive(Subcommand)]
 pub(super) enum Action {
@@ -84,9 +86,16 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
         }
         Action::Limit(arguments) => limit::run(daemon, output, arguments),
         Action::Pause(of) => of.tell(daemon, output, "pause", Effect::Paused),
-        Action::Resume(of) => of.tell(daemon, output, "resume", Effect::Running),
+        Action::Resume(of) => {
+            // Scripts that were written for earlier versions have no terminal, and are only warned.
+            if warn_if_inactive(daemon, &of.flow) && !of.change.is_dry() && std::io::stdin().is_terminal() {
+                confirm(&format!("resume flow {} all the same", of.flow), false)?;
+            }
+            of.tell(daemon, output, "resume", Effect::Running)
+        }
         Action::Restart(of) => of.tell(daemon, output, "restart", Effect::Settled),
         Action::Delete { of, yes } => {
+            warn_if_inactive(daemon, &of.flow);
             let path = ["v1", "flows", &of.flow];
             let request = || Request { method: "DELETE", ..Request::get(&path) };
             let planned = || {
@@ -118,6 +127,20 @@ fn ends(flow: &str, settings: &Map<String, Value>) -> Result<Vec<(&'static str, 
         },
         _ => Err(wrong("what source=ALIAS and target=ALIAS say, or an id alone")),
     }
+}
+
+/// Warns if clients work at the flow's target, and tells whether they do. If the flow cannot be read, the change itself says why.
+fn warn_if_inactive(daemon: &DaemonArguments, flow: &str) -> bool {
+    let Ok(status) = daemon.read(&["v1", "flows", flow]) else { return false };
+    let (Some(target), Some(next_step)) =
+        (status["target"].as_str(), status["inactive"]["next_step"].as_str())
+    else {
+        return false;
+    };
+    crate::output::tell(&format!(
+        "warning: clients work at {target}, and this command does not move them. Next step: {next_step}"
+    ));
+    true
 }
 
 #[cfg(test)]

@@ -22,17 +22,17 @@ const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// Move clients to the target while the source answers; nothing is lost.
-    Promote(Begun),
-    /// Move clients to the target without the source.
-    Failover(Begun),
-    /// After a failover: copy back to the source, which is back.
+    /// Move clients to the target while the source answers; nothing is lost. Exit code 3: the result is not `passed`.
+    Promote(Moved),
+    /// Move clients to the target without the source. This supersedes an operation that has not ended.
+    Failover(Moved),
+    /// Copy back to a source that has returned after a failover, and refill it if it has lost records.
     Reverse(Begun),
     /// Move clients back to the source.
     Failback {
         #[command(flatten)]
-        begun: Begun,
-        /// What to do with records that the source accepted before the failover and never sent.
+        moved: Moved,
+        /// What to do with records that the source accepted before the failover and Strait had not yet copied.
         #[arg(long, value_parser = ["drop", "export", "replay"])]
         unsent: Option<String>,
     },
@@ -75,6 +75,9 @@ pub(super) enum Action {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
         flow: String,
+        /// Answer for the clients of this topic, by its name at the source.
+        #[arg(long)]
+        topic: Option<String>,
     },
 }
 
@@ -99,7 +102,7 @@ pub(super) struct Begun {
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Start even if a readiness check failed.
+    /// Start even if a readiness check has failed. With `reverse`, accept a rebuilt source that already has records.
     #[arg(long)]
     force: bool,
     /// Do not deny writes by ACLs: somebody else stops the producers.
@@ -111,12 +114,22 @@ pub(super) struct Begun {
     /// A side is quiet after this long without a new record.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
-    /// Time limit of each step. Until clients can move, the operation is then aborted.
+    /// How long a step may take without progress. The operation is then aborted; if clients may have moved, the step is given up.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     step_timeout: Option<Duration>,
     /// Return once it has begun.
     #[arg(long)]
     no_wait: bool,
+}
+
+/// An operation that can move some topics only.
+#[derive(clap::Args)]
+pub(super) struct Moved {
+    #[command(flatten)]
+    begun: Begun,
+    /// Move only the topics that match, by their names at the source, with the groups that read them. Can be repeated.
+    #[arg(long, value_name = "PATTERN")]
+    topics: Vec<String>,
 }
 
 /// A drill that is asked for.
@@ -130,17 +143,19 @@ pub(super) struct DrillArguments {
     /// With `isolate`: how long the flow is paused. Default: 2m.
     #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
     isolate_for: Option<Duration>,
-    /// With `failback`: what becomes of records that the source took before the failover and never sent.
+    /// With `failback`: what becomes of records that the source accepted before the failover and Strait had not yet copied.
     #[arg(long, value_parser = ["drop", "export", "replay"])]
     unsent: Option<String>,
 }
 
 pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> Result<(), Failure> {
     match action {
-        Action::Promote(begun) => begun.run(daemon, output, "promote", None),
-        Action::Failover(begun) => begun.run(daemon, output, "failover", None),
-        Action::Reverse(begun) => begun.run(daemon, output, "reverse", None),
-        Action::Failback { begun, unsent } => begun.run(daemon, output, "failback", unsent.as_deref()),
+        Action::Promote(Moved { begun, topics }) => begun.run(daemon, output, "promote", topics, None),
+        Action::Failover(Moved { begun, topics }) => begun.run(daemon, output, "failover", topics, None),
+        Action::Reverse(begun) => begun.run(daemon, output, "reverse", &[], None),
+        Action::Failback { moved, unsent } => {
+            moved.begun.run(daemon, output, "failback", &moved.topics, unsent.as_deref())
+        }
         Action::Operation { flow, watch } => watch.run(&|| {
             let answer = daemon.read(&["v1", "flows", flow, "operation"])?;
             output::tell(&summary(&answer));
@@ -152,8 +167,18 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
         Action::RunDrill(drill) => drill.run(daemon, output),
         Action::Drill { flow, id } => show_report(daemon, output, &["v1", "flows", flow, "drills", id]),
         Action::Report { flow, id } => show_report(daemon, output, &["v1", "flows", flow, "reports", id]),
-        Action::Active { flow } => {
-            let answer = daemon.read(&["v1", "flows", flow, "active"])?;
+        Action::Active { flow, topic } => {
+            let (path, query) = (
+                ["v1", "flows", flow, "active"],
+                topic.iter().map(|topic| ("topic", topic.as_str())).collect(),
+            );
+            let answer = daemon.call(&Request { query, ..Request::get(&path) })?.body;
+            tell_list("these topics have moved to the other side", &answer["moved_topics"]);
+            if !answer["split_brain_at_ms"].is_null() {
+                output::tell(
+                    "warning: applications have written at the cluster that clients left; the daemon's log names the partitions",
+                );
+            }
             print_row(output, &answer, &["side", "groups_side", "cluster", "bootstrap"])
         }
     }
@@ -210,10 +235,21 @@ impl Begun {
         daemon: &DaemonArguments,
         output: Output,
         verb: &str,
+        topics: &[String],
         unsent: Option<&str>,
     ) -> Result<(), Failure> {
-        let operation = self.operate(daemon, output, (verb, verb), &self.options(unsent))?;
-        operation.map_or(Ok(()), |operation| show_operation(output, &operation))
+        let mut body = self.options(unsent);
+        if !topics.is_empty() {
+            body["topics"] = json!(topics);
+        }
+        let Some(operation) = self.operate(daemon, output, (verb, verb), &body)? else { return Ok(()) };
+        show_operation(output, &operation)?;
+        match (operation["state"].as_str(), operation["id"].as_str()) {
+            (Some("done"), Some(id)) => {
+                tell_result(&self.flow, &daemon.read(&["v1", "flows", &self.flow, "reports", id])?)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Asks whether to do `what`, posts to the flow's `route`, and follows the operation. A dry run shows the plan, and gives none.
@@ -231,6 +267,7 @@ impl Begun {
         }
         let planned = || {
             let plan = self.change.begin(daemon, request(), true)?;
+            tell_warnings(&plan);
             Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
         };
         self.change.confirmed(self.yes, &format!("{what} flow {}", self.flow), &planned)?;
@@ -313,6 +350,48 @@ fn show_operation(output: Output, operation: &Value) -> Result<(), Failure> {
     }
 }
 
+/// Says how an operation has ended, and fails unless it has passed.
+fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
+    // A daemon of version 0.2.0 does not judge its reports.
+    if report["result"].is_null() || report["result"] == "passed" {
+        return Ok(());
+    }
+    for gap in report["findings"]["gaps"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        output::tell(&format!("not done or not proved: {gap}"));
+    }
+    let result = report["result"].as_str().unwrap_or_default();
+    Err(Failure::known(
+        Cause::NotReady,
+        format!("the operation has ended with the result `{result}`; `strait flow report {flow}` says why"),
+    ))
+}
+
+fn tell_list(what: &str, names: &Value) {
+    let names: Vec<&str> = names.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    if !names.is_empty() {
+        output::tell(&format!("{what}: {}", names.join(", ")));
+    }
+}
+
+/// Says what somebody has to know before confirming an operation.
+fn tell_warnings(plan: &Value) {
+    for warning in plan["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        output::tell(&format!("warning: {warning}"));
+    }
+    tell_list(
+        "warning: these groups also read topics that stay, and would have to run at both sides",
+        &plan["split_groups"],
+    );
+    output::tell(match plan["way_back"].as_str() {
+        Some("two_way") => {
+            "two-way pair: producers use the SOURCE name at both sides, and consumers at the target read both names:"
+        }
+        _ => {
+            "clients use the name of the side at which they work; what they write at the target returns to the source's topic:"
+        }
+    });
+}
+
 /// Tells each step as it ends, and gives the operation once it has ended or waits for an approval.
 fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, Failure> {
     let id = begun["id"].clone();
@@ -322,7 +401,8 @@ fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, F
         let steps = operation["steps"].as_array().cloned().unwrap_or_default();
         for step in steps.iter().skip(told).take_while(|step| !step["ended_at_ms"].is_null()) {
             let text = |key: &str| step[key].as_str().unwrap_or_default();
-            output::tell(&format!("{}: {}", text("step"), text("found")));
+            let given_up = if step["is_incomplete"] == true { " (given up)" } else { "" };
+            output::tell(&format!("{}{given_up}: {}", text("step"), text("found")));
             told += 1;
         }
         let now = operation["waits_for"].as_str().unwrap_or_default();
@@ -336,7 +416,21 @@ fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, F
         std::thread::sleep(POLL_INTERVAL);
         operation = match daemon.read(&["v1", "flows", flow, "operation"]) {
             Ok(newest) if newest["id"] == id => newest,
-            Ok(_) => return Ok(operation),
+            // A failover waits for its approval, while this one continues.
+            Ok(newest) if newest["state"] == "awaiting_approval" => return Ok(operation),
+            Ok(newest) => {
+                let path = ["v1", "flows", flow, "reports", id.as_str().unwrap_or_default()];
+                let superseded = || {
+                    Failure::known(
+                        Cause::Conflict,
+                        format!("superseded by {}", newest["id"].as_str().unwrap_or_default()),
+                    )
+                };
+                return daemon
+                    .read(&path)
+                    .map(|report| report["operation"].clone())
+                    .map_err(|_| superseded());
+            }
             // It continues, here or on another daemon.
             Err(_) => operation,
         };
@@ -355,6 +449,6 @@ fn show_plan(output: Output, plan: &Value) -> Result<(), Failure> {
     if let Some(last) = plan["can_abort_before"].as_str() {
         output::tell(&format!("can be aborted until {last}"));
     }
-    output::tell("clients use these topics:");
+    tell_warnings(plan);
     print(output, &TOPIC_COLUMNS, rows_of(plan, "topics", &TOPIC_COLUMNS))
 }

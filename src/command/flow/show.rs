@@ -1,6 +1,7 @@
 //! What a running replicator says of its flows.
 
 use clap::Subcommand;
+use serde_json::Value;
 
 use super::filter::PartitionFilter;
 use super::topics;
@@ -186,9 +187,29 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
     if let Some(error) = answer["error"].as_str() {
         crate::output::tell(error);
     }
+    let answer = if matches!(action, Action::List { .. }) && output == Output::Table {
+        with_next_steps(answer)
+    } else {
+        answer
+    };
     show(output, &answer, rows, columns)?;
     if let Action::Describe { of, .. } = action {
         topics::tell_not_copied(&of.flow, &read(of, "topics")?);
     }
     Ok(())
+}
+
+/// Shows people which paused flows have failed over, and what to do next. Programs read this in the field `inactive`.
+fn with_next_steps(mut answer: Value) -> Value {
+    for flow in answer["flows"].as_array_mut().into_iter().flatten().filter(|flow| flow["state"] == "paused")
+    {
+        let Some(is_failed_over) = flow["inactive"]["is_failed_over"].as_bool() else { continue };
+        flow["state"] = if is_failed_over { "failed_over" } else { "inactive" }.into();
+        if let (true, Some(id), Some(next_step)) =
+            (is_failed_over, flow["id"].as_str(), flow["inactive"]["next_step"].as_str())
+        {
+            crate::output::tell(&format!("{id} has failed over; {next_step}"));
+        }
+    }
+    answer
 }

@@ -26,16 +26,21 @@ pub struct Strait {
     folder: PathBuf,
     port: u16,
     /// What follows `replicate`.
-    arguments: [String; 2],
+    arguments: Vec<String>,
     child: Option<Child>,
 }
 
 impl Strait {
     /// Writes the configuration into `folder` and starts the process.
     pub fn start(folder: &Path, plan: &Plan) -> Result<Self> {
+        Self::start_with_arguments(folder, plan, &[])
+    }
+
+    /// The same with more arguments for `strait replicate`.
+    pub fn start_with_arguments(folder: &Path, plan: &Plan, more: &[&str]) -> Result<Self> {
         let (port, file) = (ports::free(), folder.join("strait.toml"));
         write_plan(folder, port, plan)?;
-        Self::launch(folder, port, "--config", &file)
+        Self::launch(folder, port, &[&["--config", &file.to_string_lossy()], more].concat())
     }
 
     /// Starts the process again with another configuration.
@@ -46,11 +51,11 @@ impl Strait {
 
     /// Starts the process on MirrorMaker 2's properties.
     pub fn start_on_properties(folder: &Path, file: &Path) -> Result<Self> {
-        Self::launch(folder, ports::free(), "--mm2", file)
+        Self::launch(folder, ports::free(), &["--mm2", &file.to_string_lossy()])
     }
 
-    fn launch(folder: &Path, port: u16, option: &str, file: &Path) -> Result<Self> {
-        let arguments = [option.to_owned(), file.to_string_lossy().into_owned()];
+    fn launch(folder: &Path, port: u16, arguments: &[&str]) -> Result<Self> {
+        let arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
         let mut strait = Self { folder: folder.to_owned(), port, arguments, child: None };
         strait.restart()?;
         Ok(strait)

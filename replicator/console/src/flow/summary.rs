@@ -21,6 +21,12 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
     let (flow, now_ms) = (&details.flow, details.now_ms);
     let limit = details.settings.iter().flatten().find(|setting| setting.key == "rate_limit_bytes");
     let mut actions = action::of_flow(flow.id, limit.map(|limit| limit.value.as_str()));
+    if ["failed_over", "inactive"].contains(&flow.state) {
+        for resume in actions.iter_mut().filter(|action| action.id == "resume") {
+            resume.effect = "Warning: clients work at this flow's target, and resuming does not move them. Records that the source \
+                             accepted before a failover are then copied without a choice. To move clients back, use Fail back.";
+        }
+    }
     actions.push(action::sync_groups(flow.id));
     html! {
         (errors(details))

@@ -7,14 +7,17 @@ use strait_replicator_flow::status::FlowStatus;
 use strait_replicator_operations::failover::Failover;
 
 pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
-    let Some(active) = failover.operations.active(&flow.id) else { return view::Failover::default() };
+    let active = failover.operations.active(&flow.id, None).ok();
+    let unknown = || "not known".to_owned();
     let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
     view::Failover {
-        producers_at: active.cluster,
-        consumers_at: if active.groups_side == "source" { &flow.source } else { &flow.target }.clone(),
+        producers_at: active.as_ref().map_or_else(|| Some(unknown()), |active| active.cluster.clone()),
+        consumers_at: active.map_or_else(unknown, |active| {
+            if active.groups_side == "source" { &flow.source } else { &flow.target }.clone()
+        }),
         can_abort: current.as_ref().is_some_and(|current| current.can_abort().is_ok()),
         current: current.as_ref().map(operation),
-        operations: failover.operations.reports(&flow.id).into_iter().map(report).collect(),
+        operations: failover.operations.reports(&flow.id).into_iter().flatten().map(report).collect(),
         drills: failover.drills.reports(&flow.id).into_iter().map(drill).collect(),
     }
 }

@@ -72,7 +72,7 @@ fn flow(status: &FlowStatus, history: FlowHistory) -> Flow<'_> {
         id: &status.id,
         source: &status.source,
         target: &status.target,
-        state: status.state.as_str(),
+        state: status.shown_state(),
         lag_records: status.lag_records,
         lag_seconds: status.lag_seconds,
         records_per_second: status.records_per_second,

@@ -3,17 +3,29 @@
 use strait_failover::operation::{Operation, Side};
 use strait_failover::report::DrillResult;
 use strait_http::{Families, Kind};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_operations::failover::operations::ActiveSide;
+
+/// A split brain is shown for this long after the last stray write.
+const SPLIT_BRAIN_MS: i64 = 5 * 60 * 1_000;
 
 pub(super) fn collect(
     flow: &str,
+    active: Option<&ActiveSide>,
     operation: Option<&Operation>,
     drill: Option<&DrillResult>,
     families: &mut Families,
 ) {
     let id = ("flow", flow);
-    let is_moved = operation.is_some_and(|operation| operation.is_open(Side::Target));
-    let help = "1 while clients of the flow should use its target.";
-    families.add("strait_failover_moved", help, Kind::Gauge, &[id], f64::from(u8::from(is_moved)));
+    if let Some(active) = active {
+        let is_moved = active.side == Some(Side::Target.as_str());
+        let help =
+            "1 while clients of the flow should use its target. Absent while the active side is not known.";
+        families.add("strait_failover_moved", help, Kind::Gauge, &[id], f64::from(u8::from(is_moved)));
+        let is_split = active.split_brain_at_ms.is_some_and(|at_ms| unix_ms() - at_ms < SPLIT_BRAIN_MS);
+        let help = "1 if applications wrote within the last 5 minutes at the cluster that clients have left.";
+        families.add("strait_failover_split_brain", help, Kind::Gauge, &[id], f64::from(u8::from(is_split)));
+    }
     if let Some(operation) = operation {
         let labels = [id, ("kind", operation.kind.as_str()), ("state", operation.state.as_str())];
         let help = "1 for the newest operation of the flow: its kind and state.";

@@ -99,8 +99,13 @@ async fn run_drill(
         let isolation = isolates.then(|| isolate_ms.map_or(ISOLATION, Duration::from_millis));
         return without_clients(sources.failover.drills, &sources.operations, flow, isolation, how).await;
     };
-    let asked =
-        operations::Asked { kind, options: options.unwrap_or_default(), is_drill: true, author: how.author };
+    let asked = operations::Asked {
+        kind,
+        options: options.unwrap_or_default(),
+        topics: Vec::new(),
+        is_drill: true,
+        author: how.author,
+    };
     begin_asked(&sources.failover.operations, &flow, asked, how.dry_run).await
 }
 

@@ -5,6 +5,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use strait_failover::operation::{Operation, OperationKind, Options};
 use strait_failover::report::Report;
 use strait_http::Problem;
@@ -32,15 +33,45 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         .routes(routes!(get_report))
 }
 
+/// The options of an operation, and the topics that it moves.
+#[derive(Deserialize, ToSchema)]
+#[serde(try_from = "Map<String, Value>")]
+struct OperationRequest {
+    #[serde(flatten)]
+    options: Options,
+    /// Patterns of topics, by their names at the source. Without them the whole flow moves.
+    #[serde(default)]
+    topics: Vec<String>,
+}
+
+/// Serde cannot refuse unknown fields in a flattened struct.
+impl TryFrom<Map<String, Value>> for OperationRequest {
+    type Error = String;
+
+    fn try_from(mut fields: Map<String, Value>) -> Result<Self, String> {
+        let topics = fields.remove("topics").map(serde_json::from_value).transpose();
+        let topics: Option<Vec<String>> = topics.map_err(|error| format!("topics: {error}"))?;
+        if topics.as_ref().is_some_and(Vec::is_empty) {
+            return Err("topics is empty; leave it out to move the whole flow".to_owned());
+        }
+        for (name, value) in &fields {
+            let field = Value::Object(Map::from_iter([(name.clone(), value.clone())]));
+            Options::deserialize(field).map_err(|error| format!("{name}: {error}"))?;
+        }
+        let options = Options::deserialize(Value::Object(fields)).map_err(|error| error.to_string())?;
+        Ok(Self { options, topics: topics.unwrap_or_default() })
+    }
+}
+
 /// Begins an operation, or says what it would do.
 async fn begin(
     operations: &FailoverOperations,
     flow: &str,
     kind: OperationKind,
     Asked(how): Asked,
-    options: Options,
+    OperationRequest { options, topics }: OperationRequest,
 ) -> Result<Response, Problem> {
-    let asked = operations::Asked { kind, options, is_drill: false, author: how.author };
+    let asked = operations::Asked { kind, options, topics, is_drill: false, author: how.author };
     begin_asked(operations, flow, asked, how.dry_run).await
 }
 
@@ -51,7 +82,7 @@ pub(super) async fn begin_asked(
     dry_run: bool,
 ) -> Result<Response, Problem> {
     if dry_run {
-        let plan = operations.plan(flow, &asked).map_err(|error| refused(&error))?;
+        let plan = operations.plan(flow, &asked).await.map_err(|error| refused(&error))?;
         return Ok(Json(plan).into_response());
     }
     let begun = operations.request(flow, asked).await.map_err(|error| refused(&error))?;
@@ -65,7 +96,7 @@ pub(super) async fn begin_asked(
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/promote", tag = "failover", params(ChangeQuery),
     security(("token" = ["operator"])),
-    request_body = Options,
+    request_body = OperationRequest,
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
@@ -77,19 +108,19 @@ async fn promote(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
     asked: Asked,
-    Json(options): Json<Options>,
+    Json(request): Json<OperationRequest>,
 ) -> Result<Response, Problem> {
-    begin(&operations, &flow, OperationKind::Promote, asked, options).await
+    begin(&operations, &flow, OperationKind::Promote, asked, request).await
 }
 
 /// Moves clients to the target without the source
 ///
-/// The flow stops, groups get the newest offsets that are known, and the target is opened. `reverse` tells what was lost once the source is
-/// back.
+/// The flow stops, groups get the newest offsets that are known, and the target is opened. A failover supersedes any operation that has not
+/// ended. Once the source is back, `reverse` reports what was lost.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/failover", tag = "failover", params(ChangeQuery),
     security(("token" = ["operator"])),
-    request_body = Options,
+    request_body = OperationRequest,
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
@@ -101,18 +132,19 @@ async fn failover(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
     asked: Asked,
-    Json(options): Json<Options>,
+    Json(request): Json<OperationRequest>,
 ) -> Result<Response, Problem> {
-    begin(&operations, &flow, OperationKind::Failover, asked, options).await
+    begin(&operations, &flow, OperationKind::Failover, asked, request).await
 }
 
 /// Copies back to a source that has returned
 ///
-/// It takes no writes of applications, what it never sent is counted, and the reverse flow runs.
+/// The source is closed to applications, its uncopied records are counted, and the reverse flow runs. A source that has lost records is
+/// refilled.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/reverse", tag = "failover", params(ChangeQuery),
     security(("token" = ["operator"])),
-    request_body = Options,
+    request_body = OperationRequest,
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
@@ -124,9 +156,9 @@ async fn reverse(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
     asked: Asked,
-    Json(options): Json<Options>,
+    Json(request): Json<OperationRequest>,
 ) -> Result<Response, Problem> {
-    begin(&operations, &flow, OperationKind::Reverse, asked, options).await
+    begin(&operations, &flow, OperationKind::Reverse, asked, request).await
 }
 
 /// Moves clients back to the source
@@ -136,7 +168,7 @@ async fn reverse(
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/failback", tag = "failover", params(ChangeQuery),
     security(("token" = ["operator"])),
-    request_body = Options,
+    request_body = OperationRequest,
     responses(
         (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
         (status = 202, description = "It has begun.", body = Operation),
@@ -148,9 +180,9 @@ async fn failback(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
     asked: Asked,
-    Json(options): Json<Options>,
+    Json(request): Json<OperationRequest>,
 ) -> Result<Response, Problem> {
-    begin(&operations, &flow, OperationKind::Failback, asked, options).await
+    begin(&operations, &flow, OperationKind::Failback, asked, request).await
 }
 
 /// Shows the newest operation of a flow
@@ -206,18 +238,30 @@ async fn abort(
     aborted.map(|operation| (StatusCode::ACCEPTED, Json(operation))).map_err(|error| refused(&error))
 }
 
+/// Whose clients the question is about.
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ActiveQuery {
+    /// A topic by its name at the source. This matters only if some topics were moved with `topics`.
+    topic: Option<String>,
+}
+
 /// Says at which side clients are to work
 ///
-/// For bootstrap servers, DNS updates and applications that move automatically.
+/// For bootstrap servers, DNS updates and applications that move automatically. Both flows of a pair name the same cluster.
 #[utoipa::path(
-    get, path = "/v1/flows/{flow}/active", tag = "failover",
-    responses((status = 200, description = "The side and its addresses.", body = ActiveSide))
+    get, path = "/v1/flows/{flow}/active", tag = "failover", params(ActiveQuery),
+    responses(
+        (status = 200, description = "The side and its addresses.", body = ActiveSide),
+        (status = 503, description = "The active side is not known, because its record cannot be read."),
+    )
 )]
 async fn get_active(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
+    Query(ActiveQuery { topic }): Query<ActiveQuery>,
 ) -> Result<Json<ActiveSide>, Problem> {
-    operations.active(&flow).map(Json).ok_or_else(|| Problem::not_found("flow", &flow))
+    operations.active(&flow, topic.as_deref()).map(Json).map_err(|error| refused(&error))
 }
 
 /// Reports of a flow.
@@ -226,16 +270,16 @@ struct Reports {
     reports: Vec<Report>,
 }
 
-/// Lists reports of a flow's operations
+/// Lists the reports of a pair's operations
 #[utoipa::path(
     get, path = "/v1/flows/{flow}/reports", tag = "failover",
-    responses((status = 200, description = "The last 20, the newest first.", body = Reports))
+    responses((status = 200, description = "The last 20 of each direction, the newest first.", body = Reports))
 )]
 async fn list_reports(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
-) -> Json<Reports> {
-    Json(Reports { reports: operations.reports(&flow) })
+) -> Result<Json<Reports>, Problem> {
+    Ok(Json(Reports { reports: operations.reports(&flow).map_err(|error| refused(&error))? }))
 }
 
 /// How a report is written.
@@ -276,7 +320,7 @@ async fn get_report(
     Path((flow, id)): Path<(String, String)>,
     Query(ReportQuery { format }): Query<ReportQuery>,
 ) -> Result<Response, Problem> {
-    let mut reports = operations.reports(&flow).into_iter();
+    let mut reports = operations.reports(&flow).map_err(|error| refused(&error))?.into_iter();
     let found = reports.find(|report| id == "latest" || report.operation.id == id);
     let report = found.ok_or_else(|| Problem::not_found("report", &id))?;
     Ok(format.answer(&report, Report::markdown))
@@ -293,7 +337,12 @@ fn refused(error: &OperationError) -> Problem {
         }
         OperationError::Running { .. } => (StatusCode::CONFLICT, "operation-running", "An operation runs"),
         OperationError::NotReady(_) => (StatusCode::CONFLICT, "flow-not-ready", "The flow is not ready"),
+        OperationError::UnknownSide(_) => {
+            (StatusCode::SERVICE_UNAVAILABLE, "active-side-unknown", "The active side is not known")
+        }
+        OperationError::Target(_) => (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed"),
         OperationError::Already { .. }
+        | OperationError::Unfit { .. }
         | OperationError::NotMoved { .. }
         | OperationError::Isolated(_)
         | OperationError::NotAwaited

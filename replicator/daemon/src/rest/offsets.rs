@@ -10,11 +10,14 @@ use serde::{Deserialize, Serialize};
 use strait_client::{IsolationLevel, ListOffsetsAt, TopicPartition};
 use strait_http::Problem;
 use strait_replicator_core::group::{ByPartition, Translated};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{
-    AskError, Direction, FlowHandle, FlowRegistry, GroupOffsets, GroupQuestion, Groups, Side,
+    AskError, Direction, FlowHandle, FlowRegistry, GroupOffsets, GroupQuestion, Groups, Side, StoredOffsets,
 };
 use strait_replicator_flow::partition_reader::{PartitionError, PartitionReader};
-use strait_replicator_flow::status::{DaemonStatus, FlowStatus, GroupTranslation};
+use strait_replicator_flow::status::{DaemonStatus, GroupTranslation};
+use strait_replicator_operations::control::Control;
+use strait_replicator_operations::failover::operations::FailoverOperations;
 use strait_wire::batch::Record;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -121,22 +124,34 @@ struct AskedOffset {
 async fn translate_offsets(
     State(status): State<DaemonStatus>,
     State(flows): State<FlowRegistry>,
+    State(control): State<Control>,
+    State(operations): State<FailoverOperations>,
     Path(id): Path<String>,
     Json(asked): Json<ToTranslate>,
 ) -> Result<Json<Offsets>, Problem> {
     let flow = find(&status, &id)?;
-    let handle = &handle(&flows, &id)?;
-    let names = Names::of(&flow);
+    let failed = |reason: String| refused(&id, &AskError::Failed(reason));
+    let stored = match control.flow(&id).filter(|desired| desired.flow.paused) {
+        Some(paused) => stored_copy(&operations, &paused.flow).await.map_err(failed)?,
+        None => None,
+    };
+    let (stored, names) = stored.unzip();
+    let names = names.unwrap_or_else(|| {
+        Names::of(flow.partitions.iter().map(|of| (of.topic.clone(), of.partition, of.remote_topic.clone())))
+    });
+    let handle = || handle(&flows, &id);
     let direction = match asked.direction {
         Way::ToTarget => Direction::ToTarget,
         Way::ToSource => Direction::ToSource,
     };
     let places = match (asked.offsets, asked.groups, asked.all_groups, asked.time) {
         (Some(offsets), None, false, None) => Ok(offsets.into_iter().map(AskedOffset::from).collect()),
-        (None, Some(groups), false, None) => of_groups((&id, handle), direction, Groups::Named(groups)).await,
-        (None, None, true, None) => of_groups((&id, handle), direction, Groups::All).await,
+        (None, Some(groups), false, None) => {
+            of_groups((&id, &handle()?), direction, Groups::Named(groups)).await
+        }
+        (None, None, true, None) => of_groups((&id, &handle()?), direction, Groups::All).await,
         (None, None, false, Some(time)) => {
-            of_time(handle, direction, &names, &time).await.map_err(|error| refused(&id, &error))
+            of_time(&handle()?, direction, &names, &time).await.map_err(|error| refused(&id, &error))
         }
         _ => {
             let detail = "one of offsets, groups, all_groups and time is required".to_owned();
@@ -157,14 +172,37 @@ async fn translate_offsets(
         let of_topic = questions.entry(topic.clone()).or_default();
         of_topic.entry(place.partition).or_default().push(place.offset.max(0));
     }
-    let answers = handle.translator.translate(direction, questions).await;
-    let mut answers = answers.map_err(|error| refused(&id, &AskError::from(error)))?;
+    let mut answers = match stored {
+        Some(stored) => {
+            stored.translate(direction, &questions).await.map_err(|error| failed(error.to_string()))?
+        }
+        None => handle()?
+            .translator
+            .translate(direction, questions)
+            .await
+            .map_err(|error| refused(&id, &error.into()))?,
+    };
     let rows = places.iter().zip(known).map(|(place, known)| {
         let of_topic = known.and_then(|(topic, _)| answers.get_mut(topic));
         let answer = of_topic.and_then(|of_topic| of_topic.get_mut(&place.partition)?.next());
         both(direction, place, known, answer.unwrap_or(Translated::NotCopied))
     });
     Ok(Json(Offsets { offsets: rows.collect() }))
+}
+
+/// What a paused flow has stored. After a failover, this is how applications translate the offsets that they keep themselves.
+async fn stored_copy(
+    operations: &FailoverOperations,
+    flow: &Flow,
+) -> Result<Option<(StoredOffsets, Names)>, String> {
+    let Some(stored) = operations.stored_offsets(flow).await? else { return Ok(None) };
+    let policy = flow.policy().map_err(|problem| problem.allowed)?;
+    let partitions =
+        stored.partitions().await.map_err(|error| error.to_string())?.into_iter().map(|copied| {
+            let remote = policy.remote_topic(flow.name_of_source(), &copied.name.topic);
+            (copied.name.topic, copied.name.partition, remote)
+        });
+    Ok(Some((stored, Names::of(partitions))))
 }
 
 impl From<At> for AskedOffset {
@@ -181,21 +219,14 @@ struct Names {
 }
 
 impl Names {
-    fn of(flow: &FlowStatus) -> Self {
-        let pair = |topic: &String, remote: &String| (topic.clone(), remote.clone());
-        let partitions = flow.partitions.iter();
+    /// Takes each partition with its topic's names at the source and at the target.
+    fn of(partitions: impl Iterator<Item = (String, i32, String)>) -> Self {
+        let partitions: Vec<_> = partitions.collect();
+        let pairs = || partitions.iter().map(|(topic, _, remote)| (topic.clone(), remote.clone()));
         Self {
-            by_source: partitions
-                .clone()
-                .map(|of| (of.topic.clone(), pair(&of.topic, &of.remote_topic)))
-                .collect(),
-            by_target: partitions
-                .clone()
-                .map(|of| (of.remote_topic.clone(), pair(&of.topic, &of.remote_topic)))
-                .collect(),
-            partitions: partitions
-                .map(|of| (of.topic.clone(), of.partition, of.remote_topic.clone()))
-                .collect(),
+            by_source: pairs().map(|pair| (pair.0.clone(), pair)).collect(),
+            by_target: pairs().map(|pair| (pair.1.clone(), pair)).collect(),
+            partitions,
         }
     }
 

@@ -49,6 +49,7 @@ impl Served {
         let configuration = serde_json::from_value(json!({})).expect("a configuration");
         let control = Control::new(configuration, common, None);
         let failover = Failover::new(&FailoverContext {
+            hooks: Vec::new(),
             control: control.clone(),
             status: status.clone(),
             flows: flows.clone(),

@@ -6,11 +6,13 @@ mod progress;
 // What is done, one at a time.
 mod step;
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Map, Value};
 use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
-pub use progress::{AbortError, Next, Operation, OperationState, StepRecord};
+pub use progress::{AbortError, Next, Operation, OperationState, StepRecord, Superseded};
 pub use step::{Direction, Side, Step};
 
 /// What is done with a flow.
@@ -57,7 +59,7 @@ impl OperationKind {
     }
 }
 
-/// What becomes of records that the source took and the target never got.
+/// What becomes of records that the source accepted and Strait had not yet copied.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
@@ -97,7 +99,7 @@ pub struct Options {
     pub send_clients_away: SendAway,
     /// A side is quiet when it took no record for so long.
     pub quiet_ms: u64,
-    /// A step that takes longer ends the operation, if it can still be undone.
+    /// A step that makes no progress for this long aborts the operation. If it is too late for that, the step is given up.
     pub step_timeout_ms: u64,
     /// Of a failback.
     pub unsent: Unsent,
@@ -116,6 +118,16 @@ impl Default for Options {
             unsent: Unsent::Ask,
             reverse: true,
         }
+    }
+}
+
+impl Options {
+    /// Reads stored options. A request with an unknown option is refused, but a later version may have stored one.
+    fn of_any_version<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut stored = Map::<String, Value>::deserialize(deserializer)?;
+        let known = serde_json::to_value(Self::default()).map_err(D::Error::custom)?;
+        stored.retain(|name, _| known.get(name).is_some());
+        serde_json::from_value(Value::Object(stored)).map_err(D::Error::custom)
     }
 }
 

@@ -1,5 +1,7 @@
 //! An operation and how far it is, as it is kept: whoever continues it after a crash does the same next.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 use utoipa::ToSchema;
@@ -18,7 +20,7 @@ pub enum OperationState {
     /// What was done is taken back.
     Aborting,
     Done,
-    /// Everything is as before.
+    /// Clients stay where they were, or a failover has superseded the operation.
     Aborted,
 }
 
@@ -46,7 +48,7 @@ pub struct StepRecord {
     /// Something is to be taken back if the operation is aborted.
     pub has_changed: bool,
     pub is_undone: bool,
-    /// Its time was over, and the operation continued without it.
+    /// The step, or the attempt to take it back, was given up at its deadline.
     #[serde(default)]
     pub is_incomplete: bool,
 }
@@ -58,7 +60,17 @@ pub struct Operation {
     pub id: String,
     pub kind: OperationKind,
     pub flow: String,
+    #[serde(deserialize_with = "Options::of_any_version")]
     pub options: Options,
+    /// The topics that it moves, by their names at the source; empty if it moves the whole flow.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub topics: BTreeSet<String>,
+    /// Other topics that were at the target before.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub already_moved: BTreeSet<String>,
+    /// The unfinished operation whose place this failover took.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub supersedes: Option<Superseded>,
     /// It has the additional steps of a drill, and a drill's report.
     #[serde(default)]
     pub is_drill: bool,
@@ -81,6 +93,15 @@ pub struct Operation {
     pub reverse_ran: bool,
 }
 
+/// Where an unfinished operation had left the clients when a failover took its place.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Superseded {
+    pub id: String,
+    /// Null if neither side accepted writes.
+    pub writes: Option<Side>,
+    pub groups: Side,
+}
+
 /// What is to be done next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Next {
@@ -98,6 +119,8 @@ pub enum AbortError {
     Ended,
     #[error("clients may have moved since the step {}, so it is finished", .0.as_str())]
     Final(Step),
+    #[error("it has superseded another operation, whose changes it cannot take back")]
+    Superseding,
 }
 
 impl Operation {
@@ -108,6 +131,9 @@ impl Operation {
             kind,
             flow: flow.to_owned(),
             options,
+            topics: BTreeSet::new(),
+            already_moved: BTreeSet::new(),
+            supersedes: None,
             is_drill: false,
             requested_by: String::new(),
             reason: String::new(),
@@ -210,6 +236,26 @@ impl Operation {
         self.end_abort(now_ms);
     }
 
+    /// A step could not be taken back in time. The abort continues with the others.
+    pub fn give_up_undoing(&mut self, place: usize, now_ms: i64) {
+        if let Some(step) = self.steps.get_mut(place) {
+            step.is_incomplete = true;
+        }
+        self.undone(place, now_ms);
+    }
+
+    /// Ends the operation at once, without taking anything back, because a failover takes its place.
+    pub fn supersede(&mut self, by: &str, now_ms: i64) {
+        (self.state, self.ended_at_ms) = (OperationState::Aborted, Some(now_ms));
+        self.aborted_because = Some(format!("superseded by {by}"));
+    }
+
+    /// Whether a step that misses its deadline aborts the operation. Otherwise the step is given up: clients may have moved, or
+    /// they have no source to stay at.
+    pub fn aborts_at_deadline(&self) -> bool {
+        self.can_abort().is_ok() && (self.kind != OperationKind::Failover || self.is_drill)
+    }
+
     /// Begins to take back what was done.
     pub fn abort(&mut self, because: String, now_ms: i64) -> Result<(), AbortError> {
         self.can_abort()?;
@@ -231,6 +277,9 @@ impl Operation {
         if self.state.has_ended() {
             return Err(AbortError::Ended);
         }
+        if self.supersedes.is_some() {
+            return Err(AbortError::Superseding);
+        }
         // One that was begun may have let the first client in.
         let last = self.steps.iter().find(|begun| begun.step.is_final());
         last.map_or(Ok(()), |begun| Err(AbortError::Final(begun.step)))
@@ -245,13 +294,17 @@ impl Operation {
         let finished =
             self.steps.iter().rev().filter(|begun| begun.ended_at_ms.is_some() && !begun.is_undone);
         let moved = finished.filter_map(|begun| begun.step.moves_groups_to()).next();
-        moved.unwrap_or_else(|| self.kind.leaves())
+        moved.unwrap_or_else(|| self.supersedes.as_ref().map_or(self.kind.leaves(), |before| before.groups))
     }
 
     /// Whether applications may write to a side as far as this operation decides: a side counts as open from when opening it
     /// begins, and until closing it has ended.
     pub fn is_open(&self, side: Side) -> bool {
-        let mut is_open = self.kind.leaves() == side;
+        if self.state == OperationState::Aborted {
+            return self.kind.leaves() == side;
+        }
+        let before = self.supersedes.as_ref().map_or(Some(self.kind.leaves()), |before| before.writes);
+        let mut is_open = before == Some(side);
         for begun in &self.steps {
             if begun.is_undone {
                 // Taking back returns it to what it was.

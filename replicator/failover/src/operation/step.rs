@@ -5,13 +5,23 @@ use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
 /// An end of a flow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr, ToSchema,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+#[schema(as = SideOfFlow)]
 pub enum Side {
     Source,
     Target,
 }
 
 impl Side {
+    /// The name in REST and CLI.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
     pub fn other(self) -> Self {
         match self {
             Self::Source => Self::Target,
@@ -35,6 +45,15 @@ pub enum Direction {
     Forward,
     /// The reverse flow.
     Back,
+}
+
+impl Direction {
+    pub fn opposite(self) -> Self {
+        match self {
+            Self::Forward => Self::Back,
+            Self::Back => Self::Forward,
+        }
+    }
 }
 
 /// A step of an operation.
@@ -136,22 +155,6 @@ impl Step {
             Self::SyncGroupsBack => Some(Side::Source),
             _ => None,
         }
-    }
-
-    /// It ends after its time with what was reached: waiting longer would help nobody.
-    pub fn ends_late(self) -> bool {
-        matches!(
-            self,
-            Self::SyncGroups
-                | Self::SyncGroupsBack
-                | Self::AwaitGroups
-                | Self::AwaitGroupsBack
-                | Self::Compare
-                | Self::CompareBack
-                | Self::SendClientsAway
-                | Self::WriteCanary
-                | Self::AwaitClients
-        )
     }
 
     /// What takes it back; none where nothing is left to be taken back.

@@ -141,3 +141,66 @@ fn the_other_side_is_open_in_the_end() {
         assert_eq!(done.groups_side(), open, "{kind:?}");
     }
 }
+
+#[test]
+fn an_abort_leaves_the_old_side_active_even_if_closing_it_changed_nothing() {
+    for (kind, close) in
+        [(OperationKind::Promote, Step::CloseSource), (OperationKind::Failback, Step::CloseTarget)]
+    {
+        let mut operation = operation(kind);
+        operation.begin(close, NOW);
+        operation.finish(String::new(), false, NOW);
+        assert!(!operation.is_open(kind.leaves()));
+        operation.abort("a test".to_owned(), NOW).expect("it can be aborted");
+        assert!(operation.is_open(kind.leaves()), "{kind:?}");
+    }
+}
+
+#[test]
+fn every_operation_ends_even_if_every_step_misses_its_deadline() {
+    for kind in OperationKind::VARIANTS {
+        for count in 0..kind.steps(Options::default()).len() {
+            let mut operation = after(*kind, count, false);
+            for _ in 0..100 {
+                match operation.next() {
+                    Next::Do(step) => {
+                        operation.begin(step, NOW);
+                        match operation.aborts_at_deadline() {
+                            true => operation.abort("too slow".to_owned(), NOW).expect("it can be aborted"),
+                            false => operation.give_up("too slow".to_owned(), NOW),
+                        }
+                    }
+                    Next::Undo(_, place) => operation.give_up_undoing(place, NOW),
+                    Next::Nothing => break,
+                }
+                assert_one_side(&operation);
+            }
+            assert!(operation.state.has_ended(), "{kind:?} after {count} steps");
+            assert!(operation.is_open(Side::Source) || operation.is_open(Side::Target));
+            assert!(*kind != OperationKind::Failover || operation.is_open(Side::Target));
+        }
+    }
+}
+
+#[test]
+fn a_superseding_failover_never_sends_clients_back_to_the_source() {
+    for writes in [None, Some(Side::Target)] {
+        let supersedes = Some(Superseded { id: "earlier".to_owned(), writes, groups: Side::Target });
+        let mut failover = Operation { supersedes, ..operation(OperationKind::Failover) };
+        assert_eq!(failover.can_abort(), Err(AbortError::Superseding));
+        while let Next::Do(step) = failover.next() {
+            failover.begin(step, NOW);
+            assert_eq!((failover.is_open(Side::Source), failover.groups_side()), (false, Side::Target));
+            failover.finish(String::new(), true, NOW);
+        }
+        assert!(failover.is_open(Side::Target));
+    }
+}
+
+#[test]
+fn an_option_of_a_later_version_is_ignored_only_in_a_stored_operation() {
+    let mut stored = serde_json::to_value(operation(OperationKind::Promote)).expect("JSON");
+    stored["options"]["later"] = true.into();
+    assert!(serde_json::from_value::<Options>(stored["options"].clone()).is_err());
+    assert_eq!(serde_json::from_value::<Operation>(stored).expect("read"), operation(OperationKind::Promote));
+}

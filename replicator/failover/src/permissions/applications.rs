@@ -1,4 +1,4 @@
-//! ACLs of groups and transactional ids. A flow does not copy them, but applications cannot work at the target without them.
+//! ACLs of groups and transactional ids. A flow does not copy them; an operation grants them when it opens a side.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,8 +53,6 @@ pub struct MissingAcl {
     pub acl: ApplicationAcl,
     /// The target has a DENY for it that the source does not have.
     pub is_denied: bool,
-    /// No ACL of the target mentions the resource, so `allow.everyone.if.no.acl.found` decides.
-    pub is_unguarded: bool,
 }
 
 impl MissingAcl {
@@ -122,15 +120,30 @@ impl Applications<'_> {
             });
             let is_allowed = applying
                 .any(|acl| acl.permission == Permission::Allow && acl.pattern.covers(&needed.pattern));
-            let guards =
-                |acl: &ApplicationAcl| acl.kind == needed.kind && acl.pattern.overlaps(&needed.pattern);
-            (is_denied || !is_allowed).then(|| MissingAcl {
-                acl: needed.clone(),
-                is_denied,
-                is_unguarded: !target.of_applications.iter().any(guards),
-            })
+            (is_denied || !is_allowed).then(|| MissingAcl { acl: needed.clone(), is_denied })
         });
         missing.collect()
+    }
+
+    /// The ACLs that an operation creates at the side that it opens: the needed ALLOWs, and the DENYs that restrict them. The
+    /// other cluster may not understand a DENY for a subnet, so an ALLOW that has one is left out.
+    pub fn acls_to_grant(&self, source: &ClusterAcls) -> BTreeSet<ApplicationAcl> {
+        let mut granted = BTreeSet::new();
+        for allow in self.needed(source) {
+            let operation = allow.kind.operation();
+            let denies = source.of_applications.iter().filter(|acl| {
+                let principals = [acl.principal.as_str(), allow.principal.as_str()];
+                acl.permission == Permission::Deny
+                    && acl.kind == allow.kind
+                    && acl.operation.grants(operation)
+                    && acl.pattern.overlaps(&allow.pattern)
+                    && (acl.principal == allow.principal || principals.contains(&EVERYBODY))
+            });
+            if denies.clone().all(|deny| !deny.host.contains('/')) {
+                granted.extend(denies.cloned().chain([ApplicationAcl { operation, ..allow.clone() }]));
+            }
+        }
+        granted
     }
 
     /// The ALLOWs of the source that consumers and transactional producers of the flow's topics depend on.
@@ -231,20 +244,44 @@ mod tests {
     #[test]
     fn a_wider_acl_at_the_target_is_enough() {
         let deny = ApplicationAcl { permission: Permission::Deny, ..billing() };
-        // Whether the missing permission is denied, and whether its group has no ACL.
+        // Whether the missing permission is denied.
         for (target, expected) in [
             (vec![billing()], None),
             (vec![group(TopicPattern::prefixed("bill"), EVERYBODY)], None),
             (vec![ApplicationAcl { operation: Operation::ALL, ..billing() }], None),
-            (vec![], Some((false, true))),
-            (vec![ApplicationAcl { kind: ResourceKind::TransactionalId, ..billing() }], Some((false, true))),
-            (vec![group(TopicPattern::literal("billing"), "User:other")], Some((false, false))),
-            (vec![ApplicationAcl { host: "192.0.2.1".to_owned(), ..billing() }], Some((false, false))),
-            (vec![billing(), deny], Some((true, false))),
+            (vec![], Some(false)),
+            (vec![ApplicationAcl { kind: ResourceKind::TransactionalId, ..billing() }], Some(false)),
+            (vec![group(TopicPattern::literal("billing"), "User:other")], Some(false)),
+            (vec![ApplicationAcl { host: "192.0.2.1".to_owned(), ..billing() }], Some(false)),
+            (vec![billing(), deny], Some(true)),
         ] {
-            let found = missing(&[billing()], &target).first().map(|one| (one.is_denied, one.is_unguarded));
+            let found = missing(&[billing()], &target).first().map(|one| one.is_denied);
             assert_eq!(found, expected, "{target:?}");
         }
+    }
+
+    #[test]
+    fn an_allow_is_granted_only_together_with_the_denies_that_restrict_it() {
+        let allow = group(TopicPattern::prefixed("bill"), "User:app");
+        let deny =
+            |host: &str| ApplicationAcl { permission: Permission::Deny, host: host.to_owned(), ..billing() };
+        let granted = |acls: &[ApplicationAcl]| {
+            let of_topic = TopicAcl {
+                topics: TopicPattern::literal("orders"),
+                principal: "User:app".to_owned(),
+                host: ANY_HOST.to_owned(),
+                operation: Operation::READ,
+                permission: Permission::Allow,
+            };
+            let source =
+                ClusterAcls { of_topics: [of_topic].into(), of_applications: acls.iter().cloned().collect() };
+            let groups = TopicFilter::new(&[".*".to_owned()], &[]).expect("patterns");
+            Applications { topics: &["orders"].into(), groups: &groups, own_principal: None }
+                .acls_to_grant(&source)
+        };
+        let everything = ApplicationAcl { operation: Operation::ALL, ..allow.clone() };
+        assert_eq!(granted(&[everything, deny(ANY_HOST)]), [allow.clone(), deny(ANY_HOST)].into());
+        assert_eq!(granted(&[allow, deny("10.0.0.0/8")]), BTreeSet::new());
     }
 
     #[test]

@@ -67,6 +67,23 @@ pub fn close(acls: &BTreeSet<TopicAcl>, topics: &[String], own: &[String]) -> Cl
     closing
 }
 
+/// Restates the ACLs that apply to some topics as literal ACLs. Each pair has a topic's name in `acls` and its new name.
+pub fn restated<'a>(
+    acls: &BTreeSet<TopicAcl>,
+    names: impl IntoIterator<Item = (&'a String, &'a String)>,
+) -> BTreeSet<TopicAcl> {
+    let of_topic = |(topic, new_name): (&'a String, &'a String)| {
+        let applying = acls.iter().filter(move |acl| acl.topics.matches(topic));
+        applying.map(move |acl| TopicAcl { topics: TopicPattern::literal(new_name), ..acl.clone() })
+    };
+    names.into_iter().flat_map(of_topic).collect()
+}
+
+/// Whether an ACL lets anybody write to the topic.
+pub fn has_writer(acls: &BTreeSet<TopicAcl>, topic: &str) -> bool {
+    acls.iter().any(|acl| lets_write(acl) && acl.topics.matches(topic))
+}
+
 fn lets_write(acl: &TopicAcl) -> bool {
     acl.permission == Permission::Allow && acl.operation.grants(Operation::WRITE)
 }

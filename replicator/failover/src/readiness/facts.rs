@@ -8,6 +8,7 @@ use strait_replicator_core::group::GroupState;
 use crate::permissions::MissingAcl;
 use crate::report::DrillResult;
 use crate::verification::VerificationSummary;
+use crate::way_back::WayBack;
 
 /// What was found, or why it is not known.
 pub type Known<T> = Result<T, String>;
@@ -43,6 +44,8 @@ pub struct Facts {
     /// Who else wrote to remote topics.
     pub other_writers: Known<Vec<OtherWriter>>,
     pub reverse: ReverseFlow,
+    /// If clients work at the flow's target: what the operator can do next.
+    pub next_step_if_inactive: Option<String>,
 }
 
 /// What the flow's `topics` find at the source.
@@ -61,8 +64,8 @@ pub struct AccessFacts {
     pub still_open: Known<Option<String>>,
     /// Permissions for groups and transactional ids that the target lacks; `None` if the flow leaves ACLs to the user.
     pub missing_acls: Option<Known<Vec<MissingAcl>>>,
-    /// The target may have `allow.everyone.if.no.acl.found=true`. Brokers say that the key is set, but hide its value.
-    pub may_allow_everyone: bool,
+    /// The clusters that have an authorizer and do not let Strait change ACLs.
+    pub cannot_alter_acls: Vec<String>,
 }
 
 /// One side of the flow.
@@ -246,12 +249,14 @@ pub struct OtherWriter {
     pub is_copied_back: bool,
 }
 
+/// The flow that copies back after a promote or failover.
 #[derive(Clone, Debug)]
-pub enum ReverseFlow {
-    /// Nobody configured it.
-    Missing,
-    /// It is there. `lacks` has the permissions that it needs at the source and does not have.
-    Configured { is_paused: bool, lacks: Known<Vec<String>> },
+pub struct ReverseFlow {
+    /// Strait derives it from the flow; otherwise the user has configured it.
+    pub is_derived: bool,
+    pub way_back: WayBack,
+    /// The permissions that Strait needs for it and does not have, each with its cluster.
+    pub lacks: Known<Vec<String>>,
 }
 
 impl ClusterFacts {

@@ -9,6 +9,7 @@ use super::*;
 use crate::permissions::{ApplicationAcl, MissingAcl, ResourceKind};
 use crate::report::DrillResult;
 use crate::verification::VerificationSummary;
+use crate::way_back::WayBack;
 
 const NOW_MS: i64 = 1_798_115_465_000;
 const DAY_MS: i64 = 86_400_000;
@@ -75,7 +76,7 @@ fn well() -> Facts {
         access: AccessFacts {
             still_open: Ok(None),
             missing_acls: Some(Ok(Vec::new())),
-            may_allow_everyone: false,
+            cannot_alter_acls: Vec::new(),
         },
         copy: CopyFacts {
             partitions: vec![partition()],
@@ -119,7 +120,8 @@ fn well() -> Facts {
         }),
         disks: Ok(vec![disk(50)]),
         other_writers: Ok(Vec::new()),
-        reverse: ReverseFlow::Configured { is_paused: true, lacks: Ok(Vec::new()) },
+        reverse: ReverseFlow { is_derived: true, way_back: WayBack::Inverse, lacks: Ok(Vec::new()) },
+        next_step_if_inactive: None,
     }
 }
 
@@ -132,7 +134,7 @@ fn missing_acl() -> MissingAcl {
         operation: Operation::READ,
         permission: Permission::Allow,
     };
-    MissingAcl { acl, is_denied: false, is_unguarded: true }
+    MissingAcl { acl, is_denied: false }
 }
 
 fn disk(percent: i64) -> Disk {
@@ -202,7 +204,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::TargetHealthy, Warning, "a replica out of sync", "start the missing brokers", |facts| {
             remote(facts).partitions[0].in_sync = 2;
         }),
-        (Check::TargetHealthy, Warning, "not known: no answer", "see the reason", |facts| {
+        (Check::TargetHealthy, Warning, "not known: no answer", "remove the cause", |facts| {
             facts.target_topics = Err("no answer".to_owned());
         }),
         (Check::SourceReachable, Warning, "east does not answer, for 30 s", "fail over", |facts| {
@@ -313,11 +315,11 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             "--group 'billing'",
             |facts| {
                 facts.access.missing_acls = Some(Ok(vec![missing_acl()]));
+                facts.access.cannot_alter_acls = vec!["west".to_owned()];
             },
         ),
-        (Check::Permissions, Warning, "only with allow.everyone.if.no.acl.found", "kafka-acls.sh", |facts| {
-            (facts.access.missing_acls, facts.access.may_allow_everyone) =
-                (Some(Ok(vec![missing_acl()])), true);
+        (Check::Permissions, Failure, "may not change ACLs at east", "Alter on the cluster east", |facts| {
+            facts.access.cannot_alter_acls = vec!["east".to_owned()];
         }),
         (
             Check::Permissions,
@@ -361,7 +363,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             Check::Permissions,
             Warning,
             "ACLs of both sides are not known: denied",
-            "see the reason",
+            "remove the cause",
             |facts| {
                 facts.synced[0].state = SyncState::Failed("denied".to_owned());
             },
@@ -419,7 +421,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Clocks, Failure, "is 12 s ahead of that of west", "chrony", |facts| {
             facts.target.clock_ahead_seconds = Ok(-12.0);
         }),
-        (Check::Clocks, Warning, "the clock of west is not known: ZooKeeper", "see the reason", |facts| {
+        (Check::Clocks, Warning, "the clock of west is not known: ZooKeeper", "remove the cause", |facts| {
             facts.target.clock_ahead_seconds = Err("ZooKeeper".to_owned());
         }),
         (Check::Headroom, Warning, "/data of broker 1 has 9.0 GiB left, 9 %", "more disk", |facts| {
@@ -429,7 +431,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Headroom, Failure, "can't be used: KAFKA_STORAGE_ERROR", "replace the disk", |facts| {
             facts.disks = Ok(vec![Disk { error: Some("KAFKA_STORAGE_ERROR".to_owned()), ..disk(50) }]);
         }),
-        (Check::Headroom, Warning, "the broker does not tell it", "see the reason", |facts| {
+        (Check::Headroom, Warning, "the broker does not tell it", "remove the cause", |facts| {
             facts.disks = Ok(vec![Disk { bytes: None, ..disk(50) }]);
         }),
         (Check::Headroom, Failure, "holds the copy back, 31 s behind", "raise the quota", |facts| {
@@ -452,27 +454,18 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         }),
         (
             Check::ReverseFlow,
-            Warning,
-            "there is no flow west--east",
-            "strait flow create west--east",
-            |facts| {
-                facts.reverse = ReverseFlow::Missing;
-            },
-        ),
-        (
-            Check::ReverseFlow,
             Failure,
-            "west--east may not write at east: WRITE on orders",
-            "grant",
+            "would not bring records back: it renames",
+            "`strait flow delete west--east`",
             |facts| {
-                facts.reverse = ReverseFlow::Configured {
-                    is_paused: true,
-                    lacks: Ok(vec!["WRITE on orders".to_owned()]),
-                };
+                facts.reverse.way_back = WayBack::Unfit { reason: "it renames".to_owned() };
             },
         ),
-        (Check::ReverseFlow, Warning, "not known: gone", "see the reason", |facts| {
-            facts.reverse = ReverseFlow::Configured { is_paused: true, lacks: Err("gone".to_owned()) };
+        (Check::ReverseFlow, Failure, "that west--east needs: WRITE on orders", "grant", |facts| {
+            facts.reverse.lacks = Ok(vec!["WRITE on orders".to_owned()]);
+        }),
+        (Check::ReverseFlow, Warning, "not known: gone", "remove the cause", |facts| {
+            facts.reverse.lacks = Err("gone".to_owned());
         }),
         (
             Check::Credentials,
@@ -533,8 +526,7 @@ fn a_dead_source_does_not_stand_in_the_way_of_a_failover() {
     facts.copy.rpo_seconds = Some(600.0);
     facts.copy.partitions[0].state = StateName::Unreachable;
     facts.groups.error = Some("source: no answer".to_owned());
-    facts.reverse =
-        ReverseFlow::Configured { is_paused: true, lacks: Err("east does not answer".to_owned()) };
+    facts.reverse.lacks = Err("east does not answer".to_owned());
     facts.source.clock_ahead_seconds = Err("east does not answer".to_owned());
     let readiness = Readiness::of(&facts);
     assert!(readiness.is_ready, "{:?}", readiness.failures().collect::<Vec<_>>());
@@ -607,4 +599,24 @@ fn what_passes_within_seconds_is_not_shown() {
     // What is shown already needs no second look to stay.
     assert_eq!(level(&ok.confirmed_by(failure.clone(), &failure)), Level::Failure);
     assert!(failure.is_worse_than(&ok) && !ok.is_worse_than(&failure));
+}
+
+#[test]
+fn acls_that_an_operation_will_grant_are_not_a_failure() {
+    let mut facts = well();
+    facts.access.missing_acls = Some(Ok(vec![missing_acl()]));
+    let readiness = Readiness::of(&facts);
+    assert!(readiness.is_ready);
+    assert!(readiness.checks.iter().any(|check| check.found.contains("an operation will create 1 ACL")));
+}
+
+#[test]
+fn a_failed_over_flow_names_the_next_step_and_never_advises_to_resume() {
+    let mut facts = well();
+    facts.copy.partitions[0].state = StateName::Paused;
+    facts.next_step_if_inactive = Some("run `strait flow reverse east--west`".to_owned());
+    let readiness = Readiness::of(&facts);
+    let fixes: Vec<&str> = readiness.checks.iter().map(|check| check.fix.as_str()).collect();
+    assert!(fixes.contains(&"run `strait flow reverse east--west`"), "{fixes:?}");
+    assert!(fixes.iter().all(|fix| !fix.contains("resume")), "{fixes:?}");
 }

@@ -93,7 +93,10 @@ impl Drill {
             requested_by: operation.requested_by.clone(),
             reason: operation.reason.clone(),
             ended_at_ms,
-            steps: ended.map(step).chain(report.failures().into_iter().map(failure)).collect(),
+            steps: ended
+                .map(step)
+                .chain(report.failures().into_iter().chain(findings.gaps.clone()).map(failure))
+                .collect(),
             measured_ms,
             readiness: findings.readiness.clone(),
             not_covered: findings.not_covered.clone(),

@@ -3,7 +3,8 @@
 use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
-use super::Report;
+use super::{Outcome, Report};
+use crate::operation::{OperationKind, OperationState, Unsent};
 use crate::readiness::Readiness;
 
 /// Groups and partitions in one table.
@@ -15,11 +16,12 @@ pub type Summary = Vec<(&'static str, String)>;
 impl Report {
     /// What a person reads first.
     pub fn summary(&self) -> Summary {
-        let (operation, findings) = (&self.operation, &self.findings);
+        let operation = &self.operation;
         let approved =
             operation.approved_by.as_deref().map_or_else(String::new, |by| format!(", approved by {by}"));
         vec![
-            ("Result", verdict(&self.failures())),
+            ("Result", self.verdict()),
+            ("Topics", operation.topics.iter().map(String::as_str).collect::<Vec<_>>().join(", ")),
             ("Asked for by", format!("{}{approved}", operation.requested_by)),
             ("Reason", operation.reason.clone()),
             ("Begun", time(operation.started_at_ms)),
@@ -28,10 +30,82 @@ impl Report {
                 "Took",
                 operation.ended_at_ms.map_or_else(String::new, |end| seconds(end - operation.started_at_ms)),
             ),
-            ("Records that never reached the target", known(findings.unsent_records())),
-            ("Records that groups read again", known(findings.replayed_records())),
+            ("Records that never reached the target", self.loss()),
+            ("These records were", self.fate_of_unsent().to_owned()),
+            ("Offsets that the ledger lists as not copied", self.offsets_in_ledger()),
+            ("Records that groups skip", known(self.sum_of_groups(|group| group.skipped))),
+            ("Records that groups read again", known(self.sum_of_groups(|group| group.replayed))),
             ("Strait", self.strait_version.clone()),
         ]
+    }
+
+    /// The result with its reasons.
+    pub fn verdict(&self) -> String {
+        match self.result {
+            Outcome::Incomplete => format!("incomplete: {}", self.gaps().join("; ")),
+            Outcome::Passed | Outcome::Failed => verdict(&self.failures()),
+        }
+    }
+
+    fn loss(&self) -> String {
+        let findings = &self.findings;
+        let readiness =
+            findings.readiness.as_ref().filter(|_| self.operation.kind == OperationKind::Failover);
+        match (findings.unsent_records(), readiness.and_then(|readiness| readiness.loss.records)) {
+            (None, _) if findings.has_source_lost_records => {
+                "not known, because the source has lost records".to_owned()
+            }
+            (Some(records), _) if findings.has_source_lost_records => {
+                format!("not known, because the source has lost records; it still has {records}")
+            }
+            (Some(records), _) => records.to_string(),
+            (None, Some(estimate)) => {
+                format!("not known until the source returns; the estimate was {estimate}")
+            }
+            (None, None) => known(None),
+        }
+    }
+
+    fn offsets_in_ledger(&self) -> String {
+        let ranges = self.findings.partitions.iter().flat_map(|partition| &partition.not_copied);
+        match ranges.map(|(first, last)| last - first + 1).sum::<i64>() {
+            0 => String::new(),
+            offsets => offsets.to_string(),
+        }
+    }
+
+    fn fate_of_unsent(&self) -> &'static str {
+        let operation = &self.operation;
+        let is_settled = operation.kind == OperationKind::Failback && operation.state == OperationState::Done;
+        match operation.options.unsent {
+            _ if !is_settled || self.findings.unsent_records().unwrap_or(0) == 0 => "",
+            Unsent::Ask => "",
+            Unsent::Drop => "dropped",
+            Unsent::Export => "exported",
+            Unsent::Replay => "replayed",
+        }
+    }
+
+    /// Lists the partitions, beginning with those that have records which were not copied.
+    fn write_partitions(&self, out: &mut String) {
+        let mut accounts: Vec<_> = self.findings.partitions.iter().collect();
+        if accounts.is_empty() {
+            return;
+        }
+        accounts.sort_by_key(|one| {
+            one.not_copied.is_empty() && one.end_offset.is_none_or(|end| end <= one.copied_until)
+        });
+        let head = "| topic | partition | copied until offset | end offset | offsets in the ledger |\n|---|---|---|---|---|";
+        let _ = writeln!(out, "\n## Partitions of the side that clients left\n\n{head}");
+        for one in accounts.iter().take(MOST_ROWS) {
+            let end = one.end_offset.map_or_else(|| known(None), |end| end.to_string());
+            let ranges: Vec<String> =
+                one.not_copied.iter().map(|(first, last)| format!("{first} to {last}")).collect();
+            let (topic, ranges) = (cell(&one.topic), ranges.join(", "));
+            let _ =
+                writeln!(out, "| {topic} | {} | {} | {end} | {ranges} |", one.partition, one.copied_until);
+        }
+        write_rest(out, accounts.len());
     }
 
     /// The report as a person reads it. Writing to a text does not fail.
@@ -45,7 +119,12 @@ impl Report {
             let took = step
                 .ended_at_ms
                 .map_or_else(|| "not ended".to_owned(), |end| seconds(end - step.started_at_ms));
-            let undone = if step.is_undone { " (taken back)" } else { "" };
+            let undone = match (step.is_undone, step.is_incomplete) {
+                (true, true) => " (could not be taken back)",
+                (true, false) => " (taken back)",
+                (false, true) => " (given up)",
+                (false, false) => "",
+            };
             let (name, found) = (step.step.as_str(), cell(&step.found));
             let _ = writeln!(out, "| {} | {name} | {took} | {found}{undone} |", time(step.started_at_ms));
         }
@@ -55,11 +134,12 @@ impl Report {
         if !findings.groups.is_empty() {
             let _ = writeln!(
                 out,
-                "\n## Consumer groups\n\n| group | state | read again | note |\n|---|---|---|---|"
+                "\n## Consumer groups\n\n| group | state | read again | skipped | note |\n|---|---|---|---|---|"
             );
             for group in findings.groups.iter().take(MOST_ROWS) {
                 let (name, reason) = (cell(&group.group), cell(&group.reason));
-                let _ = writeln!(out, "| {name} | {} | {} | {reason} |", group.state, known(group.replayed));
+                let (replayed, skipped) = (known(group.replayed), known(group.skipped));
+                let _ = writeln!(out, "| {name} | {} | {replayed} | {skipped} | {reason} |", group.state);
             }
             write_rest(&mut out, findings.groups.len());
         }
@@ -79,6 +159,8 @@ impl Report {
             }
             write_rest(&mut out, unsent.len());
         }
+        self.write_partitions(&mut out);
+        write_list(&mut out, "Not done or not proved", &self.gaps());
         write_list(&mut out, "Not covered", &findings.not_covered);
         out
     }
@@ -184,6 +266,7 @@ mod tests {
             state: "synced".to_owned(),
             reason: String::new(),
             replayed: Some(3),
+            skipped: Some(0),
             offsets: BTreeMap::new(),
         };
         let unsent = UnsentPartition {
@@ -206,10 +289,48 @@ mod tests {
             "- Records that never reached the target: 7\n",
             "- Records that groups read again: 3\n",
             "| 1970-01-01T00:00:00.000Z | open_target | 1.5 s | 2 ACLs |\n",
-            "| \\<b\\>billing\\</b\\> | synced | 3 |  |\n",
+            "| \\<b\\>billing\\</b\\> | synced | 3 | 0 |  |\n",
             "| orders | 1 | 10 to 16 | 7 | 70 |",
         ] {
             assert!(text.contains(expected), "no {expected:?} in\n{text}");
+        }
+    }
+
+    #[test]
+    fn only_what_was_proved_has_passed() {
+        type Change = fn(&mut Operation, &mut Findings);
+        let table: [(Change, Outcome, &str); 5] = [
+            (|_, _| {}, Outcome::Passed, "- Records that groups read again: not known\n"),
+            (
+                |_, found| found.note_gap("no hook ran".to_owned()),
+                Outcome::Incomplete,
+                "- Result: incomplete: no hook ran\n",
+            ),
+            (
+                |operation, _| operation.give_up("slow".to_owned(), 1),
+                Outcome::Incomplete,
+                "check was given up: slow\n",
+            ),
+            (
+                |operation, _| operation.supersede("7-failover", 1),
+                Outcome::Failed,
+                "aborted: superseded by 7-failover\n",
+            ),
+            (
+                |_, found| (found.unsent, found.has_source_lost_records) = (Some(Vec::new()), true),
+                Outcome::Passed,
+                "never reached the target: not known",
+            ),
+        ];
+        for (change, result, expected) in table {
+            let mut operation = Operation::new("east--west", OperationKind::Failover, Options::default(), 0);
+            operation.begin(Step::Check, 0);
+            operation.state = OperationState::Done;
+            let mut findings = Findings::default();
+            change(&mut operation, &mut findings);
+            let report = Report::new("0.3.0", operation, findings);
+            assert_eq!(report.result, result, "{expected}");
+            assert!(report.markdown().contains(expected), "no {expected:?} in\n{}", report.markdown());
         }
     }
 }

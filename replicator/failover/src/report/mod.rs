@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::drill::Measurements;
-use crate::operation::{Operation, OperationState};
+use crate::operation::{Operation, OperationState, Step};
 use crate::readiness::Readiness;
 use crate::verification::VerificationResult;
 
@@ -37,7 +37,7 @@ pub struct DrillResult {
     pub measured_ms: Measurements,
 }
 
-/// Records of a partition that the source took and the target never got.
+/// Records of a partition that the source accepted and Strait had not yet copied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UnsentPartition {
     pub topic: String,
@@ -61,9 +61,41 @@ pub struct GroupMove {
     pub reason: String,
     /// Records that it read on the side that it left and reads again; null where that is not known yet.
     pub replayed: Option<u64>,
+    /// Records that it has not read and will not read; null where that is not known.
+    #[serde(default)]
+    pub skipped: Option<u64>,
     /// By topic and partition of the side that it left: the offset that was translated, next to read.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<String, BTreeMap<i32, i64>>,
+}
+
+/// What became of the records of one partition of the side that clients left.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PartitionAccount {
+    pub topic: String,
+    pub partition: i32,
+    /// The records below this offset are at the other side, except for `not_copied`.
+    pub copied_until: i64,
+    /// Where the partition ends; null if its cluster could not be asked.
+    pub end_offset: Option<i64>,
+    /// The first and last offset of each range that the ledger lists as lost, skipped or dropped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Vec<i64>>)]
+    pub not_copied: Vec<(i64, i64)>,
+}
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = OperationResult)]
+pub enum Outcome {
+    /// Every step was done, and everything that could be checked was checked.
+    Passed,
+    /// The operation ended, but it gave up a step or could not prove something. `findings.gaps` says what.
+    #[default]
+    Incomplete,
+    /// It was aborted, or it found records that differ or are skipped.
+    Failed,
 }
 
 /// What an operation found and did.
@@ -83,11 +115,19 @@ pub struct Findings {
     pub active_groups: Vec<String>,
     /// Of a drill: the slowest canary record through the flow.
     pub canary_ms: Option<i64>,
-    /// Null while the source was not read.
+    /// Null while the source was not read, or if it has lost records itself.
     pub unsent: Option<Vec<UnsentPartition>>,
     pub verification: Option<VerificationResult>,
-    /// What was not done, and why.
+    /// What the operation cannot do or know, and why.
     pub not_covered: Vec<String>,
+    /// What the operation should have done or proved, and did not. Any entry makes the result `incomplete`.
+    #[serde(default)]
+    pub gaps: Vec<String>,
+    #[serde(default)]
+    pub partitions: Vec<PartitionAccount>,
+    /// The source returned without some of its records, so nobody can count those that were never copied.
+    #[serde(default)]
+    pub has_source_lost_records: bool,
 }
 
 /// The report of an operation.
@@ -95,29 +135,60 @@ pub struct Findings {
 pub struct Report {
     pub schema_version: u32,
     pub strait_version: String,
+    #[serde(default)]
+    pub result: Outcome,
     pub operation: Operation,
     pub findings: Findings,
 }
 
 impl Findings {
-    /// Records that the source took and the target never got.
+    /// Records that the source accepted and Strait had not yet copied.
     pub fn unsent_records(&self) -> Option<u64> {
         self.unsent.as_ref().map(|partitions| partitions.iter().map(|partition| partition.records).sum())
     }
 
-    /// Records that groups read again, as far as it is known of all of them.
-    pub fn replayed_records(&self) -> Option<u64> {
-        self.groups.iter().map(|group| group.replayed).sum()
+    /// Notes something that the operation cannot do or know, once.
+    pub fn note(&mut self, text: String) {
+        if !self.not_covered.contains(&text) {
+            self.not_covered.push(text);
+        }
+    }
+
+    /// Notes something that makes the result `incomplete`, once.
+    pub fn note_gap(&mut self, text: String) {
+        if !self.gaps.contains(&text) {
+            self.gaps.push(text);
+        }
     }
 }
 
 impl Report {
     pub fn new(strait_version: &str, operation: Operation, findings: Findings) -> Self {
-        let strait_version = strait_version.to_owned();
-        Self { schema_version: SCHEMA_VERSION, strait_version, operation, findings }
+        let (strait_version, result) = (strait_version.to_owned(), Outcome::default());
+        Self { schema_version: SCHEMA_VERSION, strait_version, result, operation, findings }.judged()
     }
 
-    /// Why it did not end as it should.
+    /// Works out `result`, which the reports of version 0.2.0 lack.
+    pub fn judged(self) -> Self {
+        let result = match (self.failures().is_empty(), self.gaps().is_empty()) {
+            (false, _) => Outcome::Failed,
+            (true, false) => Outcome::Incomplete,
+            (true, true) => Outcome::Passed,
+        };
+        Self { result, ..self }
+    }
+
+    /// The sum over all groups, if it is known for each of them.
+    pub fn sum_of_groups(&self, count: fn(&GroupMove) -> Option<u64>) -> Option<u64> {
+        let steps = self.operation.steps.iter();
+        let mut done = steps.filter(|begun| begun.ended_at_ms.is_some() && !begun.is_incomplete);
+        // Without the source, an empty list does not show that there was no group.
+        let has_listed_all = done.any(|begun| matches!(begun.step, Step::SyncGroups | Step::SyncGroupsBack));
+        let groups = &self.findings.groups;
+        (has_listed_all || !groups.is_empty()).then(|| groups.iter().map(count).sum()).flatten()
+    }
+
+    /// Why the result is `failed`.
     pub fn failures(&self) -> Vec<String> {
         let mut failures = Vec::new();
         match self.operation.state {
@@ -131,6 +202,17 @@ impl Report {
         if let Some(found) = self.findings.verification.filter(|found| found.differences > 0) {
             failures.push(format!("{} of {} records differ", found.differences, found.records));
         }
+        failures.extend(self.findings.groups.iter().filter_map(|group| {
+            let skipped = group.skipped.filter(|skipped| *skipped > 0)?;
+            Some(format!("group {} skips {skipped} records", group.group))
+        }));
         failures
+    }
+
+    /// Why the result is `incomplete`.
+    pub fn gaps(&self) -> Vec<String> {
+        let given_up = self.operation.steps.iter().filter(|begun| begun.is_incomplete && !begun.is_undone);
+        let given_up = given_up.map(|begun| format!("{} was given up: {}", begun.step.as_str(), begun.found));
+        given_up.chain(self.findings.gaps.iter().cloned()).collect()
     }
 }

@@ -11,8 +11,8 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
-use super::documents::DOCUMENT;
-
+/// Begins the names of the records that hold documents.
+pub(super) const DOCUMENT: &str = "document/";
 /// Says that a flow was created or deleted.
 pub(super) const EXISTENCE: &str = "flow";
 /// Says when a restart was asked for.

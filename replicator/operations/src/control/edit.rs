@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
+use strait_failover::way_back::is_moved_pattern;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::clock::unix_ms;
@@ -14,6 +15,7 @@ use tracing::info;
 use super::desired::{
     Asked, DesiredFlow, EXISTENCE, Existence, RESTART, Settings, desired, desired_flow, request_name,
 };
+use super::documents::outlives_flow;
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError, PartitionChange, plan};
 
@@ -103,6 +105,26 @@ pub fn tag_of(flow: &Flow) -> String {
 impl Control {
     /// Changes a flow, and gives what that did, or would do.
     pub async fn edit(&self, id: &str, edit: Edit, how: &How) -> Result<Change, ControlError> {
+        self.edit_checked(id, edit, how, check_moved_topics_stay_out).await
+    }
+
+    /// As `edit`, but it may change which topics are left out because they have moved.
+    pub(crate) async fn edit_for_operation(
+        &self,
+        id: &str,
+        edit: Edit,
+        how: &How,
+    ) -> Result<Change, ControlError> {
+        self.edit_checked(id, edit, how, |_, _| Ok(())).await
+    }
+
+    async fn edit_checked(
+        &self,
+        id: &str,
+        edit: Edit,
+        how: &How,
+        check: fn(&Flow, &Flow) -> Result<(), ControlError>,
+    ) -> Result<Change, ControlError> {
         let target = self.target_of(id, &edit)?;
         let kept = self.kept(&target).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?;
         let failed = |source| ControlError::Target { alias: target.clone(), source };
@@ -117,6 +139,9 @@ impl Control {
         }
         let records = records(id, &edit, &settings, before.as_ref(), &how.author)?;
         let after = after(&configuration, id, settings, &records)?;
+        if let (Some(before), Some(after)) = (&before, &after) {
+            check(before, after)?;
+        }
         let mut change = Change::new(id, before.as_ref(), after.as_ref(), how.dry_run);
         if matches!(edit, Edit::Restart) {
             change.kind = ChangeKind::Restarted;
@@ -296,6 +321,15 @@ pub(super) fn wrong(key: &str, value: &str, allowed: &str) -> ControlError {
     ControlError::Settings(vec![problem(key, value, allowed)])
 }
 
+/// Copying a topic whose clients work at the target would append old records to it without anybody's decision.
+fn check_moved_topics_stay_out(before: &Flow, after: &Flow) -> Result<(), ControlError> {
+    let mut moved = before.topics_exclude.iter().filter(|pattern| is_moved_pattern(pattern));
+    let Some(missing) = moved.find(|pattern| !after.topics_exclude.contains(pattern)) else { return Ok(()) };
+    let allowed =
+        format!("a list that still has `{missing}`, because these topics have moved to {}", before.target);
+    Err(wrong("topics_exclude", &after.topics_exclude.join(", "), &allowed))
+}
+
 /// The records that an edit makes.
 fn records(
     id: &str,
@@ -331,7 +365,9 @@ fn records(
             };
             let mut records = of_settings(&table);
             records.written.push((EXISTENCE.to_owned(), author.setting(&existence)));
-            let is_left = |name: &&String| !records.written.iter().any(|(written, _)| written == *name);
+            let is_left = |name: &&String| {
+                !outlives_flow(name) && !records.written.iter().any(|(written, _)| written == *name)
+            };
             records.removed = settings.keys().filter(is_left).cloned().collect();
             Ok(records)
         }
@@ -339,7 +375,8 @@ fn records(
         (Edit::Change(table), Some(_)) => Ok(of_settings(table)),
         (Edit::Delete, Some(_)) => {
             let written = vec![(EXISTENCE.to_owned(), author.setting(&Existence::Deleted))];
-            let removed = settings.keys().filter(|name| *name != EXISTENCE).cloned().collect();
+            let removed =
+                settings.keys().filter(|name| *name != EXISTENCE && !outlives_flow(name)).cloned().collect();
             Ok(Records { written, removed })
         }
         (Edit::Restart, Some(_)) => {

@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 use strait_client::{ClientError, Cluster};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::FlowRegistry;
 use strait_replicator_flow::status::DaemonStatus;
 use tokio::time::timeout;
 
+use super::hooks::Hook;
 use crate::control::{Author, Control, ControlError, Edit, How};
 
 /// For a connection to a cluster.
@@ -22,6 +24,8 @@ pub struct FailoverContext {
     pub flows: FlowRegistry,
     /// The name of this daemon.
     pub instance: String,
+    /// Called when an operation moves clients.
+    pub hooks: Vec<Hook>,
 }
 
 /// Why a cluster can't be used.
@@ -43,11 +47,41 @@ impl FailoverContext {
         paused: bool,
         author: Author,
     ) -> Result<(), ControlError> {
-        let is_paused_by_file =
-            self.control.configuration().flows.iter().any(|flow| flow.id() == id && flow.paused);
-        let value = if paused || is_paused_by_file { Value::Bool(paused) } else { Value::Null };
-        let edit = Edit::Change(Map::from_iter([("paused".to_owned(), value)]));
+        let edit = Edit::Change(Map::from_iter([("paused".to_owned(), self.paused_setting(id, paused))]));
         self.control.edit(id, edit, &How { author, ..How::default() }).await.map(drop)
+    }
+
+    /// The value to store for `paused`. It is null if the configuration file already lets the flow run.
+    pub(super) fn paused_setting(&self, id: &str, paused: bool) -> Value {
+        if paused || self.flow_of_file(id).is_some_and(|flow| flow.paused) {
+            Value::Bool(paused)
+        } else {
+            Value::Null
+        }
+    }
+
+    /// A flow as it is to run now.
+    pub(super) fn applied_flow(&self, id: &str) -> Option<Flow> {
+        self.control.applied_flows().flows.iter().find(|flow| flow.id() == id).cloned()
+    }
+
+    /// A flow as the configuration file has it.
+    pub(super) fn flow_of_file(&self, id: &str) -> Option<Flow> {
+        self.control.configuration().flows.into_iter().find(|flow| flow.id() == id)
+    }
+
+    /// Whether a cluster is known not to answer.
+    pub(super) fn is_away(&self, alias: &str) -> bool {
+        self.status.clusters_reached().iter().any(|(known, is_reached)| known == alias && !is_reached)
+    }
+
+    pub(super) fn bootstrap_of(&self, alias: &str) -> Vec<String> {
+        self.control
+            .applied_flows()
+            .clusters
+            .get(alias)
+            .map(|cluster| cluster.client_config().bootstrap)
+            .unwrap_or_default()
     }
 
     /// Connects to a cluster by its alias; whoever asks keeps the connection.

@@ -3,12 +3,18 @@
 
 // Records that drills write.
 mod canary;
+// The ACLs of a cluster.
+mod cluster_acls;
 // What all of it has in common.
 mod context;
 // Drills.
 pub mod drills;
+// Programs of the user that move clients.
+mod hooks;
 // Operations, step by step.
 pub mod operations;
+// The record of the active side.
+mod pair;
 // Readiness of each flow, all the time.
 pub mod readiness;
 // Single records of both sides.
@@ -17,12 +23,15 @@ mod records;
 mod reports;
 // Both sides compared record by record.
 pub mod verification;
+// The flow that copies back.
+mod way_back;
 
 use strait_replicator_flow::flow::Ended;
 use tokio::sync::watch;
 
 pub use context::FailoverContext;
 use drills::Drills;
+pub use hooks::{Hook, HookEvent};
 use operations::FailoverOperations;
 use readiness::Evaluations;
 use verification::Verifications;

@@ -116,7 +116,7 @@ fn groups_are_synced_whatever_their_id_and_sink_connectors_are_listed() {
 }
 
 #[test]
-fn a_flow_is_not_ready_until_it_copies_and_applications_have_their_acls() {
+fn a_flow_is_not_ready_until_it_copies_and_readiness_counts_the_acls_to_grant() {
     let world = World::enter();
     let [east, west] = [OURS; 2]
         .map(|release| Kafka::start_secured_with(release, &[STRAIT_IS_SUPER_USER]).expect("a cluster"));
@@ -132,14 +132,7 @@ fn a_flow_is_not_ready_until_it_copies_and_applications_have_their_acls() {
     let of_application = [allow(GROUP, "billing", READ), allow(TRANSACTIONAL_ID, "checkout", WRITE)];
     create_acls(&east, &[allow(TOPIC, "orders", READ), allow(TOPIC, "orders", WRITE)]);
     create_acls(&east, &of_application);
-    wait_check(
-        &mut strait,
-        "permissions",
-        "failure",
-        &["--group 'billing'", "--transactional-id 'checkout'"],
-    );
-    create_acls(&west, &of_application);
-    wait_check(&mut strait, "permissions", "ok", &[]);
+    wait_check(&mut strait, "permissions", "ok", &["an operation will create 2 ACLs"]);
 }
 
 /// Needs Apache Kafka as the source, because `strait broker` has no share groups and refuses subnets.

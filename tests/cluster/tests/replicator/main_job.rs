@@ -15,6 +15,8 @@ use strait_cluster_tests::{groups, topic};
 
 const ORDERS: &str = "orders";
 const PAYMENTS: &str = "payments";
+const REMOTE_ORDERS: &str = "east.orders";
+const REMOTE_PAYMENTS: &str = "east.payments";
 const GROUP: &str = "billing";
 const PARTITIONS: i32 = 3;
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
@@ -33,7 +35,7 @@ fn topics_and_groups_move_to_the_target_and_back() {
     pay(east, PAYMENTS, 0..6);
 
     println!("copy, and kill the daemon while records arrive");
-    let mut strait = bridge.strait("main", "orders|payments", "rename = \"identity\"");
+    let mut strait = bridge.strait("main", "orders|payments", "");
     let stream = Stream::start(load(east, ORDERS, "lz4"), 500).expect("a producer");
     wait_for_more_orders(&mut strait, west);
     strait.kill().expect("killed");
@@ -44,22 +46,25 @@ fn topics_and_groups_move_to_the_target_and_back() {
 
     println!("sync a group that is behind an aborted transaction");
     let next_payment = 2 * RECORDS_PER_TRANSACTION + 5;
-    let (at_east, at_west) = (offset_of(east, next_payment), offset_of(west, next_payment));
+    let (at_east, at_west) =
+        (offset_of(east, PAYMENTS, next_payment), offset_of(west, REMOTE_PAYMENTS, next_payment));
     assert_ne!(at_east, at_west, "markers and aborted records make the offsets differ");
     groups::commit(east, GROUP, &[(PAYMENTS, 0, at_east)]).expect("committed");
-    wait_for_group(&mut strait, west, at_west);
+    wait_for_group(&mut strait, west, REMOTE_PAYMENTS, at_west);
 
     println!("promote the target, and work there");
     strait.operate(FLOW, "promote", &json!({})).expect("promoted");
-    produce::all(load(west, ORDERS, "zstd"), RECORDS_PER_CODEC).expect("produced");
-    pay(west, PAYMENTS, 6..9);
+    produce::all(load(west, REMOTE_ORDERS, "zstd"), RECORDS_PER_CODEC).expect("produced");
+    pay(west, REMOTE_PAYMENTS, 6..9);
     let next_payment = 5 * RECORDS_PER_TRANSACTION + 5;
-    groups::commit(west, GROUP, &[(PAYMENTS, 0, offset_of(west, next_payment))]).expect("committed");
+    groups::commit(west, GROUP, &[(REMOTE_PAYMENTS, 0, offset_of(west, REMOTE_PAYMENTS, next_payment))])
+        .expect("committed");
 
     println!("fail back, and work at the source again");
-    strait.operate(FLOW, "failback", &json!({})).expect("failed back");
-    assert_same(&mut strait, west, east);
-    wait_for_group(&mut strait, east, offset_of(east, next_payment));
+    let report = strait.operate(FLOW, "failback", &json!({})).expect("failed back");
+    assert_eq!(report["result"], "passed", "{report:#}");
+    assert_same(&mut strait, east, west);
+    wait_for_group(&mut strait, east, PAYMENTS, offset_of(east, PAYMENTS, next_payment));
     produce::all(load(east, ORDERS, "none"), RECORDS_PER_CODEC).expect("produced");
     assert_same(&mut strait, east, west);
 }
@@ -88,30 +93,30 @@ fn pay(kafka: &Kafka, topic: &str, transactions: std::ops::Range<u32>) {
 }
 
 fn wait_for_more_orders(strait: &mut Strait, kafka: &Kafka) {
-    let before = topic::span(kafka, ORDERS);
+    let before = topic::span(kafka, REMOTE_ORDERS);
     let has_grown = |_: &Strait| {
-        let span = topic::span(kafka, ORDERS);
+        let span = topic::span(kafka, REMOTE_ORDERS);
         Ok(if span > before { Attempt::Done(()) } else { Attempt::NotYet(format!("{span} offsets")) })
     };
     strait.wait("more orders at the target", HANG, has_grown).expect("it copies");
 }
 
-/// Both clusters have the same committed records in the same order, once `behind` has caught up.
-fn assert_same(strait: &mut Strait, ahead: &Kafka, behind: &Kafka) {
-    for topic in [ORDERS, PAYMENTS] {
-        let pair = Pair { source: (ahead, topic), target: (behind, topic), flow: FLOW };
+/// Both clusters have the same committed records in the same order, once `west` has caught up.
+fn assert_same(strait: &mut Strait, east: &Kafka, west: &Kafka) {
+    for (topic, remote) in [(ORDERS, REMOTE_ORDERS), (PAYMENTS, REMOTE_PAYMENTS)] {
+        let pair = Pair { source: (east, topic), target: (west, remote), flow: FLOW };
         pair.assert_copied(strait, Timestamps::Compared, HANG).expect("copied");
     }
 }
 
 /// The offset of the committed payment with this index.
-fn offset_of(kafka: &Kafka, index: usize) -> i64 {
-    Contents::read(kafka, PAYMENTS).expect("the payments").partitions[&0][index].offset
+fn offset_of(kafka: &Kafka, topic: &str, index: usize) -> i64 {
+    Contents::read(kafka, topic).expect("the payments").partitions[&0][index].offset
 }
 
-fn wait_for_group(strait: &mut Strait, kafka: &Kafka, offset: i64) {
+fn wait_for_group(strait: &mut Strait, kafka: &Kafka, topic: &str, offset: i64) {
     let is_there = |_: &Strait| {
-        let committed: Vec<i64> = groups::committed(kafka, GROUP, &[(PAYMENTS, 0)])?.into_values().collect();
+        let committed: Vec<i64> = groups::committed(kafka, GROUP, &[(topic, 0)])?.into_values().collect();
         Ok(if committed == [offset] { Attempt::Done(()) } else { Attempt::NotYet(format!("{committed:?}")) })
     };
     strait.wait(&format!("{GROUP} at offset {offset}"), HANG, is_there).expect("synced");

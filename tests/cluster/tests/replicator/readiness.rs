@@ -93,7 +93,7 @@ impl Clusters {
             clusters: clusters.map(|(alias, address)| (alias.to_owned(), address)).into(),
             flows: vec![
                 flow("east", "west", &TOPICS, "sync_scram_users = true\nprincipal_interval_ms = 1000"),
-                flow("west", "east", &["orders"], "paused = true"),
+                flow("west", "east", &TOPICS, "paused = true"),
                 flow("skewed", "west", &["late"], ""),
                 flow("named", "west", &["limited"], &format!("rate_limit_bytes = 1000\n{sasl}")),
             ],

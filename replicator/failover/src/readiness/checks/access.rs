@@ -3,6 +3,7 @@
 use super::Findings;
 use crate::readiness::facts::{Credential, Facts, ReverseFlow};
 use crate::readiness::text::{between, counted, some_of};
+use crate::way_back::WayBack;
 
 /// A writer of before is a warning only.
 const RECENT_MS: i64 = 10 * 60 * 1_000;
@@ -44,25 +45,34 @@ pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
 }
 
 pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
-    let (source, target) = (&facts.source.alias, &facts.target.alias);
-    match &facts.reverse {
-        ReverseFlow::Missing => findings.warning(
-            format!("there is no flow {target}--{source}: after a failover nothing comes back"),
-            format!("`strait flow create {target}--{source} paused=true`, with the same topics"),
+    let ReverseFlow { is_derived, way_back, lacks } = &facts.reverse;
+    let id = format!("{}--{}", facts.target.alias, facts.source.alias);
+    match lacks {
+        Err(reason) => findings.unknown(&format!("whether Strait has the permissions for {id} is"), reason),
+        Ok(lacks) if !lacks.is_empty() => findings.failure(
+            format!("Strait lacks permissions that {id} needs: {}", some_of(lacks)),
+            "grant them to Strait's principal; docs/security.md lists what a failover needs",
         ),
-        ReverseFlow::Configured { lacks: Err(reason), .. } => {
-            findings.unknown(&format!("whether {target}--{source} may write at {source} is"), reason);
-        }
-        ReverseFlow::Configured { lacks: Ok(lacks), .. } if !lacks.is_empty() => findings.failure(
-            format!("{target}--{source} may not write at {source}: {}", some_of(lacks)),
-            format!("grant its user these permissions at {source}"),
-        ),
-        ReverseFlow::Configured { is_paused, .. } => {
-            let state = if *is_paused { "is paused" } else { "runs" };
-            return format!("{target}--{source} {state}, and may write at {source}");
-        }
+        Ok(_) => {}
     }
-    String::new()
+    match way_back {
+        WayBack::Unfit { reason } => {
+            findings.failure(
+                format!("{id} would not bring records back: {reason}"),
+                format!(
+                    "run `strait flow delete {id}`, and Strait derives the reverse flow when it is needed"
+                ),
+            );
+            String::new()
+        }
+        WayBack::TwoWay => {
+            format!("{id} copies the other way with a prefix; producers keep their topic names")
+        }
+        WayBack::Inverse if *is_derived => {
+            format!("Strait derives {id}, which copies each remote topic back into its original")
+        }
+        WayBack::Inverse => format!("{id} copies each remote topic back into its original"),
+    }
 }
 
 pub(super) fn credentials(facts: &Facts, findings: &mut Findings) -> String {

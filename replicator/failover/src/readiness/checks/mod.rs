@@ -26,6 +26,16 @@ struct Finding {
 /// Findings that a check names; of the others there is only the number.
 const NAMED: usize = 3;
 
+/// The checks that say nothing about the direction that clients have left.
+const OF_A_RUNNING_COPY: [Check; 6] = [
+    Check::Lag,
+    Check::Partitions,
+    Check::Groups,
+    Check::Permissions,
+    Check::Transactions,
+    Check::OtherWriters,
+];
+
 /// What a check found wrong.
 #[derive(Default)]
 struct Findings(Vec<Finding>);
@@ -41,8 +51,7 @@ impl Findings {
 
     /// What can't be known is a warning, never ok.
     fn unknown(&mut self, what: &str, reason: &str) {
-        let fix = "see the reason: a cluster that does not answer, a missing permission, or a version of Kafka that does not tell it";
-        self.warning(format!("{what} not known: {reason}"), fix);
+        self.warning(format!("{what} not known: {reason}"), "remove the cause, and evaluate readiness again");
     }
 
     /// The worst first; `otherwise` is what is found where nothing is wrong.
@@ -70,6 +79,12 @@ impl Findings {
 /// Carries out one check.
 pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
     let mut findings = Findings::default();
+    let inactive = facts.next_step_if_inactive.as_ref();
+    if let Some(next_step) = inactive.filter(|_| OF_A_RUNNING_COPY.contains(&check)) {
+        let found = format!("this flow copies nothing, because clients work at {}", facts.target.alias);
+        findings.warning(found, next_step);
+        return findings.result(check, String::new());
+    }
     let otherwise = match check {
         Check::TargetHealthy => clusters::target(facts, &mut findings),
         Check::SourceReachable => clusters::source(facts, &mut findings),

@@ -43,7 +43,10 @@ pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
                 format!("`strait flow groups {flow}` has the error; groups read again what they read since"),
             );
         } else {
-            findings.warning(found, "groups read again what they read since");
+            findings.warning(
+                found,
+                "make sure that the groups can process records twice: they repeat what they read since",
+            );
         }
     }
     for group in &known.groups {
@@ -87,34 +90,43 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
     }
 }
 
-/// Checks the ACLs of groups and transactional ids, which no flow copies.
-fn application_acls(facts: &Facts, findings: &mut Findings) {
+/// Checks the ACLs of groups and transactional ids. An operation grants the missing ones, if Strait may change ACLs.
+/// Returns how many it will grant.
+fn application_acls(facts: &Facts, findings: &mut Findings) -> usize {
     let (access, target) = (&facts.access, &facts.target.alias);
     let missing = match &access.missing_acls {
-        None => return,
-        Some(Err(reason)) => return findings.unknown("ACLs of groups and transactional ids are", reason),
+        None => return 0,
+        Some(Err(reason)) => {
+            findings.unknown("ACLs of groups and transactional ids are", reason);
+            return 0;
+        }
         Some(Ok(missing)) => missing,
     };
+    let mut granted = 0;
     for acl in missing {
         let (permission, grant) =
             (acl.describe(), format!("run `kafka-acls.sh {}` against {target}", acl.options()));
         if acl.is_denied {
             findings
                 .failure(format!("{target} denies {permission}"), format!("remove that DENY at {target}"));
-        } else if acl.is_unguarded && access.may_allow_everyone {
-            let found = format!(
-                "{target} has no ACL that allows {permission}, which works only with allow.everyone.if.no.acl.found"
-            );
-            findings.warning(found, grant);
+        } else if !access.cannot_alter_acls.contains(target) {
+            granted += 1;
         } else {
             findings.failure(format!("{target} does not allow {permission}"), grant);
         }
     }
+    granted
 }
 
 pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
     let (mut compared, mut others) = (Vec::new(), Vec::new());
-    application_acls(facts, findings);
+    let granted = application_acls(facts, findings);
+    for alias in &facts.access.cannot_alter_acls {
+        findings.failure(
+            format!("Strait may not change ACLs at {alias}, so an operation could neither open nor close it"),
+            format!("grant Strait's principal Alter on the cluster {alias}"),
+        );
+    }
     match &facts.access.still_open {
         Ok(None) => {}
         Ok(Some(reason)) => findings.warning(
@@ -146,7 +158,11 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
         }
     }
     others.push("schemas".to_owned());
-    let others = format!("not compared: {}", others.join(", "));
+    let mut others = format!("not compared: {}", others.join(", "));
+    if granted > 0 {
+        let acls = counted(granted, "ACL");
+        others = format!("an operation will create {acls} for groups and transactional ids; {others}");
+    }
     match compared.is_empty() {
         true => others,
         false => format!("the target has {} of the source; {others}", compared.join(", ")),

@@ -18,7 +18,7 @@ struct Topics {
 impl Topics {
     async fn of(steps: &Steps, side: Side) -> Result<Self, NotDone> {
         let alias = steps.alias(side)?;
-        Ok(Self { cluster: steps.cluster(&alias).await?, names: steps.topics_at(side).await?, alias })
+        Ok(Self { cluster: steps.cluster(side).await?, names: steps.topics_at(side).await?, alias })
     }
 
     /// Those of them that have the setting. Other brokers than ours never show it.

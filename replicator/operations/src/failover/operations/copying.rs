@@ -5,11 +5,13 @@ use std::time::Duration;
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Operation};
 use strait_failover::report::Findings;
+use strait_replicator_core::topic_origin::TopicOrigins;
 use tokio::time::Instant;
 
 use super::outcome::{NotDone, Tried, unchanged};
-use super::progress::{Offsets, named};
+use super::progress::{Leg, Offsets, named};
 use super::steps::Steps;
+use crate::failover::verification::Verifications;
 
 /// Between looks at ends of partitions.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
@@ -22,6 +24,10 @@ impl Steps {
     pub(super) async fn await_quiet(&self, direction: Direction, operation: &Operation) -> Tried {
         let (leg, quiet) = (self.leg(direction).await?, Duration::from_millis(operation.options.quiet_ms));
         let topics = leg.topics().await?;
+        // A later step tells by these offsets which groups without members are still reading.
+        for reader in self.readers_at(operation.kind.leaves()).await? {
+            self.group_progress.is_reading(&reader);
+        }
         let (since, mut before) = (Instant::now(), leg.ends(&topics, IsolationLevel::ReadUncommitted).await?);
         while since.elapsed() < quiet {
             tokio::time::sleep(LOOK_INTERVAL.min(quiet)).await;
@@ -73,6 +79,7 @@ impl Steps {
 
     pub(super) async fn catch_up(&self, direction: Direction) -> Tried {
         let leg = self.leg(direction).await?;
+        check_partition_counts(&leg).await?;
         let status = self.context.status.flow(&leg.flow.id());
         let lag = status.as_ref().and_then(|status| status.lag_seconds);
         if lag.is_some_and(|seconds| seconds <= NEARLY_LEVEL_SECONDS) {
@@ -87,32 +94,74 @@ impl Steps {
         Err(NotDone::not_yet(format!("{} is behind: {}", leg.flow.id(), named(&behind))).at(copied))
     }
 
-    pub(super) async fn compare(&self, direction: Direction, findings: &mut Findings) -> Tried {
+    /// Proves that the side which clients left has nothing that the other side lacks.
+    pub(super) async fn compare(
+        &self,
+        direction: Direction,
+        verifications: &Verifications,
+        findings: &mut Findings,
+    ) -> Tried {
         let leg = self.leg(direction).await?;
-        let ends = leg.ends_to_copy().await?;
+        let (ends, positions) = (leg.ends_to_copy().await?, leg.positions(&self.context).await?);
+        findings.partitions = self.accounts(direction, &positions, Some(&ends)).await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if !behind.is_empty() {
             return Err(NotDone::not_yet(format!(
-                "{} took more records: {}",
+                "{} accepted more records: {}",
                 leg.flow.source,
                 named(&behind)
             )));
         }
+        self.check_groups_stayed(self.asked.kind.leaves(), findings).await?;
+        match direction {
+            Direction::Forward => findings.unsent = Some(Vec::new()),
+            Direction::Back => self.check_nothing_is_stranded(&leg, findings).await?,
+        }
         let level = format!("{} partitions are at their ends", ends.len());
-        match self.verifications.compare_end(&leg.flow.id(), COMPARED_RECORDS).await {
-            Ok(result) => {
+        let topics = leg.topics().await?.into_iter().collect();
+        match verifications.compare_end(&leg.flow.id(), Some(topics), COMPARED_RECORDS).await {
+            Ok((result, compacted)) => {
                 findings.verification = Some(result);
+                if compacted > 0 {
+                    findings.note(format!(
+                        "the last records of {compacted} compacted partitions were not compared; `strait flow verify` compares their keys"
+                    ));
+                }
                 unchanged(format!(
-                    "{level}; of {} last records {} differ",
+                    "{level}; of the last {} records, {} differ",
                     result.records, result.differences
                 ))
             }
             Err(error) => {
-                findings
-                    .not_covered
-                    .push(format!("the last records of both sides are not compared: {error}"));
+                findings.note_gap(format!("the last records of both sides were not compared: {error}"));
                 unchanged(level)
             }
         }
     }
+}
+
+/// The reverse flow never adds partitions to an original topic, because that changes the partition of each key.
+async fn check_partition_counts(back: &Leg) -> Result<(), NotDone> {
+    let (topics, home) = (back.topics().await?, &back.flow.target);
+    let originals = back.target.refresh(None).await.map_err(|error| NotDone::at_cluster(home, &error))?;
+    let copies = back.source.metadata().await;
+    let state = back.source_state().await?;
+    let origins = TopicOrigins::of_state(&state);
+    for topic in topics {
+        let original = back.remote_topic(&topic);
+        let (Some(there), Some(here)) = (copies.topics.get(&topic), originals.topics.get(&original)) else {
+            continue;
+        };
+        let needed = there.partitions.len();
+        if here.partitions.len() < needed
+            && origins.is_copy_of(&topic, &back.target.cluster_id().unwrap_or_default(), &original)
+        {
+            return Err(NotDone::lasting(format!(
+                "{topic} has more partitions at {} than {original} at {home}; add them with `strait topic alter {original} \
+                 --partitions {needed} --bootstrap HOST:PORT`, using a broker of {home}",
+                back.flow.source
+            )));
+        }
+    }
+    Ok(())
 }

@@ -2,7 +2,6 @@
 
 use strait_failover::operation::Side;
 use strait_failover::report::Findings;
-use strait_replicator_core::group::GroupState;
 
 use super::outcome::{NotDone, Tried, unchanged};
 use super::steps::Steps;
@@ -12,7 +11,7 @@ impl Steps {
     /// Before clients leave a side: notes which groups work there, and sends canary records to the other one.
     pub(super) async fn copy_canary(&self, from: Side, findings: &mut Findings) -> Tried {
         findings.active_groups = self.groups_with_members(from).await?;
-        let copied = canary::through_flow(&self.context, &self.flow_of(from.outgoing())?).await;
+        let copied = canary::through_flow(&self.context, &self.flow_of(from.outgoing()).await?).await;
         findings.canary_ms = copied.as_ref().ok().map(|(ms, _)| *ms);
         judged(copied.map(|(_, found)| found), findings)
     }
@@ -23,10 +22,7 @@ impl Steps {
 
     /// Waits until the groups of copied topics that had members have members on a side.
     pub(super) async fn await_clients(&self, side: Side, findings: &mut Findings) -> Tried {
-        let Findings { active_groups, groups, not_covered, .. } = findings;
-        let not_copied = GroupState::NotCopied.as_str();
-        active_groups
-            .retain(|id| !groups.iter().any(|moved| moved.group == *id && moved.state == not_copied));
+        let Findings { active_groups, not_covered, .. } = findings;
         if active_groups.is_empty() {
             not_covered.push("applications themselves: no group had members".to_owned());
             return unchanged("no group had members");

@@ -3,8 +3,9 @@
 use strait_failover::operation::Operation;
 use strait_failover::report::{Drill, Findings, Report};
 
-use super::{FailoverContext, REPORT};
 use crate::control::ControlError;
+use crate::failover::FailoverContext;
+use crate::failover::reports::REPORT;
 
 const FINDINGS: &str = "operation-findings";
 

@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use strait_failover::operation::Operation;
 use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 
-use super::{FailoverContext, OPERATION};
 use crate::control::ControlError;
+use crate::failover::FailoverContext;
+use crate::failover::pair::OPERATION;
 
 const RUNNER: &str = "operation-runner";
 const TERMS: LeaseTerms = LeaseTerms::OPERATION;

@@ -1,37 +1,69 @@
-//! Promote, failover, reverse and failback. An operation is kept in the state topic of its flow's target, each step before it is begun and
-//! after it ended, so that any daemon can continue it.
+//! Promote, failover, reverse and failback. An operation is stored in the state topic of its flow's target before each step
+//! begins and after it has ended, so that any daemon can continue it.
 
-// Sending clients away from brokers of ours.
+// What became of the records of each partition.
+mod accounts;
+// Where clients work.
+mod active;
+// Sending clients away from `strait broker`.
 mod clients_moved;
+// Waiting for the copy, and comparing it.
+mod copying;
 // What a drill adds to an operation.
 mod drill;
-// Waiting for the copy.
-mod copying;
-// Moving consumer groups.
+// Unsent records copied to topics of their own.
+mod export;
+// What the steps have found, for the report.
+mod findings;
+// What applications need at the side that opens.
+mod grants;
+// What groups read again after a failover.
+mod group_counts;
+// Moving the offsets of groups.
+mod group_sync;
+// The groups of an operation.
 mod groups;
-// State topics of both clusters.
+// Work at a cluster that returns.
+mod guard;
+// Whether an address leads to the right cluster.
+mod identity;
+// The state topics of both clusters.
 mod known_state;
 // The daemon that carries an operation out.
 mod lease;
-// What was found, for the report.
-mod findings;
+// The offset maps of both flows.
+mod offset_map;
 // How an attempt ended.
 mod outcome;
 // What each step does.
 mod perform;
+// The dry run.
+mod plan;
+// Producer ids that must not be handed out twice.
+mod producer_ids;
 // How far a flow has copied, and where its source ends.
 mod progress;
-// Why an operation is not begun.
+// A group at one side.
+mod reader;
+// A source that has lost records.
+mod repair;
+// Beginning, approving and aborting.
 mod request;
-// The flow that copies back.
-mod reverse_flow;
-// Pausing flows, and letting them run.
-mod running;
 // One operation, step after step.
 mod runner;
-// What steps work with.
+// Stopping and starting flows.
+mod running;
+// Dropping, exporting or replaying unsent records.
+mod settle;
+// What the steps work with.
 mod steps;
-// What the source took and the target never got.
+// Writes at the side that clients have left.
+mod stray_writes;
+// Where the reverse flow begins.
+mod switch_point;
+// Where a group continues at the other side.
+mod translation;
+// Counting unsent records.
 mod unsent;
 // Who may write.
 mod writes;
@@ -42,51 +74,42 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use serde::Serialize;
-use strait_failover::operation::{Operation, OperationState, Side};
+use strait_failover::operation::{Operation, OperationState};
 use strait_failover::report::Report;
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::StoredOffsets;
 use tokio::sync::Notify;
-use utoipa::ToSchema;
+use tracing::warn;
 
 use super::FailoverContext;
+use super::pair::OPERATION;
 use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
+pub use active::ActiveSide;
 use lease::Candidates;
+pub use plan::Plan;
 pub(super) use progress::Leg;
-pub use request::{Asked, OperationError, Plan};
+pub use request::{Asked, OperationError};
 use runner::Runner;
-use steps::Steps;
+use stray_writes::StrayWrites;
 
-/// The newest operation of a flow.
-const OPERATION: &str = "operation";
-/// Between looks at operations of others.
+/// A failover that waits for its approval while another operation is still running.
+const WAITING: &str = "operation-waiting";
+/// Between looks at the operations of other daemons.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// Operations of all flows.
+/// The operations of all flows.
 #[derive(Clone)]
 pub struct FailoverOperations {
     context: FailoverContext,
     readiness: Evaluations,
     verifications: Verifications,
+    stray_writes: StrayWrites,
     wake: Arc<Notify>,
-    /// Flows of which this daemon carries out an operation.
-    running: Arc<Mutex<BTreeSet<String>>>,
-}
-
-/// Where clients of a flow are to work.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub struct ActiveSide {
-    /// `source` or `target`; null while neither takes writes.
-    pub side: Option<&'static str>,
-    /// Where consumer groups are to read: they follow once their offsets are there.
-    pub groups_side: &'static str,
-    /// The alias of the side's cluster.
-    pub cluster: Option<String>,
-    pub bootstrap: Vec<String>,
-    /// Milliseconds since 1970; 0 without an operation.
-    pub since_ms: i64,
+    /// The flows for which this daemon is changing a cluster.
+    busy: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl FailoverOperations {
@@ -95,11 +118,20 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        Self { context, readiness, verifications, wake: Arc::default(), running: Arc::default() }
+        let (stray_writes, wake, busy) = Default::default();
+        Self { context, readiness, verifications, stray_writes, wake, busy }
     }
 
     /// The newest operation of a flow.
     pub fn latest(&self, flow: &str) -> Option<Operation> {
+        let (stored, waiting) =
+            (self.stored(flow), self.context.control.document::<Operation>(flow, WAITING));
+        // Of two with the same start the stored one counts: it is the same operation, and has been approved.
+        waiting.into_iter().chain(stored).max_by_key(|operation| operation.started_at_ms)
+    }
+
+    /// The operation that runs, or ran last.
+    fn stored(&self, flow: &str) -> Option<Operation> {
         self.context.control.document(flow, OPERATION)
     }
 
@@ -110,7 +142,31 @@ impl FailoverOperations {
 
     fn unfinished(&self, flow: &Flow) -> Option<Operation> {
         let ids = [flow.id(), flow.reversed().id()];
-        ids.iter().filter_map(|id| self.latest(id)).find(|latest| !latest.state.has_ended())
+        let mut latest = ids.iter().filter_map(|id| self.latest(id));
+        latest.find(|latest| !latest.state.has_ended() && !self.is_overtaken(flow, latest))
+    }
+
+    /// The operation of a pair that has begun and not ended.
+    fn running_of(&self, flow: &Flow) -> Option<Operation> {
+        let ids = [flow.id(), flow.reversed().id()];
+        let mut stored = ids.iter().filter_map(|id| self.stored(id));
+        stored.find(|one| is_under_way(one) && !self.is_overtaken(flow, one))
+    }
+
+    /// Whether the pair's record was written by a later operation.
+    fn is_overtaken(&self, flow: &Flow, operation: &Operation) -> bool {
+        self.context
+            .active_record(flow)
+            .is_ok_and(|record| record.is_some_and(|record| record.supersedes(operation)))
+    }
+
+    /// Whether a failover has taken the place of an operation.
+    fn is_superseded(&self, operation: &Operation) -> bool {
+        self.stored(&operation.flow).is_some_and(|stored| stored.started_at_ms > operation.started_at_ms)
+            || self
+                .context
+                .applied_flow(&operation.flow)
+                .is_some_and(|flow| self.is_overtaken(&flow, operation))
     }
 
     /// The newest operation of some flow, by its id.
@@ -119,76 +175,86 @@ impl FailoverOperations {
         applied.flows.iter().filter_map(|flow| self.latest(&flow.id())).find(|operation| operation.id == id)
     }
 
-    /// Reports of a flow's operations, the newest first.
-    pub fn reports(&self, flow: &str) -> Vec<Report> {
-        self.context.reports(flow, REPORT)
+    /// The reports of a pair, the newest first. They are the same for both of its flows.
+    pub fn reports(&self, flow: &str) -> Result<Vec<Report>, OperationError> {
+        let ids = [flow.to_owned(), self.flow(flow)?.reversed().id()];
+        let mut reports: Vec<Report> =
+            ids.iter().flat_map(|id| self.context.reports(id, REPORT)).map(Report::judged).collect();
+        reports.sort_by_key(|report| std::cmp::Reverse(report.operation.started_at_ms));
+        Ok(reports)
     }
 
-    /// Where clients are to work.
-    pub fn active(&self, flow: &str) -> Option<ActiveSide> {
-        let configuration = self.context.control.configuration();
-        let known = self.context.control.flow(flow)?.flow;
-        let latest = self.latest(flow);
-        let is_open = |side| match &latest {
-            Some(operation) => operation.is_open(side),
-            None => side == Side::Source,
-        };
-        let open = [Side::Source, Side::Target].into_iter().find(|side| is_open(*side));
-        let alias = |side| if side == Side::Source { &known.source } else { &known.target };
-        let name = |side| if side == Side::Source { "source" } else { "target" };
-        let cluster = open.map(|side| alias(side).clone());
-        let of_cluster = cluster.as_ref().and_then(|alias| configuration.clusters.get(alias));
-        let groups_side = latest.as_ref().map_or(Side::Source, Operation::groups_side);
-        let since = latest
-            .as_ref()
-            .and_then(|operation| operation.steps.iter().rev().find(|step| step.step.opens().is_some()));
-        Some(ActiveSide {
-            side: open.map(name),
-            groups_side: name(groups_side),
-            bootstrap: of_cluster.map(|cluster| cluster.client_config().bootstrap).unwrap_or_default(),
-            cluster,
-            since_ms: since.map_or(0, |step| step.started_at_ms),
-        })
+    /// What a flow has stored of its offset maps, which is all that a paused flow has. `None` if it has copied nothing.
+    pub async fn stored_offsets(&self, flow: &Flow) -> Result<Option<StoredOffsets>, String> {
+        let target = self.context.connect(&flow.target).await.map_err(|error| error.to_string())?;
+        StoredOffsets::find(&flow.id(), &target).await.map_err(|error| error.to_string())
     }
 
     /// Works forever.
     pub(super) async fn run(&self) {
-        tokio::join!(self.carry_out(), writes::keep_withheld(&self.context));
+        let context = &self.context;
+        tokio::join!(
+            self.carry_out(),
+            self.guard(),
+            self.stray_writes.watch(context),
+            grants::keep_stored(context)
+        );
     }
 
-    /// Carries out operations that no other daemon does, forever.
+    /// Carries out the operations that no other daemon does, forever.
     async fn carry_out(&self) {
         let (mut candidates, mut tasks) = (Candidates::default(), FuturesUnordered::new());
+        let mut changes = self.context.control.monitored();
         loop {
-            for flow in self.context.control.applied_flows().flows.iter().map(Flow::id) {
-                let Some(operation) = self.latest(&flow) else { continue };
-                let is_idle =
-                    operation.state.has_ended() || operation.state == OperationState::AwaitingApproval;
-                if !is_idle && candidates.may_run(&self.context, &flow) && self.take(&flow) {
-                    let (running, runner) = (
-                        self.running.clone(),
-                        Runner::new(self.context.clone(), self.steps(&operation), operation),
-                    );
-                    tasks.push(async move {
-                        runner.run().await;
-                        running.lock().unwrap_or_else(PoisonError::into_inner).remove(&flow);
-                    });
+            for flow in &self.context.control.applied_flows().flows {
+                self.show_active_side(flow);
+                let id = flow.id();
+                let Some(operation) = self.stored(&id).filter(is_under_way) else { continue };
+                if candidates.may_run(&self.context, &id) && self.take(&id) {
+                    tasks.push(Box::pin(self.continue_operation(flow.clone(), operation)));
                 }
             }
             tokio::select! {
                 () = self.wake.notified() => {}
+                Ok(()) = changes.changed() => {}
                 () = tokio::time::sleep(INTERVAL) => {}
                 Some(()) = tasks.next() => {}
             }
         }
     }
 
-    fn steps(&self, operation: &Operation) -> Steps {
-        let with = (self.readiness.clone(), self.verifications.clone());
-        Steps::new(self.context.clone(), with, operation)
+    async fn continue_operation(&self, flow: Flow, mut operation: Operation) {
+        let id = flow.id();
+        let record = self.context.active_record(&flow).ok().flatten();
+        match record.filter(|record| record.supersedes(&operation) && record.flow() != id) {
+            // Its cluster was lost, and clients have failed over to the other one meanwhile.
+            Some(record) => {
+                let found = findings::kept(&self.context, &operation);
+                operation.supersede(&record.operation, unix_ms());
+                let ended = async {
+                    findings::report(&self.context, &operation, found).await?;
+                    self.context.control.write_document(&id, OPERATION, &operation).await
+                };
+                if let Err(error) = ended.await {
+                    warn!(flow = id, %error, "a superseded operation could not be ended yet");
+                }
+            }
+            None => Runner::new(self.clone(), operation).run().await,
+        }
+        // An operation that cannot be stored is not tried again at once.
+        tokio::time::sleep(INTERVAL / 5).await;
+        self.release(&id);
     }
 
     fn take(&self, flow: &str) -> bool {
-        self.running.lock().unwrap_or_else(PoisonError::into_inner).insert(flow.to_owned())
+        self.busy.lock().unwrap_or_else(PoisonError::into_inner).insert(flow.to_owned())
     }
+
+    fn release(&self, flow: &str) {
+        self.busy.lock().unwrap_or_else(PoisonError::into_inner).remove(flow);
+    }
+}
+
+fn is_under_way(operation: &Operation) -> bool {
+    matches!(operation.state, OperationState::Running | OperationState::Aborting)
 }

@@ -36,6 +36,11 @@ impl NotDone {
         Self { reason: reason.to_string(), progress: 0, is_lasting: false }
     }
 
+    /// A request to a cluster has failed.
+    pub(super) fn at_cluster(alias: &str, error: &impl Display) -> Self {
+        Self::not_yet(format!("{alias}: {error}"))
+    }
+
     pub(super) fn lasting(reason: impl Display) -> Self {
         Self { reason: reason.to_string(), progress: 0, is_lasting: true }
     }

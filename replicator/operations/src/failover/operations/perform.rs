@@ -2,34 +2,47 @@
 
 use std::time::Duration;
 
-use strait_failover::operation::{Direction, Operation, OperationKind, Side, Step};
-use strait_failover::readiness::Level;
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
 use strait_failover::report::Findings;
 use tokio::time::timeout;
 
 use super::outcome::{Done, Tried, unchanged};
+use super::progress::Offsets;
 use super::steps::Steps;
-use super::{unsent, writes};
+use super::{FailoverOperations, settle, unsent, writes};
 
-/// A source that may be dead is given so long to answer where an operation can do without it.
+/// How long a failover waits for something that it can do without.
 const SHORT_LIMIT: Duration = Duration::from_secs(1);
 
 impl Steps {
-    pub(super) async fn perform(&self, step: Step, operation: &Operation, findings: &mut Findings) -> Tried {
+    pub(super) async fn perform(
+        &self,
+        step: Step,
+        with: &FailoverOperations,
+        operation: &Operation,
+        findings: &mut Findings,
+    ) -> Tried {
         use Direction::{Back, Forward};
         let left = operation.kind.leaves();
         match step {
-            Step::Check => self.check(findings),
+            Step::Check => self.check(with, findings),
             Step::CloseSource => self.close(Side::Source, operation, findings).await,
-            Step::CloseTarget => self.close(Side::Target, operation, findings).await,
-            Step::OpenSource => self.open(Side::Source, findings).await,
-            Step::OpenTarget => self.open(Side::Target, findings).await,
+            Step::CloseTarget => {
+                self.needs_at_source().await?;
+                self.close(Side::Target, operation, findings).await
+            }
+            Step::OpenSource => self.open(Side::Source, operation, findings).await,
+            Step::OpenTarget => self.open(Side::Target, operation, findings).await,
             Step::AwaitQuietSource => self.await_quiet(Forward, operation).await,
             Step::AwaitQuietTarget => self.await_quiet(Back, operation).await,
             Step::CatchUpBack => self.catch_up(Back).await,
             Step::Drain => self.drain_for_clients(Forward, findings).await,
-            Step::DrainBack => self.drain_for_clients(Back, findings).await,
-            Step::CommitGroups => self.commit_groups(findings).await,
+            Step::DrainBack => {
+                let replayed = settle::replay_compacted(self, findings).await?;
+                let drained = self.drain_for_clients(Back, findings).await?;
+                Ok(replayed.into_iter().fold(drained, |drained, replayed| replayed.and(drained)))
+            }
+            Step::CommitGroups => self.commit_known_groups(findings).await,
             Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => {
                 unchanged("groups got their last offsets before the side was opened")
             }
@@ -37,36 +50,37 @@ impl Steps {
             Step::SyncGroupsBack => self.sync_groups(Back, findings).await,
             Step::AwaitGroups => self.await_groups(Side::Source).await,
             Step::AwaitGroupsBack => self.await_groups(Side::Target).await,
-            Step::Compare => self.compare(Forward, findings).await,
-            Step::CompareBack => self.compare(Back, findings).await,
-            Step::PauseFlow => self.pause(Forward, operation.flow_ran).await,
+            Step::Compare => self.compare(Forward, &with.verifications, findings).await,
+            Step::CompareBack => self.compare(Back, &with.verifications, findings).await,
+            Step::PauseFlow => self.stop_forward().await,
             Step::PauseReverse => self.pause_reverse(operation).await,
-            Step::RunFlow => self.run_flow(Forward, operation.flow_ran).await,
-            Step::RunReverse => self.run_flow(Back, operation.reverse_ran).await,
+            Step::RunFlow => self.run_flow(operation, findings).await,
+            Step::RunReverse => self.run_reverse(operation, findings).await,
             Step::SendClientsAway => self.send_clients_away(left, operation).await,
             Step::CopyCanary => self.copy_canary(left, findings).await,
             Step::WriteCanary => self.write_canary(left.other(), findings).await,
             Step::AwaitClients => self.await_clients(left.other(), findings).await,
             Step::CountUnsent => unsent::count(self, findings).await,
-            Step::SettleUnsent => unsent::settle(self, operation, findings).await,
+            Step::SettleUnsent => settle::settle(self, findings).await,
         }
     }
 
-    fn check(&self, findings: &mut Findings) -> Tried {
-        findings.readiness = self.readiness.latest(&self.id);
-        let found = match &findings.readiness {
-            Some(readiness) if readiness.is_ready => "ready".to_owned(),
+    /// Notes the readiness of the direction in which clients move.
+    fn check(&self, with: &FailoverOperations, findings: &mut Findings) -> Tried {
+        let flow = self.configured_flow()?;
+        let id = if self.asked.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
+        findings.readiness = with.readiness.latest(&id);
+        unchanged(match &findings.readiness {
+            Some(readiness) if readiness.is_ready => format!("{id} is ready"),
             Some(readiness) => {
-                let failed = readiness.checks.iter().filter(|check| check.level == Level::Failure);
-                let failed: Vec<&str> = failed.map(|check| check.check.as_str()).collect();
-                format!("failed: {}", failed.join(", "))
+                let failed: Vec<&str> = readiness.failures().map(|check| check.check.as_str()).collect();
+                format!("{id} is not ready: {}", failed.join(", "))
             }
-            None => "readiness was not evaluated yet".to_owned(),
-        };
-        unchanged(found)
+            None => format!("the readiness of {id} has not been evaluated"),
+        })
     }
 
-    /// Consumers that were sent away arrive as soon as the other side is open: their offsets have to be there before.
+    /// Consumers that were sent away arrive as soon as the other side is open, so their offsets have to be there before.
     async fn drain_for_clients(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let drained = self.drain(direction).await?;
         if !findings.is_closed_to_consumers {
@@ -75,15 +89,24 @@ impl Steps {
         Ok(drained.and(self.sync_groups(direction, findings).await?))
     }
 
-    async fn open(&self, side: Side, findings: &mut Findings) -> Tried {
-        let opened = writes::open(self, side, findings).await?;
+    pub(super) async fn open(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+        let moves_clients = operation.state == OperationState::Running;
+        if side == Side::Target && moves_clients {
+            self.mark_switch_point(findings).await?;
+        }
+        let opened = writes::open(self, side, moves_clients, findings).await?;
         self.serve_clients(side).await?;
+        if operation.kind == OperationKind::Failover && moves_clients {
+            let accounts =
+                timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;
+            findings.partitions = accounts.ok().and_then(Result::ok).unwrap_or_default();
+        }
         Ok(opened)
     }
 
     /// Denies writes, and sends clients away. In a planned move consumers first read to the end, unless only sending all clients away
     /// stops the producers.
-    async fn keep_out(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+    pub(super) async fn keep_out(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
         let writes::Denied { done, still_open } = writes::close(self, side, findings).await?;
         let is_planned = side == operation.kind.leaves() && operation.kind != OperationKind::Failover;
         if is_planned && still_open.is_none() {
@@ -93,7 +116,7 @@ impl Steps {
         findings.is_closed_to_consumers = is_planned && sent.has_changed;
         let Some(reason) = still_open.filter(|_| !sent.has_changed) else { return Ok(done.and(sent)) };
         let found = format!("{reason}: others stop the producers");
-        findings.not_covered.push(found.clone());
+        findings.note(found.clone());
         Ok(done.and(sent).and(Done { found, has_changed: false }))
     }
 
@@ -106,19 +129,17 @@ impl Steps {
         if operation.kind != OperationKind::Failover || operation.is_drill {
             return self.keep_out(side, operation, findings).await;
         }
-        let not_closed = |findings: &mut Findings| {
-            let what = format!(
-                "{alias} did not answer, so writes there are not denied: `reverse` does it once it is back"
-            );
-            findings.not_covered.push(what.clone());
-            unchanged(what)
-        };
-        if self.is_away(alias) {
-            return not_closed(findings);
+        let mut reason = format!("{alias} did not answer");
+        if !self.context.is_away(alias) {
+            match timeout(SHORT_LIMIT, self.keep_out(side, operation, findings)).await {
+                Ok(Ok(done)) => return Ok(done),
+                Ok(Err(error)) => reason = error.to_string(),
+                Err(_) => {}
+            }
         }
-        match timeout(SHORT_LIMIT, self.keep_out(side, operation, findings)).await {
-            Ok(Ok(done)) => Ok(done),
-            _ => not_closed(findings),
-        }
+        let found =
+            format!("writes at {alias} are not denied yet, and Strait denies them when it returns: {reason}");
+        findings.note(found.clone());
+        unchanged(found)
     }
 }

@@ -3,20 +3,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
-use strait_replicator_core::copy::{Identity, Position};
-use strait_replicator_core::rename::{ReplicationPolicy, is_canary_topic};
+use strait_replicator_core::copy::{Identity, Position, StateName};
+use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::FlowSelection;
-use strait_replicator_core::state_record::{Key, StoredPosition, Value};
+use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{records_beyond, selected_topics};
+use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
+use strait_replicator_flow::state_topic::StateTopic;
+use strait_wire::batch::Record;
+use tokio::sync::MappedMutexGuard;
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
-use crate::failover::FailoverContext;
+use crate::failover::{FailoverContext, way_back};
 
-/// Offsets by topic and partition of the source.
-pub(super) type Offsets = BTreeMap<(String, i32), i64>;
+/// Partitions that are read at the same time.
+pub(super) const READ_AT_ONCE: usize = 8;
+
+/// A topic and a partition.
+pub(super) type Place = (String, i32);
+/// An offset for each partition.
+pub(super) type Offsets = BTreeMap<Place, i64>;
 
 /// One direction of copying, as an operation needs it.
 pub(in crate::failover) struct Leg {
@@ -46,8 +55,50 @@ impl Leg {
         Self { source_state, target_state, ..self }
     }
 
-    pub(super) fn policy(&self) -> &ReplicationPolicy {
-        &self.selection.policy
+    /// The name of a topic at the target.
+    pub(super) fn remote_topic(&self, topic: &str) -> String {
+        self.selection.policy.remote_topic(self.flow.name_of_source(), topic)
+    }
+
+    pub(super) fn source_reader(&self, (topic, partition): &Place) -> PartitionReader {
+        PartitionReader::new(self.source.clone(), topic.clone(), *partition)
+    }
+
+    /// Reads the remote partition of a partition of the source.
+    pub(super) fn target_reader(&self, (topic, partition): &Place) -> PartitionReader {
+        PartitionReader::new(self.target.clone(), self.remote_topic(topic), *partition)
+    }
+
+    /// The target's state topic, with what was committed in transactions.
+    pub(super) async fn target_state(&self) -> Result<MappedMutexGuard<'_, State>, NotDone> {
+        self.target_state.read(&self.target, &self.flow.target, Committed).await
+    }
+
+    pub(super) async fn source_state(&self) -> Result<MappedMutexGuard<'_, State>, NotDone> {
+        self.source_state.read(&self.source, &self.flow.source, OutsideTransactions).await
+    }
+
+    /// The generation with which a position replaces every stored one.
+    pub(super) async fn next_generation(&self) -> Result<i64, NotDone> {
+        Ok(self.target_state().await?.next_generation(&self.flow.id()))
+    }
+
+    pub(super) async fn write_state(
+        &self,
+        written: Vec<(Key, Value)>,
+        removed: &[Key],
+    ) -> Result<(), NotDone> {
+        if written.is_empty() && removed.is_empty() {
+            return Ok(());
+        }
+        let failed = |error| NotDone::at_cluster(&self.flow.target, &error);
+        let state = StateTopic::open(self.target.clone(), self.flow.replication_factor, None)
+            .await
+            .map_err(failed)?;
+        if !removed.is_empty() {
+            state.remove(removed).await.map_err(failed)?;
+        }
+        if written.is_empty() { Ok(()) } else { state.write(written).await.map_err(failed) }
     }
 
     pub(super) fn selection(&self) -> &FlowSelection {
@@ -66,21 +117,7 @@ impl Leg {
         topics: &[String],
         isolation: IsolationLevel,
     ) -> Result<Offsets, NotDone> {
-        let metadata = self.source.metadata().await;
-        let of_topic = |name: &String| {
-            let partitions = metadata.topics.get(name).map(|topic| topic.partitions.keys().copied());
-            partitions.into_iter().flatten().map(|partition| (name.clone(), partition)).collect::<Vec<_>>()
-        };
-        let places: Vec<(String, i32)> = topics.iter().flat_map(of_topic).collect();
-        let listed = self.source.list_offsets(&places, ListOffsetsAt::Latest, isolation).await;
-        let mut ends = Offsets::new();
-        for (place, end) in listed.map_err(|error| self.source_failed(&error))? {
-            let end = end.map_err(|error| {
-                NotDone::not_yet(format!("{} of {}-{}: {error}", self.flow.source, place.0, place.1))
-            })?;
-            ends.insert(place, end.offset);
-        }
-        Ok(ends)
+        ends_at(&self.source, &self.flow.source, topics, isolation).await
     }
 
     /// Where each partition ends as the flow reads it.
@@ -94,7 +131,9 @@ impl Leg {
         let mut positions: Offsets =
             stored.map(|(place, position)| (place, position.source_offset)).collect();
         let status = context.status.flow(&self.flow.id());
-        for partition in status.into_iter().flat_map(|status| status.partitions) {
+        // What a paused flow shows may be older than a position that an operation has stored.
+        let shown = status.into_iter().flat_map(|status| status.partitions);
+        for partition in shown.filter(|partition| partition.state != StateName::Paused) {
             if let Some(position) = partition.position {
                 let known = positions.entry((partition.topic, partition.partition)).or_insert(position);
                 *known = position.max(*known);
@@ -104,18 +143,33 @@ impl Leg {
     }
 
     /// Positions as the state topic has them, also those that were committed with their records.
-    pub(super) async fn stored(&self) -> Result<BTreeMap<(String, i32), StoredPosition>, NotDone> {
-        let state = self.target_state.read(&self.target, &self.flow.target, Committed).await?;
-        let (id, source_id) = (self.flow.id(), self.source.cluster_id());
+    pub(super) async fn stored(&self) -> Result<BTreeMap<Place, StoredPosition>, NotDone> {
+        Ok(self
+            .positions_in(&*self.target_state().await?, self.source.cluster_id().filter(|id| !id.is_empty())))
+    }
+
+    /// The same for the source that the flow last copied from, even if that cluster was rebuilt since.
+    pub(super) async fn newest_stored(&self) -> Result<BTreeMap<Place, StoredPosition>, NotDone> {
+        let state = self.target_state().await?;
+        Ok(self.positions_in(&state, newest_source_id(&state, &self.flow.id())))
+    }
+
+    fn positions_in(&self, state: &State, source_id: Option<String>) -> BTreeMap<Place, StoredPosition> {
+        let id = self.flow.id();
+        let is_copied = |topic: &str| {
+            self.selection.selects(topic).is_selected() && is_of_applications(&self.selection, topic)
+        };
         let of_flow = state.iter().filter_map(|(key, value)| match (key, value) {
             (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
-                if *flow == id && source_id.as_ref().is_none_or(|id| id == source_cluster_id) =>
+                if *flow == id
+                    && source_id.as_ref().is_none_or(|id| id == source_cluster_id)
+                    && is_copied(topic) =>
             {
                 Some(((topic.clone(), *partition), position.clone()))
             }
             _ => None,
         });
-        Ok(of_flow.collect())
+        of_flow.collect()
     }
 
     /// Records of the source's applications that are at the target although a stored position is before them, as after a kill.
@@ -138,7 +192,7 @@ impl Leg {
             }
             _ => return Ok(0),
         };
-        let remote = self.policy().remote_topic(self.flow.name_of_source(), topic);
+        let remote = self.remote_topic(topic);
         let counted = records_beyond(&self.target, (remote, *partition), producer, &position).await;
         counted.map_err(|error| NotDone::not_yet(format!("{}: {error}", self.flow.target)))
     }
@@ -152,10 +206,7 @@ impl Leg {
             self.flow.id(),
             self.target_state.read(&self.target, &self.flow.target, OutsideTransactions).await?,
         );
-        let chosen = state.iter().find_map(|(key, _)| match key {
-            Key::Position { flow, source_cluster_id, .. } if *flow == id => Some(source_cluster_id.clone()),
-            _ => None,
-        });
+        let chosen = newest_source_id(&state, &id);
         chosen.ok_or_else(|| NotDone::lasting(format!("{} has no cluster id", self.flow.source)))
     }
 
@@ -180,7 +231,7 @@ impl Leg {
 
     /// Producers that flows write to the source with: what they wrote came from elsewhere.
     pub(super) async fn producers_at_source(&self) -> Result<BTreeSet<i64>, NotDone> {
-        let state = self.source_state.read(&self.source, &self.flow.source, OutsideTransactions).await?;
+        let state = self.source_state().await?;
         let producers = state.iter().filter_map(|(_, value)| match value {
             Value::Producer { producer_id, .. } => Some(*producer_id),
             _ => None,
@@ -189,13 +240,53 @@ impl Leg {
     }
 
     pub(super) fn source_failed(&self, error: &strait_client::ClientError) -> NotDone {
-        NotDone::not_yet(format!("{}: {error}", self.flow.source))
+        NotDone::at_cluster(&self.flow.source, error)
     }
 }
 
 pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, NotDone> {
-    let policy = flow.policy().map_err(|problem| NotDone::lasting(problem.allowed))?;
-    flow.selection(policy).map_err(NotDone::lasting)
+    way_back::selection_of(flow).map_err(NotDone::lasting)
+}
+
+/// The partitions of these topics, as far as the connection's metadata has them.
+pub(super) async fn places_of(cluster: &Cluster, topics: &[String]) -> Vec<Place> {
+    let metadata = cluster.metadata().await;
+    let known = topics.iter().filter_map(|name| metadata.topics.get(name));
+    known
+        .flat_map(|topic| topic.partitions.keys().map(|partition| (topic.name.clone(), *partition)))
+        .collect()
+}
+
+/// Where the partitions of topics end.
+pub(super) async fn ends_at(
+    cluster: &Cluster,
+    alias: &str,
+    topics: &[String],
+    isolation: IsolationLevel,
+) -> Result<Offsets, NotDone> {
+    let listed =
+        cluster.list_offsets(&places_of(cluster, topics).await, ListOffsetsAt::Latest, isolation).await;
+    let mut ends = Offsets::new();
+    for (place, end) in listed.map_err(|error| NotDone::at_cluster(alias, &error))? {
+        let end =
+            end.map_err(|error| NotDone::not_yet(format!("{}-{} at {alias}: {error}", place.0, place.1)))?;
+        ends.insert(place, end.offset);
+    }
+    Ok(ends)
+}
+
+/// Passes each record from an offset on to `take`, as long as that returns true.
+pub(super) async fn read_from(
+    reader: &PartitionReader,
+    from: i64,
+    take: impl FnMut(Record) -> bool,
+) -> Result<(), NotDone> {
+    let leader = reader.leader().await.map_err(NotDone::not_yet)?;
+    let leader = leader
+        .ok_or_else(|| NotDone::not_yet(format!("{}-{} has no leader", reader.topic, reader.partition)))?;
+    // Retention may have removed the first records.
+    let from = from.max(reader.offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?);
+    reader.read(&leader, from, take).await.map_err(NotDone::not_yet)
 }
 
 /// Heartbeats and canary records are ours.
@@ -220,4 +311,17 @@ pub(super) fn named(offsets: &Offsets) -> String {
         0 => shown,
         more => format!("{shown} and {more} more"),
     }
+}
+
+/// The id of the cluster from which a flow has copied most recently.
+pub(super) fn newest_source_id(state: &State, flow: &str) -> Option<String> {
+    let sources = state.iter().filter_map(|record| match record {
+        (Key::Position { flow: owner, source_cluster_id, .. }, Value::Position(position))
+            if owner == flow =>
+        {
+            Some((position.generation, source_cluster_id))
+        }
+        _ => None,
+    });
+    sources.max().map(|(_, id)| id.clone())
 }

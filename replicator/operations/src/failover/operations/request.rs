@@ -1,49 +1,39 @@
-//! Operations asked for, approved and aborted; and why they are not.
+//! Begins, approves and aborts operations, or says why that is not possible.
 
-use serde::Serialize;
-use strait_failover::operation::{AbortError, Operation, OperationKind, OperationState, Options, Side, Step};
-use strait_failover::readiness::{Check, Level, Readiness};
-use strait_replicator_core::rename::is_canary_topic;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use strait_failover::active_side::{ActiveRecord, UnknownSide};
+use strait_failover::operation::{
+    AbortError, Operation, OperationKind, OperationState, Options, Side, Superseded,
+};
+use strait_failover::readiness::Check;
+use strait_failover::way_back::{CopiedTopics, WayBack};
+use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use utoipa::ToSchema;
+use tokio::time::timeout;
 
-use super::{FailoverOperations, OPERATION};
+use super::steps::Steps;
+use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, How};
+use crate::failover::pair::OPERATION;
+use crate::failover::way_back::with_moved_topics;
 
 /// Asks that a running operation is aborted.
 pub(super) const ABORT: &str = "operation-abort";
+/// How long the target is given to say which topics were copied.
+const TOPICS_LIMIT: Duration = Duration::from_secs(10);
 
 /// An operation that somebody asks for.
 #[derive(Clone, Debug)]
 pub struct Asked {
     pub kind: OperationKind,
     pub options: Options,
+    /// Patterns of the topics to move, by their names at the source; empty for all.
+    pub topics: Vec<String>,
     pub is_drill: bool,
     pub author: Author,
-}
-
-/// What an operation would do.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-pub struct Plan {
-    pub kind: OperationKind,
-    /// What is done, in this order.
-    pub steps: Vec<Step>,
-    /// Up to here it can be aborted.
-    pub(crate) can_abort_before: Option<Step>,
-    /// Why it would not be begun.
-    pub refused: Option<String>,
-    /// Names of topics on both sides. Clients have to use those of the side that they work at.
-    pub topics: Vec<TopicNames>,
-    pub readiness: Option<Readiness>,
-}
-
-/// A topic on both sides.
-#[derive(Clone, Debug, Serialize, ToSchema)]
-#[schema(as = NamesOfTopic)]
-pub struct TopicNames {
-    pub source: String,
-    pub target: String,
 }
 
 /// Why nothing was begun, approved or aborted.
@@ -51,23 +41,34 @@ pub struct TopicNames {
 pub enum OperationError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
-    #[error("{kind} of flow {flow} runs since {since_ms}: one operation runs at a time", kind = .kind.as_str())]
-    Running { flow: String, kind: OperationKind, since_ms: i64 },
-    #[error("clients of flow {flow} work at its {side} already")]
-    Already { flow: String, side: &'static str },
-    #[error("clients of flow {flow} work at its source: {kind} follows a promote or failover", kind = .kind.as_str())]
+    #[error(
+        "a {kind} of flow {flow} has not ended; wait for it or abort it. Only a failover of the whole flow can supersede it",
+        kind = .kind.as_str()
+    )]
+    Running { flow: String, kind: OperationKind },
+    #[error("the clients of flow {flow} already work at {cluster}")]
+    Already { flow: String, cluster: String },
+    #[error("{kind} follows a promote or failover of flow {flow}, and none has moved its clients", kind = .kind.as_str())]
     NotMoved { flow: String, kind: OperationKind },
-    #[error("flow {0} is paused by a drill: resuming it ends the drill")]
+    #[error("the active side is not known: {0}")]
+    UnknownSide(#[from] UnknownSide),
+    #[error("flow {0} is paused by a drill; resuming it ends the drill")]
     Isolated(String),
-    #[error("not ready: {0}; `force` begins all the same")]
+    #[error("not ready: {0}; --force begins all the same")]
     NotReady(String),
+    #[error(
+        "{reverse} would not bring records back: {reason}. Run `strait flow delete {reverse}`, and Strait derives the reverse flow"
+    )]
+    Unfit { reverse: String, reason: String },
     #[error("{key} = {value}: expected {allowed}")]
-    Option { key: &'static str, value: u64, allowed: &'static str },
+    Option { key: &'static str, value: String, allowed: String },
+    #[error("the copied topics cannot be listed: {0}")]
+    Target(String),
     #[error("flow {0} has no operation")]
     None(String),
     #[error("the operation does not wait for an approval")]
     NotAwaited,
-    #[error("`{0}` asked for the operation: somebody else has to approve it")]
+    #[error("`{0}` asked for the operation, so somebody else has to approve it")]
     OwnApproval(String),
     #[error("it can't be aborted: {0}")]
     Abort(#[from] AbortError),
@@ -75,97 +76,108 @@ pub enum OperationError {
     Control(#[from] ControlError),
 }
 
-/// What options may be.
-fn check(options: &Options) -> Result<(), OperationError> {
-    let allowed = "100 to 600000 milliseconds";
-    let range = 100..=600_000;
-    for (key, value) in [("quiet_ms", options.quiet_ms), ("step_timeout_ms", options.step_timeout_ms)] {
-        if !range.contains(&value) {
-            return Err(OperationError::Option { key, value, allowed });
-        }
+impl Asked {
+    /// A real failover. Nothing that has already gone wrong keeps anybody from it.
+    fn is_emergency(&self) -> bool {
+        self.kind == OperationKind::Failover && !self.is_drill
     }
-    Ok(())
+
+    pub(super) fn check_options(&self) -> Result<(), OperationError> {
+        for (key, value) in
+            [("quiet_ms", self.options.quiet_ms), ("step_timeout_ms", self.options.step_timeout_ms)]
+        {
+            if !(100..=600_000).contains(&value) {
+                return Err(OperationError::Option {
+                    key,
+                    value: value.to_string(),
+                    allowed: "100 to 600000 milliseconds".to_owned(),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    fn wrong_topics(&self, allowed: impl Into<String>) -> OperationError {
+        OperationError::Option { key: "topics", value: self.topics.join(", "), allowed: allowed.into() }
+    }
+
+    /// The topics that the operation moves, given those that have moved before. An empty set stands for the whole flow.
+    pub(super) fn scope(
+        &self,
+        copied: &CopiedTopics,
+        moved: &BTreeSet<String>,
+    ) -> Result<BTreeSet<String>, OperationError> {
+        let candidates: Vec<&String> = match self.kind.leaves() {
+            Side::Source if self.topics.is_empty() => return Ok(BTreeSet::new()),
+            Side::Target if self.topics.is_empty() => return Ok(moved.clone()),
+            Side::Source => copied.keys().filter(|topic| !moved.contains(*topic)).collect(),
+            Side::Target if moved.is_empty() || self.kind == OperationKind::Reverse => {
+                return Err(self.wrong_topics(
+                    "none: only a failback of topics that were moved with --topics takes them",
+                ));
+            }
+            Side::Target => moved.iter().collect(),
+        };
+        let mut scope = BTreeSet::new();
+        for pattern in &self.topics {
+            let filter = TopicFilter::new(std::slice::from_ref(pattern), &[]);
+            let filter = filter
+                .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))?;
+            let matching: Vec<&&String> = candidates.iter().filter(|topic| filter.includes(topic)).collect();
+            if matching.is_empty() {
+                let side = self.kind.leaves().as_str();
+                return Err(self.wrong_topics(format!(
+                    "patterns of copied topics that are at the {side}, and `{pattern}` matches none"
+                )));
+            }
+            scope.extend(matching.into_iter().map(|topic| (*topic).clone()));
+        }
+        Ok(scope)
+    }
 }
 
 impl FailoverOperations {
-    /// Begins an operation.
+    /// Begins an operation, or stores it until somebody approves it.
     pub async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
         let known = self.flow(flow)?;
+        asked.check_options()?;
         self.context.control.read_documents(flow).await?;
-        // What was found while the flow was paused may be over.
-        if let Err(OperationError::NotReady(_)) = self.refusal(&known, &asked) {
-            self.readiness.evaluate(flow).await.map_err(|_| OperationError::NoFlow(flow.to_owned()))?;
+        let copied = self.copied_topics(&known).await?;
+        let mut operation = self.prepare(&known, &asked, &copied).await?;
+        let reverse = self.context.applied_flow(&known.reversed().id());
+        if known.operations_need_approval || reverse.is_some_and(|reverse| reverse.operations_need_approval) {
+            operation.state = OperationState::AwaitingApproval;
+            // It must not replace an operation that is still running.
+            let name = if self.running_of(&known).is_some() { WAITING } else { OPERATION };
+            self.context.control.write_document(flow, name, &operation).await?;
+            return Ok(operation);
         }
-        self.refusal(&known, &asked)?;
-        let now_ms = unix_ms();
-        let state = match known.operations_need_approval {
-            true => OperationState::AwaitingApproval,
-            false => OperationState::Running,
-        };
-        let reverse = self.context.control.flow(&known.reversed().id());
-        let operation = Operation {
-            requested_by: asked.author.name,
-            reason: asked.author.reason,
-            state,
-            is_drill: asked.is_drill,
-            flow_ran: !known.paused,
-            reverse_ran: reverse.is_some_and(|reverse| !reverse.flow.paused),
-            ..Operation::new(flow, asked.kind, asked.options, now_ms)
-        };
-        self.context.control.write_document(flow, OPERATION, &operation).await?;
-        self.wake.notify_one();
-        Ok(operation)
-    }
-
-    /// What an operation would do.
-    pub fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
-        let known = self.flow(flow)?;
-        check(&asked.options)?;
-        let steps = match asked.is_drill {
-            true => asked.kind.drill_steps(asked.options),
-            false => asked.kind.steps(asked.options),
-        };
-        let status = self.context.status.flow(flow);
-        let names =
-            status.iter().flat_map(|status| status.topics()).filter(|topic| !is_canary_topic(&topic.topic));
-        Ok(Plan {
-            kind: asked.kind,
-            can_abort_before: steps.iter().copied().find(|step| step.is_final()),
-            steps,
-            refused: self.refusal(&known, asked).err().map(|error| error.to_string()),
-            topics: names
-                .map(|topic| TopicNames { source: topic.topic, target: topic.remote_topic })
-                .collect(),
-            readiness: self.readiness.latest(flow),
-        })
+        self.begin(&known, operation).await
     }
 
     /// Lets an operation begin that somebody else asked for.
     pub async fn approve(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
-        let author = &how.author;
-        self.flow(flow)?;
+        let (known, author) = (self.flow(flow)?, &how.author.name);
         self.context.control.read_documents(flow).await?;
-        let mut operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
+        let operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
         if operation.state != OperationState::AwaitingApproval {
             return Err(OperationError::NotAwaited);
         }
-        if operation.requested_by == author.name {
-            return Err(OperationError::OwnApproval(author.name.clone()));
+        if operation.requested_by == *author {
+            return Err(OperationError::OwnApproval(author.clone()));
         }
         if how.dry_run {
             return Ok(operation);
         }
-        (operation.state, operation.approved_by) = (OperationState::Running, Some(author.name.clone()));
-        self.context.control.write_document(flow, OPERATION, &operation).await?;
-        self.wake.notify_one();
-        Ok(operation)
+        let approved_by = Some(author.clone());
+        self.begin(&known, Operation { state: OperationState::Running, approved_by, ..operation }).await
     }
 
     /// Asks whoever carries an operation out to take back what was done.
     pub async fn abort(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
-        let author = &how.author;
+        let (control, author) = (&self.context.control, &how.author);
         self.flow(flow)?;
-        self.context.control.read_documents(flow).await?;
+        control.read_documents(flow).await?;
         let mut operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
         operation.can_abort()?;
         if how.dry_run {
@@ -175,47 +187,164 @@ impl FailoverOperations {
             "" => format!("by {}", author.name),
             reason => format!("by {}: {reason}", author.name),
         };
-        if operation.state == OperationState::AwaitingApproval {
-            operation.abort(because, unix_ms())?;
-            self.context.control.write_document(flow, OPERATION, &operation).await?;
+        if operation.state != OperationState::AwaitingApproval {
+            control.write_document(flow, ABORT, &(&operation.id, because)).await?;
             return Ok(operation);
         }
-        self.context.control.write_document(flow, ABORT, &(&operation.id, because)).await?;
-        self.wake.notify_one();
+        operation.abort(because, unix_ms())?;
+        match self.stored(flow).is_some_and(|stored| stored.id == operation.id) {
+            true => control.write_document(flow, OPERATION, &operation).await?,
+            false => control.remove_document(flow, WAITING).await?,
+        }
         Ok(operation)
     }
 
-    fn flow(&self, flow: &str) -> Result<Flow, OperationError> {
-        let known = self.context.control.flow(flow);
-        known.map(|known| known.flow).ok_or_else(|| OperationError::NoFlow(flow.to_owned()))
+    /// Stores an operation as the running one. If another has not ended, that one is superseded.
+    async fn begin(&self, flow: &Flow, mut operation: Operation) -> Result<Operation, OperationError> {
+        let (id, context) = (flow.id(), &self.context);
+        let record = context.active_record(flow).ok().flatten();
+        let earlier = self.running_of(flow);
+        let has_moved = record.as_ref().is_some_and(|record| record.writes_at() == Some(&flow.target));
+        // A failover that waited for its approval may find that the promote has ended meanwhile.
+        if let Some(record) =
+            record.filter(|_| earlier.is_some() || has_moved && operation.kind == OperationKind::Failover)
+        {
+            let side_of = |alias: &str| if alias == flow.source { Side::Source } else { Side::Target };
+            let (writes, groups) = (record.writes_at().map(side_of), side_of(record.cluster(record.groups)));
+            operation.supersedes = Some(Superseded { id: record.operation.clone(), writes, groups });
+            operation.already_moved = record.moved_topics;
+        }
+        context.control.write_document(&id, OPERATION, &operation).await?;
+        self.wake.notify_one();
+        // One of the other direction is stored at the lost cluster, and is ended when that cluster returns.
+        if let Some(mut earlier) = earlier.filter(|earlier| earlier.flow == id) {
+            let found = findings::kept(context, &earlier);
+            earlier.supersede(&operation.id, unix_ms());
+            findings::report(context, &earlier, found).await?;
+        }
+        if !context.control.documents(&id, WAITING).is_empty() {
+            context.control.remove_document(&id, WAITING).await?;
+        }
+        Ok(operation)
     }
 
-    /// Why an operation can't begin now.
-    fn refusal(&self, flow: &Flow, asked: &Asked) -> Result<(), OperationError> {
-        check(&asked.options)?;
-        let id = flow.id();
-        if let Some(Operation { flow, kind, started_at_ms, .. }) = self.unfinished(flow) {
-            return Err(OperationError::Running { flow, kind, since_ms: started_at_ms });
+    pub(super) fn flow(&self, flow: &str) -> Result<Flow, OperationError> {
+        self.context.applied_flow(flow).ok_or_else(|| OperationError::NoFlow(flow.to_owned()))
+    }
+
+    /// The topics that a flow has copied, including those that have moved.
+    pub(super) async fn copied_topics(&self, flow: &Flow) -> Result<CopiedTopics, OperationError> {
+        let reading = Operation::new(&flow.id(), OperationKind::Reverse, Options::default(), 0);
+        let (steps, whole) = (Steps::new(self.context.clone(), &reading), with_moved_topics(flow.clone()));
+        match timeout(TOPICS_LIMIT, steps.copied_by(&whole)).await {
+            Ok(copied) => copied.map_err(|error| OperationError::Target(error.to_string())),
+            Err(_) => {
+                Err(OperationError::Target(format!("{} did not answer within {TOPICS_LIMIT:?}", flow.target)))
+            }
         }
-        let is_emergency = asked.kind == OperationKind::Failover && !asked.is_drill;
+    }
+
+    /// The operation that would begin now, or why none can.
+    pub(super) async fn prepare(
+        &self,
+        flow: &Flow,
+        asked: &Asked,
+        copied: &CopiedTopics,
+    ) -> Result<Operation, OperationError> {
+        let id = flow.id();
+        let record = match self.context.active_record(flow) {
+            // A failover replaces a damaged record, and it needs nothing from the source.
+            Err(_) if asked.is_emergency() => None,
+            record => record?,
+        };
+        let moved = record
+            .iter()
+            .filter(|record| record.flow() == id)
+            .flat_map(|record| record.moved_topics.clone())
+            .collect();
+        let topics = asked.scope(copied, &moved)?;
+        self.check_turn(flow, asked, record.as_ref())?;
+        let reverse = self
+            .context
+            .reverse_of(&with_moved_topics(flow.clone()), copied)
+            .map_err(OperationError::Target)?;
+        if !topics.is_empty() && !reverse.is_derived {
+            return Err(asked.wrong_topics(format!(
+                "none while {} is configured by you; Strait must derive it",
+                reverse.flow.id()
+            )));
+        }
+        let needs_way_back =
+            !asked.is_emergency() && (asked.kind != OperationKind::Promote || asked.options.reverse);
+        if let (WayBack::Unfit { reason }, true) = (reverse.way_back, needs_way_back) {
+            return Err(OperationError::Unfit { reverse: reverse.flow.id(), reason });
+        }
+        if asked.kind.leaves() == Side::Source && !asked.is_emergency() && !asked.options.force {
+            self.check_readiness(&id, asked).await?;
+        }
+        // The clocks of two daemons may differ, but the order of operations must not.
+        let earlier = record
+            .map(|record| record.operation_started_at_ms)
+            .into_iter()
+            .chain(self.stored(&id).map(|one| one.started_at_ms));
+        let now_ms = earlier.map(|at_ms| at_ms + 1).fold(unix_ms(), i64::max);
+        Ok(Operation {
+            requested_by: asked.author.name.clone(),
+            reason: asked.author.reason.clone(),
+            is_drill: asked.is_drill,
+            // The flow does not copy the topics that have moved.
+            flow_ran: !flow.paused && (topics.is_empty() || asked.kind.leaves() == Side::Source),
+            reverse_ran: reverse.existing.is_some_and(|reverse| !reverse.paused),
+            already_moved: &moved - &topics,
+            topics,
+            ..Operation::new(&id, asked.kind, asked.options, now_ms)
+        })
+    }
+
+    /// Whether clients are where the operation takes them from, and nothing else is moving them.
+    fn check_turn(
+        &self,
+        flow: &Flow,
+        asked: &Asked,
+        record: Option<&ActiveRecord>,
+    ) -> Result<(), OperationError> {
+        let id = flow.id();
+        if let Some(Operation { flow, kind, .. }) = self.unfinished(flow) {
+            let can_supersede = asked.is_emergency()
+                && asked.topics.is_empty()
+                && (kind != OperationKind::Failover || flow != id);
+            return if can_supersede { Ok(()) } else { Err(OperationError::Running { flow, kind }) };
+        }
         let isolated = [id.clone(), flow.reversed().id()].into_iter().find(|id| self.context.is_isolated(id));
-        if let Some(isolated) = isolated.filter(|_| !is_emergency) {
+        if let Some(isolated) = isolated.filter(|_| !asked.is_emergency()) {
             return Err(OperationError::Isolated(isolated));
         }
-        let is_at_target = self.latest(&id).is_some_and(|latest| latest.is_open(Side::Target));
-        match (asked.kind.leaves(), is_at_target) {
-            (Side::Source, true) => return Err(OperationError::Already { flow: id, side: "target" }),
-            (Side::Target, false) => return Err(OperationError::NotMoved { flow: id, kind: asked.kind }),
-            _ => {}
+        let is_at_target = record.is_some_and(|record| record.writes_at() == Some(&flow.target));
+        let has_moved = record
+            .is_some_and(|record| record.flow() == id && (is_at_target || !record.moved_topics.is_empty()));
+        // Topics that were moved here with --topics can fail over to the cluster at which the others have stayed.
+        let has_some_topics =
+            record.is_some_and(|record| record.flow() != id && !record.moved_topics.is_empty());
+        match asked.kind.leaves() {
+            Side::Source if has_some_topics && asked.is_emergency() && asked.topics.is_empty() => Ok(()),
+            Side::Source if is_at_target => {
+                Err(OperationError::Already { flow: id, cluster: flow.target.clone() })
+            }
+            Side::Target if !has_moved => Err(OperationError::NotMoved { flow: id, kind: asked.kind }),
+            Side::Source | Side::Target => Ok(()),
         }
-        // What failed already does not keep anybody from a failover.
-        let must_be_ready = asked.kind.leaves() == Side::Source && !is_emergency && !asked.options.force;
-        let checks =
-            self.readiness.latest(&id).filter(|_| must_be_ready).into_iter().flat_map(|found| found.checks);
+    }
+
+    async fn check_readiness(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
+        // What failed at the last look may have passed since.
+        let readiness = match self.readiness.latest(flow).filter(|readiness| readiness.is_ready) {
+            Some(readiness) => readiness,
+            None => {
+                self.readiness.evaluate(flow).await.map_err(|_| OperationError::NoFlow(flow.to_owned()))?
+            }
+        };
         // A drill that failed can be repeated.
-        let failed = checks.filter(|found| {
-            found.level == Level::Failure && !(asked.is_drill && found.check == Check::Drill)
-        });
+        let failed = readiness.failures().filter(|found| !(asked.is_drill && found.check == Check::Drill));
         let failed: Vec<String> =
             failed.map(|check| format!("{}: {}", check.check.as_str(), check.found)).collect();
         if failed.is_empty() { Ok(()) } else { Err(OperationError::NotReady(failed.join("; "))) }

@@ -1,65 +1,91 @@
-//! One operation, step after step. It is kept before a step begins and after it ended, so that whoever continues does the same next.
+//! Carries out one operation. It is stored before a step begins and after it has ended, so that any daemon can continue it.
+//!
+//! Every step has a deadline, which only progress extends. When it passes, the operation is aborted. If it is too late for
+//! that, the step is given up and the result is `incomplete`.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use strait_failover::operation::{Next, Operation, Step};
+use strait_failover::operation::{Next, Operation, OperationKind, Side, Step};
 use strait_failover::report::Findings;
 use strait_replicator_flow::clock::unix_ms;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
 use super::lease::Lease;
-use super::outcome::{Done, NotDone};
+use super::outcome::{Done, NotDone, Tried};
 use super::request::ABORT;
 use super::steps::Steps;
-use super::{FailoverContext, OPERATION, findings};
+use super::{FailoverOperations, findings};
 use crate::control::ControlError;
+use crate::failover::FailoverContext;
+use crate::failover::hooks::{self, HookEvent};
+use crate::failover::pair::OPERATION;
 
-/// Between attempts of a step.
+/// Between attempts of a step, and between looks for a request to abort.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// The same for one that fails again and again.
-const MOST_RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// An attempt that has begun may finish this long after the deadline.
+const GRACE: Duration = Duration::from_secs(10);
+/// The limit for one attempt of a step that reads every unsent record, and cannot report progress meanwhile.
+const READING_LIMIT: Duration = Duration::from_secs(30 * 60);
+/// A failover gives up the steps before it opens the target after this long. An owner's lease ends within it.
+const EMERGENCY_LIMIT: Duration = Duration::from_secs(12);
 
 /// Why this daemon stops carrying an operation out.
 #[derive(Debug, thiserror::Error)]
 enum Stopped {
     #[error("another daemon continues it")]
     TakenOver,
+    #[error("a failover has superseded it")]
+    Superseded,
     #[error(transparent)]
     NotKept(#[from] ControlError),
 }
 
+/// How the attempts at a step ended.
+enum Attempts {
+    Done(Done),
+    /// The deadline has passed, or trying again cannot help.
+    Over(String),
+    AbortAsked(String),
+}
+
 pub(super) struct Runner {
+    operations: FailoverOperations,
     context: FailoverContext,
-    steps: Arc<Steps>,
+    steps: Steps,
     operation: Operation,
     findings: Findings,
 }
 
 impl Runner {
-    pub(super) fn new(context: FailoverContext, steps: Steps, operation: Operation) -> Self {
-        let findings = findings::kept(&context, &operation);
-        Self { context, steps: Arc::new(steps), operation, findings }
+    pub(super) fn new(operations: FailoverOperations, operation: Operation) -> Self {
+        let context = operations.context.clone();
+        let (steps, findings) =
+            (Steps::new(context.clone(), &operation), findings::kept(&context, &operation));
+        Self { operations, context, steps, operation, findings }
     }
 
-    /// Carries the operation out to its end, or until another daemon does.
+    /// Carries the operation out to its end, or until another daemon or a failover takes its place.
     pub(super) async fn run(mut self) {
-        let (flow, id) = (self.operation.flow.clone(), self.operation.id.clone());
-        let lease = match Lease::claim(self.context.clone(), &self.operation).await {
+        let (operations, asked) = (self.operations.clone(), self.operation.clone());
+        let (flow, id) = (&asked.flow, &asked.id);
+        let lease = match Lease::claim(self.context.clone(), &asked).await {
             Ok(lease) => lease,
-            Err(error) => {
-                warn!(flow, operation = id, %error, "the operation can't be continued yet");
-                return;
+            Err(error) => return warn!(flow, operation = id, %error, "the operation can't be continued yet"),
+        };
+        let superseded = async {
+            while !operations.is_superseded(&asked) {
+                sleep(RETRY_INTERVAL).await;
             }
         };
         let ended = tokio::select! {
             ended = self.carry_out(&lease) => ended,
             () = lease.keep() => Err(Stopped::TakenOver),
+            () = superseded => Err(Stopped::Superseded),
         };
         match ended {
             Ok(()) => {
-                let (state, kind) = (self.operation.state.as_str(), self.operation.kind.as_str());
+                let (state, kind) = (self.operation.state.as_str(), asked.kind.as_str());
                 info!(flow, operation = id, kind, state, "the operation has ended");
             }
             Err(error) => warn!(flow, operation = id, %error, "the operation is not continued here"),
@@ -67,113 +93,182 @@ impl Runner {
     }
 
     async fn carry_out(&mut self, lease: &Lease) -> Result<(), Stopped> {
-        let steps = self.steps.clone();
         loop {
+            self.steps.offset_maps.forget().await;
             match self.operation.next() {
-                Next::Do(step) => self.perform(&steps, lease, step).await?,
-                Next::Undo(step, place) => {
-                    self.undo(&steps, step).await;
-                    self.operation.undone(place, unix_ms());
-                    self.keep(lease).await?;
-                }
-                Next::Nothing => break,
+                Next::Do(step) => self.perform(lease, step).await?,
+                Next::Undo(step, place) => self.undo(lease, step, place).await?,
+                Next::Nothing => return Ok(findings::remove(&self.context, &self.operation).await?),
             }
+            self.keep(lease).await?;
         }
-        Ok(findings::remove(&self.context, &self.operation).await?)
     }
 
-    /// Tries a step until it is done, its time is over, or somebody aborts the operation.
-    async fn perform(&mut self, steps: &Steps, lease: &Lease, step: Step) -> Result<(), Stopped> {
-        let flow = self.operation.flow.clone();
-        if let Some(because) = self.abort_asked()
-            && self.operation.abort(because, unix_ms()).is_ok()
-        {
-            return self.keep(lease).await;
+    async fn perform(&mut self, lease: &Lease, step: Step) -> Result<(), Stopped> {
+        let (flow, name) = (self.operation.flow.clone(), step.as_str());
+        if let Some(because) = abort_asked(&self.context, &self.operation) {
+            self.abort(step, because);
+            return Ok(());
         }
         self.operation.begin(step, unix_ms());
         self.keep(lease).await?;
-        info!(flow, step = step.as_str(), "step of an operation begins");
-        let limit = Duration::from_millis(self.operation.options.step_timeout_ms);
-        let (mut progressed_at, mut reached, mut pause) = (Instant::now(), 0, RETRY_INTERVAL);
+        info!(flow, step = name, "a step of the operation begins");
+        match self.attempt(lease, step).await? {
+            Attempts::Done(Done { found, has_changed }) => {
+                info!(flow, step = name, found, "a step of the operation is done");
+                self.call_hooks(step).await?;
+                self.operation.finish(found, has_changed, unix_ms());
+            }
+            Attempts::AbortAsked(because) => self.abort(step, because),
+            Attempts::Over(reason) if self.operation.aborts_at_deadline() => {
+                self.abort(step, format!("{name}: {reason}"))
+            }
+            Attempts::Over(reason) => {
+                warn!(flow, step = name, reason, "a step of the operation is given up");
+                self.call_hooks(step).await?;
+                self.operation.give_up(reason, unix_ms());
+            }
+        }
+        Ok(())
+    }
+
+    fn abort(&mut self, step: Step, because: String) {
+        if self.operation.abort(because.clone(), unix_ms()).is_ok() {
+            warn!(flow = self.operation.flow, step = step.as_str(), because, "the operation is aborted");
+        }
+    }
+
+    async fn undo(&mut self, lease: &Lease, step: Step, place: usize) -> Result<(), Stopped> {
+        match self.attempt(lease, step).await? {
+            Attempts::Done(_) => {
+                self.call_hooks(step).await?;
+                self.operation.undone(place, unix_ms());
+            }
+            Attempts::Over(reason) | Attempts::AbortAsked(reason) => {
+                warn!(
+                    flow = self.operation.flow,
+                    step = step.as_str(),
+                    reason,
+                    "a step could not be taken back"
+                );
+                self.findings.note_gap(format!("the abort could not do {}: {reason}", step.as_str()));
+                findings::keep(&self.context, &self.operation, &self.findings).await?;
+                self.operation.give_up_undoing(place, unix_ms());
+            }
+        }
+        self.operation.waits_for.clear();
+        Ok(())
+    }
+
+    /// Tries a step until it is done, its deadline passes, or somebody aborts the operation.
+    async fn attempt(&mut self, lease: &Lease, step: Step) -> Result<Attempts, Stopped> {
+        let (limit, attempt_limit) = self.limits(step);
+        let (mut progressed_at, mut reached) = (Instant::now(), 0);
         loop {
             let found_before = self.findings.clone();
-            let tried = steps.perform(step, &self.operation, &mut self.findings).await;
+            let tried = self.try_once(step, attempt_limit).await;
             if self.findings != found_before {
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
             }
             let NotDone { reason, progress, is_lasting } = match tried {
-                Ok(Done { found, has_changed }) => {
-                    info!(flow, step = step.as_str(), found, "step of an operation is done");
-                    self.operation.finish(found, has_changed, unix_ms());
-                    return self.keep(lease).await;
-                }
-                Err(not_done) => not_done,
+                Ok(Ok(done)) => return Ok(Attempts::Done(done)),
+                Ok(Err(not_done)) => not_done,
+                Err(because) => return Ok(Attempts::AbortAsked(because)),
             };
             if progress > reached {
-                (reached, progressed_at, pause) = (progress, Instant::now(), RETRY_INTERVAL);
+                (reached, progressed_at) = (progress, Instant::now());
             }
-            let is_over = is_lasting || progressed_at.elapsed() >= limit;
-            if is_over && step.ends_late() {
-                self.findings.not_covered.push(format!("{}: {reason}", step.as_str()));
-                findings::keep(&self.context, &self.operation, &self.findings).await?;
-                self.operation.give_up(reason, unix_ms());
-                return self.keep(lease).await;
-            }
-            let asked = self.abort_asked();
-            let because = asked.or_else(|| is_over.then(|| format!("{}: {reason}", step.as_str())));
-            if let Some(because) = because
-                && self.operation.abort(because.clone(), unix_ms()).is_ok()
-            {
-                warn!(flow, step = step.as_str(), because, "the operation is aborted");
-                return self.keep(lease).await;
+            if is_lasting || progressed_at.elapsed() >= limit {
+                return Ok(Attempts::Over(reason));
             }
             if self.operation.waits_for != reason {
                 self.operation.waits_for = reason;
                 self.keep(lease).await?;
             }
-            tokio::time::sleep(pause).await;
-            // Nothing ends a step that must be done, but it need not be tried so often.
-            pause = if is_over { MOST_RETRY_INTERVAL } else { pause };
+            sleep(RETRY_INTERVAL).await;
         }
     }
 
-    /// Takes a step back, however long that takes.
-    async fn undo(&mut self, steps: &Steps, step: Step) {
-        let mut said = String::new();
-        loop {
-            match steps.perform(step, &self.operation, &mut self.findings).await {
-                Ok(_) => return,
-                Err(NotDone { reason, .. }) => {
-                    if said != reason {
-                        warn!(
-                            flow = self.operation.flow,
-                            step = step.as_str(),
-                            reason,
-                            "a step is not taken back yet"
-                        );
-                        said = reason;
-                    }
-                    tokio::time::sleep(MOST_RETRY_INTERVAL).await;
+    /// One attempt. A request to abort interrupts it, and is returned as the error.
+    async fn try_once(&mut self, step: Step, limit: Duration) -> Result<Tried, String> {
+        let Self { operations, context, steps, operation, findings } = self;
+        let abort = async {
+            loop {
+                match abort_asked(context, operation) {
+                    Some(because) => return because,
+                    None => sleep(RETRY_INTERVAL).await,
                 }
+            }
+        };
+        tokio::select! {
+            biased;
+            because = abort => Err(because),
+            tried = timeout(limit, Box::pin(steps.perform(step, operations, operation, findings))) => {
+                Ok(tried.unwrap_or_else(|_| Err(NotDone::not_yet(format!("a cluster did not answer within {limit:?}")))))
             }
         }
     }
 
-    /// Why somebody wants it aborted.
-    fn abort_asked(&self) -> Option<String> {
-        let asked: Option<(String, String)> = self.context.control.document(&self.operation.flow, ABORT);
-        asked.filter(|(id, _)| *id == self.operation.id).map(|(_, because)| because)
+    /// The time that a step may take without progress, and the time that one attempt may take.
+    fn limits(&self, step: Step) -> (Duration, Duration) {
+        let Operation { options, kind, is_drill, .. } = &self.operation;
+        let limit = Duration::from_millis(options.step_timeout_ms);
+        match step {
+            Step::CommitGroups | Step::PauseFlow if *kind == OperationKind::Failover && !is_drill => {
+                (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
+            }
+            Step::CountUnsent | Step::SettleUnsent => (limit, READING_LIMIT),
+            _ => (limit, limit + Duration::from_millis(options.quiet_ms) + GRACE),
+        }
+    }
+
+    async fn call_hooks(&mut self, step: Step) -> Result<(), Stopped> {
+        let Ok(flow) = self.steps.configured_flow() else { return Ok(()) };
+        let Some((event, side)) = hooks::event_after(step, &self.operation) else { return Ok(()) };
+        let cluster = if side == Side::Source { flow.source } else { flow.target };
+        let Operation { flow, id, topics, .. } = self.operation.clone();
+        let event = HookEvent {
+            event,
+            flow,
+            operation: id,
+            bootstrap: self.context.bootstrap_of(&cluster),
+            cluster,
+            topics,
+        };
+        for failure in hooks::call(&self.context.hooks, &event).await {
+            warn!(flow = self.operation.flow, failure, "a hook has failed");
+            self.findings.note_gap(failure);
+            findings::keep(&self.context, &self.operation, &self.findings).await?;
+        }
+        Ok(())
     }
 
     async fn keep(&self, lease: &Lease) -> Result<(), Stopped> {
+        let (context, operation) = (&self.context, &self.operation);
+        // Another daemon may have stored a failover since the last look.
+        context.control.read_documents(&operation.flow).await?;
+        if self.operations.is_superseded(operation) {
+            return Err(Stopped::Superseded);
+        }
         if !lease.is_held() {
             return Err(Stopped::TakenOver);
         }
-        // Before the end is stored: nobody continues an operation that has ended.
-        if self.operation.state.has_ended() {
-            findings::report(&self.context, &self.operation, self.findings.clone()).await?;
+        let flow = context
+            .applied_flow(&operation.flow)
+            .ok_or_else(|| ControlError::NoFlow(operation.flow.clone()))?;
+        context.store_active_side(&flow, operation).await?;
+        // The report comes first, because nobody continues an operation that has ended.
+        if operation.state.has_ended() {
+            findings::report(context, operation, self.findings.clone()).await?;
         }
-        self.context.control.write_document(&self.operation.flow, OPERATION, &self.operation).await?;
-        Ok(())
+        Ok(context.control.write_document(&operation.flow, OPERATION, operation).await?)
     }
+}
+
+/// Why somebody wants the operation aborted, if that is still possible.
+fn abort_asked(context: &FailoverContext, operation: &Operation) -> Option<String> {
+    let is_possible = operation.can_abort().is_ok() && operation.aborted_because.is_none();
+    let (id, because): (String, String) =
+        context.control.document(&operation.flow, ABORT).filter(|_| is_possible)?;
+    (id == operation.id).then_some(because)
 }

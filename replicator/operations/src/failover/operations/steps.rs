@@ -1,91 +1,121 @@
-//! What the steps of an operation work with.
+//! What the steps of an operation work with: its flows, narrowed to the topics that it moves, and its connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::PoisonError;
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, Side};
+use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::OwnerLiveness;
 use strait_replicator_flow::state_topic::Isolation;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 
 use super::known_state::KnownState;
+use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, application_topics, is_of_applications, selection_of};
-use super::reverse_flow::reverse_settings;
+use super::reader::GroupProgress;
 use crate::control::{Author, Edit, How};
 use crate::failover::FailoverContext;
-use crate::failover::readiness::Evaluations;
-use crate::failover::verification::Verifications;
+use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {
     pub(super) context: FailoverContext,
-    pub(super) readiness: Evaluations,
-    pub(super) verifications: Verifications,
+    /// The id of the flow.
     pub(super) id: String,
-    author: Author,
+    /// The operation as it was asked for. Its state and steps are not kept up to date.
+    pub(super) asked: Operation,
     clusters: Mutex<BTreeMap<String, Cluster>>,
+    /// Set once the source, or the target, has proved to be the cluster that the flow knows.
+    identified: [OnceCell<()>; 2],
     /// By alias.
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
     pub(super) liveness: OwnerLiveness,
+    pub(super) group_progress: GroupProgress,
+    pub(super) offset_maps: OffsetMaps,
 }
 
 impl Steps {
-    pub(super) fn new(
-        context: FailoverContext,
-        (readiness, verifications): (Evaluations, Verifications),
-        operation: &Operation,
-    ) -> Self {
-        let (kind, reason) = (operation.kind.as_str(), &operation.reason);
-        let author = Author { name: operation.requested_by.clone(), reason: format!("{kind}: {reason}") };
+    pub(super) fn new(context: FailoverContext, operation: &Operation) -> Self {
         Self {
             context,
-            readiness,
-            verifications,
             id: operation.flow.clone(),
-            author,
+            asked: operation.clone(),
             clusters: Mutex::default(),
+            identified: Default::default(),
             states: std::sync::Mutex::default(),
             liveness: OwnerLiveness::default(),
+            group_progress: GroupProgress::default(),
+            offset_maps: OffsetMaps::default(),
         }
     }
 
+    /// Whether the operation moves only some topics of the flow.
+    pub(super) fn is_partial(&self) -> bool {
+        !self.asked.topics.is_empty()
+    }
+
+    /// The flow as it is configured now.
+    pub(super) fn configured_flow(&self) -> Result<Flow, NotDone> {
+        self.context
+            .applied_flow(&self.id)
+            .ok_or_else(|| NotDone::lasting(format!("there is no flow {}", self.id)))
+    }
+
+    /// The flow with exactly the topics that the operation moves.
     pub(super) fn flow(&self) -> Result<Flow, NotDone> {
-        let known = self.context.control.flow(&self.id);
-        known.map(|known| known.flow).ok_or_else(|| NotDone::lasting(format!("there is no flow {}", self.id)))
+        let flow = self.configured_flow()?;
+        Ok(match self.asked.kind.leaves() {
+            _ if self.is_partial() => narrowed(flow, &self.asked.topics),
+            Side::Source => flow,
+            Side::Target => with_moved_topics(flow),
+        })
     }
 
-    /// The flow in the other direction, as it is or would be created.
-    pub(super) fn reverse_flow(&self) -> Result<(Flow, bool), NotDone> {
-        let flow = self.flow()?;
-        let reverse = flow.reversed();
-        let known = self.context.control.flow(&reverse.id()).map(|known| known.flow);
-        let exists = known.is_some();
-        let created = || {
-            reverse.with_settings(reverse_settings(&flow)).map_err(|problems| {
-                let problems: Vec<String> = problems.into_iter().map(|problem| problem.key).collect();
-                NotDone::lasting(format!("a reverse flow can't have {}", problems.join(", ")))
-            })
-        };
-        Ok((known.map_or_else(created, Ok)?, exists))
+    /// The topics of applications that `flow` selects and has copied. The source is not asked.
+    pub(super) async fn copied_by(&self, flow: &Flow) -> Result<CopiedTopics, NotDone> {
+        let (target, known) = (self.connection(&flow.target).await?, self.state(&flow.target));
+        let metadata =
+            target.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+        let selection = selection_of(flow)?;
+        let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
+        let topics = state.iter().filter_map(|(key, _)| match key {
+            Key::Position { flow, topic, partition: 0, .. } if *flow == self.id => Some(topic),
+            _ => None,
+        });
+        let topics = topics
+            .filter(|topic| selection.selects(topic).is_selected() && is_of_applications(&selection, topic));
+        let names =
+            topics.map(|topic| (topic.clone(), selection.policy.remote_topic(flow.name_of_source(), topic)));
+        Ok(names.filter(|(_, remote)| metadata.topics.contains_key(remote)).collect())
     }
 
-    pub(super) fn flow_of(&self, direction: Direction) -> Result<Flow, NotDone> {
+    /// The reverse flow for the topics of `flow`.
+    pub(super) async fn reverse_for(&self, flow: &Flow) -> Result<Reverse, NotDone> {
+        self.context.reverse_of(flow, &self.copied_by(flow).await?).map_err(NotDone::lasting)
+    }
+
+    /// The flow of a direction, with exactly the topics that the operation moves.
+    pub(super) async fn flow_of(&self, direction: Direction) -> Result<Flow, NotDone> {
         match direction {
             Direction::Forward => self.flow(),
-            Direction::Back => Ok(self.reverse_flow()?.0),
+            Direction::Back => Ok(self.reverse_for(&self.flow()?).await?.flow),
         }
     }
 
-    /// Why a cluster can't be asked now.
-    pub(super) fn is_away(&self, alias: &str) -> bool {
-        self.context.status.clusters_reached().iter().any(|(known, is_reached)| known == alias && !is_reached)
+    /// A connection to a side, whose cluster id was checked.
+    pub(super) async fn cluster(&self, side: Side) -> Result<Cluster, NotDone> {
+        let cluster = self.connection(&self.alias(side)?).await?;
+        let identified = &self.identified[usize::from(side == Side::Target)];
+        identified.get_or_try_init(|| self.identify(side, &cluster)).await?;
+        Ok(cluster)
     }
 
-    pub(super) async fn cluster(&self, alias: &str) -> Result<Cluster, NotDone> {
+    /// A connection that is only good for reading: whichever cluster answers at the address may be behind it.
+    pub(super) async fn connection(&self, alias: &str) -> Result<Cluster, NotDone> {
         let mut clusters = self.clusters.lock().await;
         if let Some(known) = clusters.get(alias) {
             return Ok(known.clone());
@@ -96,10 +126,21 @@ impl Steps {
     }
 
     pub(super) async fn leg(&self, direction: Direction) -> Result<Leg, NotDone> {
-        let flow = self.flow_of(direction)?;
-        let (source, target) = (self.cluster(&flow.source).await?, self.cluster(&flow.target).await?);
+        let flow = self.flow_of(direction).await?;
+        let from = if direction == Direction::Forward { Side::Source } else { Side::Target };
+        let (source, target) = (self.cluster(from).await?, self.cluster(from.other()).await?);
         let states = (self.state(&flow.source), self.state(&flow.target));
         Ok(Leg::new(flow, source, target)?.with_states(states.0, states.1))
+    }
+
+    pub(super) async fn offset_map(&self, direction: Direction) -> Result<OffsetMap, NotDone> {
+        let flow = self.configured_flow()?;
+        let (flow, side) = if direction == Direction::Forward {
+            (flow, Side::Target)
+        } else {
+            (flow.reversed(), Side::Source)
+        };
+        self.offset_maps.of(&flow, &self.cluster(side).await?, self.context.flows.get(&flow.id())).await
     }
 
     /// What is known of a cluster's state topic.
@@ -108,44 +149,35 @@ impl Steps {
         states.entry(alias.to_owned()).or_default().clone()
     }
 
-    pub(super) async fn set_paused(&self, id: &str, paused: bool) -> Result<(), NotDone> {
-        self.context.set_paused(id, paused, self.author.clone()).await.map_err(NotDone::not_yet)
-    }
-
     /// The alias of a side's cluster.
     pub(super) fn alias(&self, side: Side) -> Result<String, NotDone> {
-        self.flow().map(|flow| if side == Side::Source { flow.source } else { flow.target })
+        self.configured_flow().map(|flow| if side == Side::Source { flow.source } else { flow.target })
     }
 
-    /// Topics that applications write to on a side. The other side is not asked.
+    /// The topics that applications write to at a side. The source is asked only for its own.
     pub(super) async fn topics_at(&self, side: Side) -> Result<Vec<String>, NotDone> {
-        let alias = self.alias(side)?;
-        let cluster = self.cluster(&alias).await?;
-        let metadata =
-            cluster.refresh(None).await.map_err(|error| NotDone::not_yet(format!("{alias}: {error}")))?;
-        let outgoing = selection_of(&self.flow_of(side.outgoing())?)?;
+        let (alias, cluster) = (self.alias(side)?, self.cluster(side).await?);
+        let metadata = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
+        let outgoing = selection_of(&self.flow_of(side.outgoing()).await?)?;
         let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
         if side == Side::Target {
-            let (flow, known) = (self.flow()?, self.state(&alias));
-            let (selection, state) =
-                (selection_of(&flow)?, known.read(&cluster, &alias, Isolation::OutsideTransactions).await?);
-            let copied = state.iter().filter_map(|(key, _)| match key {
-                Key::Position { flow, topic, partition: 0, .. } if *flow == self.id => Some(topic),
-                _ => None,
-            });
-            let copied = copied.filter(|topic| {
-                selection.selects(topic).is_selected() && is_of_applications(&selection, topic)
-            });
-            topics.extend(copied.map(|topic| selection.policy.remote_topic(flow.name_of_source(), topic)));
+            topics.extend(self.copied_by(&self.flow()?).await?.into_values());
         }
-        Ok(topics.into_iter().filter(|topic| metadata.topics.contains_key(topic)).collect())
+        Ok(topics.into_iter().collect())
     }
 
     pub(super) async fn edit(&self, id: &str, edit: Edit) -> Result<(), NotDone> {
-        self.context.control.edit(id, edit, &self.how()).await.map(drop).map_err(NotDone::not_yet)
+        let how = How { author: self.author(), ..How::default() };
+        self.context.control.edit_for_operation(id, edit, &how).await.map(drop).map_err(NotDone::not_yet)
     }
 
-    pub(super) fn how(&self) -> How {
-        How { author: self.author.clone(), ..How::default() }
+    /// Stores a document of the flow at its target.
+    pub(super) async fn store(&self, name: &str, document: &impl serde::Serialize) -> Result<(), NotDone> {
+        self.context.control.write_document(&self.id, name, document).await.map_err(NotDone::not_yet)
+    }
+
+    pub(super) fn author(&self) -> Author {
+        let Operation { kind, reason, requested_by, .. } = &self.asked;
+        Author { name: requested_by.clone(), reason: format!("{}: {reason}", kind.as_str()) }
     }
 }

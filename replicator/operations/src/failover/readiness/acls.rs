@@ -2,24 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use strait_client::{Acl, ClientError, Cluster, ErrorCode};
-use strait_failover::permissions::{ApplicationAcl, Applications, Closing, ClusterAcls, ResourceKind};
+use strait_client::Cluster;
+use strait_failover::permissions::{Applications, Closing, ClusterAcls};
 use strait_failover::readiness::facts::{AccessFacts, Known};
-use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Monitored;
-use strait_wire::message::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 
 use super::clusters::Clusters;
-
-/// Kafka's resource types in ACLs.
-const TOPIC: i8 = 2;
-const GROUP: i8 = 3;
-const TRANSACTIONAL_ID: i8 = 5;
-/// Kafka's resource type for the configs of a broker.
-const BROKER: i8 = 4;
-const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+use super::own_permissions::may_not_alter_acls;
+use crate::failover::cluster_acls;
 
 /// The ACLs of a cluster; `None` if it has no authorizer.
 type AclsIfAny = Option<ClusterAcls>;
@@ -69,58 +61,18 @@ impl AccessChecker {
             Ok(Applications { topics, groups: &groups, own_principal: own.as_deref() }
                 .missing_acls(source, &target))
         });
-        let depends_on_default = missing_acls.iter().flatten().flatten().any(|missing| missing.is_unguarded);
-        let may_allow_everyone =
-            depends_on_default && clusters.ask(&flow.target, may_allow_everyone).await.unwrap_or(true);
-        AccessFacts { still_open, missing_acls, may_allow_everyone }
+        let lacks = async |alias: &String| {
+            clusters.ask(alias, may_not_alter_acls).await.unwrap_or(false).then(|| alias.clone())
+        };
+        let (at_source, at_target) = tokio::join!(lacks(&flow.source), lacks(&flow.target));
+        AccessFacts {
+            still_open,
+            missing_acls,
+            cannot_alter_acls: at_source.into_iter().chain(at_target).collect(),
+        }
     }
 }
 
 async fn read_acls(cluster: Cluster) -> Known<AclsIfAny> {
-    let described = match cluster.describe_acls().await {
-        Ok(described) => described,
-        Err(ClientError::Broker { error, .. }) if error.code == ErrorCode::SECURITY_DISABLED => {
-            return Ok(None);
-        }
-        Err(error) => return Err(error.to_string()),
-    };
-    let mut acls = ClusterAcls::default();
-    for Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } in
-        described
-    {
-        let Some((kind, permission)) =
-            PatternType::from_code(pattern_type).zip(Permission::from_code(permission))
-        else {
-            continue;
-        };
-        let (pattern, operation) = (TopicPattern { kind, name: resource_name }, Operation(operation));
-        let kind = match resource_type {
-            GROUP => ResourceKind::Group,
-            TRANSACTIONAL_ID => ResourceKind::TransactionalId,
-            TOPIC => {
-                acls.of_topics.insert(TopicAcl { topics: pattern, principal, host, operation, permission });
-                continue;
-            }
-            _ => continue,
-        };
-        acls.of_applications.insert(ApplicationAcl { kind, pattern, principal, host, operation, permission });
-    }
-    Ok(Some(acls))
-}
-
-/// The key belongs to the authorizer, so a broker lists it only if it is set, and hides its value like that of any unknown key.
-async fn may_allow_everyone(cluster: Cluster) -> Known<bool> {
-    let broker = *cluster.metadata().await.brokers.keys().next().ok_or("no broker is known")?;
-    let resource = DescribeConfigsResource {
-        resource_type: BROKER,
-        resource_name: broker.to_string(),
-        configuration_keys: Some(vec![ALLOW_EVERYONE.to_owned()]),
-    };
-    let request = DescribeConfigsRequest { resources: vec![resource], ..DescribeConfigsRequest::default() };
-    let connection = cluster.connection_to(broker).await.map_err(|error| error.to_string())?;
-    let response = connection.call(&request).await.map_err(|error| error.to_string())?;
-    Ok(response.results.iter().any(|result| {
-        let mut values = result.configs.iter().map(|config| config.value.as_deref());
-        !ErrorCode(result.error_code).is_ok() || values.any(|value| value != Some("false"))
-    }))
+    cluster_acls::read(&cluster).await.map_err(|error| error.to_string())
 }

@@ -31,6 +31,7 @@ pub(super) struct Looker {
     writers: Writers,
     selection: CompiledSelection,
     access: AccessChecker,
+    way_back: reverse::KnownWayBack,
     /// As the source had them when it answered last.
     source_topics: Option<Vec<SourceTopic>>,
 }
@@ -49,13 +50,15 @@ impl Looker {
         history::restore(context, id, kept);
         let status = status_after_start(&context.status, flow).await?;
         let copied = copied_topics(&status);
-        let copies_back = reverse::copies_back(&configured, flow);
         let remote = remote_partitions(&status, flow);
         let (source, target) = (flow.source.as_str(), flow.target.as_str());
         let rules = self.selection.of(flow);
         let counts = |topic: &&str| rules.as_ref().is_ok_and(|rules| is_of_applications(rules, topic));
         let of_applications: BTreeSet<&str> = copied.keys().map(String::as_str).filter(counts).collect();
-        let writers = &mut self.writers;
+        let mut returning = copied.clone();
+        returning.retain(|topic, _| of_applications.contains(topic.as_str()));
+        let way_back = self.way_back.of(context, flow, returning.clone());
+        let (writers, copies_back) = (&mut self.writers, reverse::copies_back(way_back));
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
         let (
             source_topics,
@@ -72,7 +75,7 @@ impl Looker {
             clusters.ask(target, |cluster| topics::of_target(cluster, &copied)),
             clusters.ask(target, brokers::disks),
             clusters.ask(target, |cluster| writers.look(cluster, remote, copies_back)),
-            reverse::look(clusters, &configured, flow, copied.keys().next()),
+            reverse::look(clusters, way_back, &returning),
             async {
                 tokio::join!(
                     clusters.ask(source, brokers::clock_ahead),
@@ -120,6 +123,11 @@ impl Looker {
             disks,
             other_writers: other_writers.map(|found| since_failback(context, id, found)),
             reverse,
+            next_step_if_inactive: status
+                .inactive
+                .as_ref()
+                .filter(|_| status.is_resting())
+                .map(|inactive| inactive.next_step.clone()),
             copy: CopyFacts {
                 has_application_topics: !of_applications.is_empty(),
                 is_shared,

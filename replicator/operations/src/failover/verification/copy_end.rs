@@ -1,5 +1,6 @@
 //! The newest records of each partition compared, as the last step before applications move: fast, and with a limit.
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -22,17 +23,18 @@ const AT_ONCE: usize = 16;
 const LIMIT: Duration = Duration::from_secs(60);
 
 impl Verifications {
-    /// Compares the last records of each partition that the flow copied. Compacted topics are left out, whose last records say little.
-    /// What can't be compared is an error.
+    /// Compares the last records of each partition that the flow has copied, in all topics or in the given ones. A partition
+    /// that cannot be compared is an error. The last records of a compacted partition say little, so these are only counted.
     pub(crate) async fn compare_end(
         &self,
         flow: &str,
+        topics: Option<BTreeSet<String>>,
         records: u64,
-    ) -> Result<VerificationResult, VerifyError> {
+    ) -> Result<(VerificationResult, usize), VerifyError> {
         let (answer, answered) = oneshot::channel();
         let (context, flow) = (self.context.clone(), flow.to_owned());
         let job = async move {
-            let compared = match timeout(LIMIT, compare(&context, &flow, records)).await {
+            let compared = match timeout(LIMIT, compare(&context, &flow, topics, records)).await {
                 Ok(compared) => compared,
                 Err(_) => Err(VerifyError::TooSlow(LIMIT)),
             };
@@ -47,12 +49,14 @@ impl Verifications {
 async fn compare(
     context: &FailoverContext,
     flow: &str,
+    topics: Option<BTreeSet<String>>,
     records: u64,
-) -> Result<VerificationResult, VerifyError> {
+) -> Result<(VerificationResult, usize), VerifyError> {
     let scope = Scope::default();
     let mut sides = Sides::connect(context, flow).await?;
     let mut copied = sides.partitions(&scope).await?.copied;
-    copied.retain(|copied| !sides.settings(&copied.name.topic).is_compacted);
+    copied.retain(|copied| topics.as_ref().is_none_or(|topics| topics.contains(&copied.name.topic)));
+    let compacted = copied.extract_if(.., |copied| sides.settings(&copied.name.topic).is_compacted).count();
     let pace = Pace::new(context.status.clone(), String::new(), 0);
     let work = Work { sides: &sides, scope: &scope, pace: &pace, is_tail_only: true, show: &|_| {} };
     let (work, copied) = (&work, &copied);
@@ -69,7 +73,7 @@ async fn compare(
     };
     for_each(copied.len(), AT_ONCE, partition).await?;
     let result = result.into_inner().unwrap_or_else(PoisonError::into_inner);
-    Ok(VerificationResult { ended_at_ms: unix_ms(), ..result })
+    Ok((VerificationResult { ended_at_ms: unix_ms(), ..result }, compacted))
 }
 
 async fn compare_partition(

@@ -56,6 +56,8 @@ pub(super) struct Log {
     reader: PartitionReader,
     leader: Leader,
     left_out: Arc<BTreeSet<i64>>,
+    /// No producer is left out below this offset.
+    complete_until: i64,
 }
 
 /// A log that is read from an offset on.
@@ -77,7 +79,12 @@ impl Log {
         let reader = PartitionReader::new(cluster.clone(), topic.to_owned(), partition);
         let reader = if is_committed { reader.committed() } else { reader };
         let leader = reader.leader().await?;
-        Ok(leader.map(|leader| Self { reader, leader, left_out }))
+        Ok(leader.map(|leader| Self { reader, leader, left_out, complete_until: 0 }))
+    }
+
+    /// Includes the records of every producer below an offset.
+    pub(super) fn complete_until(self, offset: i64) -> Self {
+        Self { complete_until: offset, ..self }
     }
 
     pub(super) fn leader(&self) -> &Leader {
@@ -175,7 +182,8 @@ impl Reading<'_> {
                     };
                     let is_left_out = aborted.covers(&batch).map_err(unreadable)?
                         || header.attributes.is_control()
-                        || self.log.left_out.contains(&header.producer_id);
+                        || self.log.left_out.contains(&header.producer_id)
+                            && header.next_offset() > self.log.complete_until;
                     if !is_left_out && header.records_count > 0 {
                         batches.push(batch);
                     }

@@ -23,6 +23,8 @@ pub(super) struct Sides {
     settings: BTreeMap<String, TopicSettings>,
     /// The states of partitions that do not copy until somebody acts, as far as this daemon runs them.
     halted: BTreeMap<(String, i32), StateName>,
+    /// An operation has moved clients between the clusters, so applications have written at both.
+    have_clients_moved: bool,
 }
 
 /// The partitions that a scope asks for.
@@ -72,7 +74,19 @@ impl Sides {
         let shown = context.status.flow(&flow.id()).map(|status| status.partitions).unwrap_or_default();
         let halted = shown.into_iter().filter(|one| HALTED.contains(&one.state));
         let halted = halted.map(|one| ((one.topic, one.partition), one.state)).collect();
-        Ok(Self { source, target, copy, flow, selection, others, settings: BTreeMap::new(), halted })
+        let have_clients_moved =
+            context.active_record(&flow).is_ok_and(|record| record.is_some_and(|record| record.since_ms > 0));
+        Ok(Self {
+            source,
+            target,
+            copy,
+            flow,
+            selection,
+            others,
+            settings: BTreeMap::new(),
+            halted,
+            have_clients_moved,
+        })
     }
 
     /// Lists the partitions of a scope, and reads the configs of their topics.
@@ -187,7 +201,7 @@ impl Sides {
             has_append_times: self.flow.timestamps_of(topic) == Timestamps::Source,
             known: Known {
                 // Applications and other flows write to a topic that keeps its name.
-                has_other_writers: self.remote_topic(topic) == *topic,
+                has_other_writers: self.have_clients_moved || self.remote_topic(topic) == *topic,
                 losses: copied.losses.clone(),
             },
         }

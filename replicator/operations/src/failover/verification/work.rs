@@ -46,7 +46,7 @@ impl Work<'_> {
         let others = sides.others();
         let place = (name.topic.as_str(), name.partition);
         let source = Log::open(&sides.source, place, others.at_source.clone(), sides.is_committed()).await?;
-        let Some(source) = source else {
+        let Some(source) = source.map(|log| log.complete_until(copied.refills_until)) else {
             return Ok(Opened::NotComparable("the source no longer has the topic"));
         };
         let place = (remote_topic, name.partition);

@@ -1,0 +1,247 @@
+//! Where the clients of a pair of clusters work. A pair has one record, which both clusters store.
+//!
+//! An operation writes the record to the target of its flow, and the daemons carry it to the other cluster when that one
+//! answers. A cluster can therefore hold an outdated record, and the higher generation wins.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::operation::{Operation, Side};
+
+/// The record of the active side. Unknown fields are ignored, so that a later version can add some.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActiveRecord {
+    /// It is at least the start time of the operation, so the later decision wins even if its daemon never saw the earlier one.
+    pub generation: i64,
+    /// The aliases of the flow whose operation wrote the record. The sides below refer to them.
+    pub source: String,
+    pub target: String,
+    pub operation: String,
+    pub operation_started_at_ms: i64,
+    /// The side that accepts writes; `None` while producers are between the two.
+    pub writes: Option<Side>,
+    /// The side at which consumer groups read.
+    pub groups: Side,
+    pub since_ms: i64,
+    /// Topics that have moved to the target while the others are still at the source, by their names at the source.
+    #[serde(default)]
+    pub moved_topics: BTreeSet<String>,
+}
+
+/// What a daemon knows about the record at one cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StoredRecord {
+    /// The cluster has not answered since the daemon started.
+    Unread,
+    /// The record is there, but cannot be parsed.
+    Damaged,
+    Absent,
+    Present(Box<ActiveRecord>),
+}
+
+/// Why nobody can say where clients work.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum UnknownSide {
+    #[error("{0} has not answered since this daemon started, and it may have taken over")]
+    Unread(String),
+    #[error("the record of the active side at {0} cannot be parsed")]
+    Damaged(String),
+    #[error("the stored operation of flow {0} cannot be parsed")]
+    DamagedOperation(String),
+}
+
+impl ActiveRecord {
+    /// The record that describes an operation of the flow from `source` to `target`, and that replaces `before`.
+    pub fn of(operation: &Operation, (source, target): (&str, &str), before: Option<&Self>) -> Self {
+        let open = [Side::Source, Side::Target].into_iter().find(|side| operation.is_open(*side));
+        let has_moved = match operation.kind.leaves() {
+            Side::Source => open == Some(Side::Target),
+            Side::Target => open != Some(Side::Source),
+        };
+        let mut moved_topics = operation.already_moved.clone();
+        let (writes, groups) = if operation.topics.is_empty() {
+            moved_topics.retain(|_| !has_moved);
+            (open, operation.groups_side())
+        } else {
+            moved_topics.extend(operation.topics.iter().filter(|_| has_moved).cloned());
+            (Some(Side::Source), Side::Source)
+        };
+        let changed = operation.steps.iter().rev().find(|begun| begun.step.opens().is_some());
+        let record = Self {
+            generation: before
+                .map_or(0, |before| before.generation.saturating_add(1))
+                .max(operation.started_at_ms),
+            source: source.to_owned(),
+            target: target.to_owned(),
+            operation: operation.id.clone(),
+            operation_started_at_ms: operation.started_at_ms,
+            writes,
+            groups,
+            since_ms: changed.map_or(0, |begun| begun.started_at_ms),
+            moved_topics,
+        };
+        match before {
+            Some(before) if changed.is_none() || before.places() == record.places() => {
+                Self { since_ms: before.since_ms, ..record }
+            }
+            _ => record,
+        }
+    }
+
+    fn places(&self) -> (Option<&str>, &BTreeSet<String>) {
+        (self.writes_at(), &self.moved_topics)
+    }
+
+    /// Whether both records say the same, whatever their generations.
+    pub fn agrees_with(&self, other: &Self) -> bool {
+        *self == Self { generation: self.generation, ..other.clone() }
+    }
+
+    /// The id of the flow whose operation wrote the record.
+    pub fn flow(&self) -> String {
+        format!("{}--{}", self.source, self.target)
+    }
+
+    pub fn cluster(&self, side: Side) -> &str {
+        match side {
+            Side::Source => &self.source,
+            Side::Target => &self.target,
+        }
+    }
+
+    /// The alias of the cluster that accepts writes.
+    pub fn writes_at(&self) -> Option<&str> {
+        self.writes.map(|side| self.cluster(side))
+    }
+
+    /// Whether a later operation has taken the place of this one.
+    pub fn supersedes(&self, operation: &Operation) -> bool {
+        self.operation_started_at_ms > operation.started_at_ms
+    }
+
+    /// Picks the record that counts for the flow from `source` to `target`. `None` means that no operation ever moved clients.
+    ///
+    /// A failover needs nothing from the source. So while the target is unread, the source's word counts only if it points
+    /// away from the source, or if the source is where the last operation was stored.
+    pub fn resolve(
+        (source, at_source): (&str, StoredRecord),
+        (target, at_target): (&str, StoredRecord),
+    ) -> Result<Option<Self>, UnknownSide> {
+        let (mut newest, mut unread) = (None::<Self>, Vec::new());
+        for (alias, stored) in [(source, at_source), (target, at_target)] {
+            match stored {
+                StoredRecord::Damaged => return Err(UnknownSide::Damaged(alias.to_owned())),
+                StoredRecord::Unread => unread.push(alias),
+                StoredRecord::Absent => {}
+                StoredRecord::Present(record) => {
+                    newest = newest.into_iter().chain([*record]).max_by_key(|record| record.generation);
+                }
+            }
+        }
+        let deciding = newest.as_ref().map_or(target, |record| &record.target);
+        let points_there = newest.as_ref().is_some_and(|record| record.writes == Some(Side::Target));
+        match unread.contains(&deciding) && !points_there {
+            true => Err(UnknownSide::Unread(deciding.to_owned())),
+            false => Ok(newest),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::operation::{Next, OperationKind, Options, Step};
+
+    const ENDS: (&str, &str) = ("east", "west");
+
+    /// An operation that has finished every step before `until`.
+    fn advanced(mut operation: Operation, until: Option<Step>) -> Operation {
+        while let Next::Do(step) = operation.next()
+            && Some(step) != until
+        {
+            operation.begin(step, operation.started_at_ms);
+            operation.finish(String::new(), true, operation.started_at_ms);
+        }
+        operation
+    }
+
+    fn begun(kind: OperationKind, at_ms: i64) -> Operation {
+        Operation::new("east--west", kind, Options::default(), at_ms)
+    }
+
+    fn stored(kind: OperationKind, at_ms: i64, ends: (&str, &str)) -> StoredRecord {
+        StoredRecord::Present(Box::new(ActiveRecord::of(&advanced(begun(kind, at_ms), None), ends, None)))
+    }
+
+    #[test]
+    fn the_source_is_never_assumed_while_the_target_may_have_taken_over() {
+        use StoredRecord::{Absent, Damaged, Unread};
+        let (moved, returned) =
+            (|| stored(OperationKind::Failover, 1, ENDS), || stored(OperationKind::Failback, 2, ENDS));
+        let target_lost = || stored(OperationKind::Failover, 3, ("west", "east"));
+        for (at_east, at_west, expected) in [
+            (Absent, Absent, "never moved"),
+            (Unread, Absent, "never moved"),
+            (Absent, Unread, "unknown"),
+            (Unread, Unread, "unknown"),
+            (Unread, moved(), "west"),
+            (Absent, moved(), "west"),
+            (moved(), Unread, "west"),
+            (moved(), returned(), "east"),
+            (returned(), moved(), "east"),
+            (returned(), Unread, "unknown"),
+            (target_lost(), Unread, "east"),
+            (target_lost(), moved(), "east"),
+            (Absent, Damaged, "unknown"),
+            (Damaged, moved(), "unknown"),
+        ] {
+            let case = format!("{at_east:?} and {at_west:?}");
+            let found = match ActiveRecord::resolve(("east", at_east), ("west", at_west)) {
+                Err(_) => "unknown".to_owned(),
+                Ok(None) => "never moved".to_owned(),
+                Ok(Some(record)) => record.writes_at().unwrap_or("neither").to_owned(),
+            };
+            assert_eq!(found, expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn some_topics_move_while_the_others_stay() {
+        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
+        let (source, target) = (Some(Side::Source), Some(Side::Target));
+        for (kind, topics, until, writes, moved) in [
+            (OperationKind::Promote, &["b"][..], Some(Step::OpenTarget), source, &["a"][..]),
+            (OperationKind::Promote, &["b"], None, source, &["a", "b"]),
+            (OperationKind::Promote, &[], Some(Step::OpenTarget), None, &["a"]),
+            (OperationKind::Promote, &[], None, target, &[]),
+            (OperationKind::Reverse, &["b"], None, source, &["a", "b"]),
+            (OperationKind::Failback, &["b"], Some(Step::OpenSource), source, &["a", "b"]),
+            (OperationKind::Failback, &["b"], None, source, &["a"]),
+        ] {
+            let operation =
+                Operation { topics: names(topics), already_moved: names(&["a"]), ..begun(kind, 1) };
+            let record = ActiveRecord::of(&advanced(operation, until), ENDS, None);
+            assert_eq!(
+                (record.writes, record.moved_topics),
+                (writes, names(moved)),
+                "{kind:?} {topics:?} {until:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_generation_grows_even_if_the_clock_does_not() {
+        let first = ActiveRecord::of(&begun(OperationKind::Promote, 500), ENDS, None);
+        let second = ActiveRecord::of(&begun(OperationKind::Promote, 7), ENDS, Some(&first));
+        assert_eq!((first.generation, second.generation), (500, 501));
+    }
+
+    #[test]
+    fn a_record_of_a_later_version_is_read() {
+        let record = ActiveRecord::of(&begun(OperationKind::Promote, 1), ENDS, None);
+        let mut later = serde_json::to_value(&record).expect("JSON");
+        later["region"] = "north".into();
+        assert_eq!(serde_json::from_value::<ActiveRecord>(later).expect("a record"), record);
+    }
+}

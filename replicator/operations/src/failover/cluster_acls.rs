@@ -1,0 +1,62 @@
+//! Reads the ACLs of topics, groups and transactional ids at a cluster.
+
+use strait_client::{Acl, ClientError, Cluster, ErrorCode};
+use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
+use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
+use strait_replicator_flow::configuration::Configuration;
+
+/// Kafka's resource types in ACLs.
+pub(super) const TOPIC: i8 = 2;
+const GROUP: i8 = 3;
+const TRANSACTIONAL_ID: i8 = 5;
+
+/// Returns `None` if the cluster has no authorizer.
+pub(super) async fn read(cluster: &Cluster) -> Result<Option<ClusterAcls>, ClientError> {
+    let described = match cluster.describe_acls().await {
+        Err(ClientError::Broker { error, .. }) if error.code == ErrorCode::SECURITY_DISABLED => {
+            return Ok(None);
+        }
+        described => described?,
+    };
+    let mut acls = ClusterAcls::default();
+    for Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } in
+        described
+    {
+        let Some((kind, permission)) =
+            PatternType::from_code(pattern_type).zip(Permission::from_code(permission))
+        else {
+            continue;
+        };
+        let (pattern, operation) = (TopicPattern { kind, name: resource_name }, Operation(operation));
+        let kind = match resource_type {
+            GROUP => ResourceKind::Group,
+            TRANSACTIONAL_ID => ResourceKind::TransactionalId,
+            TOPIC => {
+                acls.of_topics.insert(TopicAcl { topics: pattern, principal, host, operation, permission });
+                continue;
+            }
+            _ => continue,
+        };
+        acls.of_applications.insert(ApplicationAcl { kind, pattern, principal, host, operation, permission });
+    }
+    Ok(Some(acls))
+}
+
+/// The ACL as a request has it.
+pub(super) fn as_request(acl: &ApplicationAcl) -> Acl {
+    Acl {
+        resource_type: if acl.kind == ResourceKind::Group { GROUP } else { TRANSACTIONAL_ID },
+        resource_name: acl.pattern.name.clone(),
+        pattern_type: acl.pattern.kind.code(),
+        principal: acl.principal.clone(),
+        host: acl.host.clone(),
+        operation: acl.operation.0,
+        permission: acl.permission.code(),
+    }
+}
+
+/// The principal that Strait has at a cluster, if its configuration shows it.
+pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
+    let sasl = configuration.clusters.get(alias)?.sasl.as_ref()?;
+    sasl.username.as_ref().map(|name| format!("User:{name}"))
+}

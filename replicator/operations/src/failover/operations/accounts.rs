@@ -1,0 +1,124 @@
+//! Accounts for the records of each partition of the side that clients leave.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use strait_client::{IsolationLevel, ListOffsetsAt};
+use strait_failover::operation::{Direction, OperationState, Side};
+use strait_failover::report::{Findings, PartitionAccount, Report};
+use strait_replicator_core::rename::is_canary_topic;
+
+use super::export::EXPORTED;
+use super::outcome::NotDone;
+use super::progress::{Leg, Offsets, places_of, read_from, selection_of};
+use super::steps::Steps;
+use crate::failover::reports::REPORT;
+
+impl Steps {
+    /// An account for each partition in `ends`. Without `ends`, it has those that the flow has stored a position for.
+    pub(super) async fn accounts(
+        &self,
+        direction: Direction,
+        positions: &Offsets,
+        ends: Option<&Offsets>,
+    ) -> Result<Vec<PartitionAccount>, NotDone> {
+        let map = self.offset_map(direction).await?;
+        let stored = match map.stored() {
+            Some(stored) => stored.partitions().await.map_err(NotDone::not_yet)?,
+            None => Vec::new(),
+        };
+        let mut stored: BTreeMap<_, _> =
+            stored.into_iter().map(|one| ((one.name.topic.clone(), one.name.partition), one)).collect();
+        let places: Vec<_> = match ends {
+            Some(ends) => ends.keys().cloned().collect(),
+            None => {
+                let copied = self.copied_by(&self.flow()?).await?;
+                stored.keys().filter(|(topic, _)| copied.contains_key(topic)).cloned().collect()
+            }
+        };
+        let accounts = places.into_iter().map(|place| {
+            let stored = stored.remove(&place);
+            PartitionAccount {
+                copied_until: positions
+                    .get(&place)
+                    .copied()
+                    .or(stored.as_ref().map(|one| one.end.source))
+                    .unwrap_or(0),
+                end_offset: ends.and_then(|ends| ends.get(&place).copied()),
+                not_copied: stored.map(|one| one.losses).unwrap_or_default(),
+                topic: place.0,
+                partition: place.1,
+            }
+        });
+        Ok(accounts.collect())
+    }
+
+    /// The topics at the target whose names say that they come from the source, whether or not the flow selects them.
+    async fn topics_named_as_copies(&self, back: &Leg) -> Result<Vec<String>, NotDone> {
+        let (flow, metadata) = (self.configured_flow()?, back.source.metadata().await);
+        let (policy, alias) = (selection_of(&flow)?.policy, flow.name_of_source());
+        let is_named_as_copy = |topic: &&String| {
+            policy.topic_source(topic) == Some(alias)
+                && policy
+                    .upstream_topic(topic)
+                    .is_some_and(|original| original != *topic && !is_canary_topic(original))
+                && !policy.is_internal_topic(topic)
+                && !policy.is_heartbeats_topic(topic)
+                && **topic != flow.dead_letter_topic()
+                && !topic.ends_with(EXPORTED)
+        };
+        Ok(metadata.topics.keys().filter(is_named_as_copy).cloned().collect())
+    }
+
+    /// Looks for records that applications wrote at the target under a name that the reverse flow does not copy: the remote
+    /// name in a two-way pair, and the original name otherwise.
+    pub(super) async fn check_nothing_is_stranded(
+        &self,
+        back: &Leg,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let reports =
+            self.context.reports::<Report>(&self.id, REPORT).into_iter().map(|report| report.operation);
+        let mut moves =
+            reports.filter(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
+        let Some(moved_at_ms) = moves.next().map(|one| one.started_at_ms) else { return Ok(()) };
+        let returning = BTreeSet::from_iter(back.topics().await?);
+        let names =
+            self.copied_by(&self.flow()?).await?.into_iter().flat_map(|(topic, remote)| [topic, remote]);
+        let mut topics = BTreeSet::from_iter(names);
+        if !self.is_partial() {
+            topics.extend(self.topics_named_as_copies(back).await?);
+        }
+        let topics: Vec<String> = topics.difference(&returning).cloned().collect();
+        let places = places_of(&back.source, &topics).await;
+        if places.is_empty() {
+            return Ok(());
+        }
+        let since = back
+            .source
+            .list_offsets(&places, ListOffsetsAt::Timestamp(moved_at_ms), IsolationLevel::ReadCommitted)
+            .await;
+        let copies = Arc::new(back.producers_at_source().await?);
+        for (place, since) in since.map_err(|error| back.source_failed(&error))? {
+            let since =
+                since.map_err(|error| NotDone::not_yet(format!("{}-{}: {error}", place.0, place.1)))?.offset;
+            let mut is_stranded = false;
+            if since >= 0 {
+                let reader = back.source_reader(&place).committed().without(copies.clone());
+                read_from(&reader, since, |_| {
+                    is_stranded = true;
+                    false
+                })
+                .await?;
+            }
+            if is_stranded {
+                let (id, alias) = (back.flow.id(), &back.flow.source);
+                findings.note_gap(format!(
+                    "applications wrote to {} at {alias}, which {id} does not copy back",
+                    place.0
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,101 @@
+//! Copies unsent records to topics of their own at the target.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use strait_client::{Producer, ProducerConfig, ProducerRecord};
+use strait_failover::report::UnsentPartition;
+use strait_replicator_flow::create_topic::create_missing_topic;
+use strait_wire::batch::Record;
+
+use super::outcome::NotDone;
+use super::progress::Leg;
+use super::steps::Steps;
+
+/// Ends the names of topics for exported records.
+pub(super) const EXPORTED: &str = ".unsent";
+const CLOSE_WITHIN: Duration = Duration::from_secs(10);
+
+/// Returns the names of the topics. After a crash or an abort records are exported again; their headers identify them.
+pub(super) async fn export(
+    steps: &Steps,
+    leg: &Leg,
+    unsent: &[UnsentPartition],
+) -> Result<Vec<String>, NotDone> {
+    let producers = Arc::new(leg.producers_at_source().await?);
+    let configuration = steps.context.control.configuration();
+    let target = configuration.clusters.get(&leg.flow.target);
+    let target =
+        target.ok_or_else(|| NotDone::lasting(format!("cluster {} is not configured", leg.flow.target)))?;
+    let producer =
+        Producer::new(target.client_config(), ProducerConfig::default()).map_err(NotDone::lasting)?;
+    let metadata = leg.source.metadata().await;
+    let mut topics = BTreeSet::new();
+    for one in unsent {
+        let topic = format!("{}{EXPORTED}", leg.remote_topic(&one.topic));
+        if topics.insert(topic.clone()) {
+            let partitions = metadata.topics.get(&one.topic).map_or(1, |topic| topic.partitions.len());
+            make_topic(leg, &topic, partitions).await?;
+        }
+        let reader =
+            leg.source_reader(&(one.topic.clone(), one.partition)).committed().without(producers.clone());
+        let mut offset = one.first_offset;
+        let leader = reader.leader().await.map_err(NotDone::not_yet)?;
+        let leader = leader.ok_or_else(|| NotDone::not_yet(format!("{} has no leader", one.topic)))?;
+        while offset <= one.last_offset {
+            let (batches, before) =
+                (reader.batches(&leader, offset).await.map_err(NotDone::not_yet)?, offset);
+            let mut deliveries = Vec::new();
+            for batch in batches {
+                offset = offset.max(batch.next_offset);
+                for record in batch
+                    .records
+                    .into_iter()
+                    .filter(|record| (before..=one.last_offset).contains(&record.offset))
+                {
+                    deliveries
+                        .push(producer.send(exported(&topic, one, record)).await.map_err(NotDone::not_yet)?);
+                }
+            }
+            for delivery in deliveries {
+                delivery.await.map_err(NotDone::not_yet)?;
+            }
+            if offset == before {
+                return Err(NotDone::not_yet(format!(
+                    "{}-{} can't be read at {offset}",
+                    one.topic, one.partition
+                )));
+            }
+        }
+    }
+    producer.close(CLOSE_WITHIN).await;
+    Ok(topics.into_iter().collect())
+}
+
+async fn make_topic(leg: &Leg, name: &str, partitions: usize) -> Result<(), NotDone> {
+    let topic = strait_client::NewTopic {
+        name: name.to_owned(),
+        partitions: i32::try_from(partitions).unwrap_or(1),
+        replication_factor: leg.flow.replication_factor,
+        configs: BTreeMap::new(),
+    };
+    let created = create_missing_topic(&leg.target, &topic, &[]).await;
+    let created = created.map_err(|error| NotDone::not_yet(format!("{}: {error}", leg.flow.target)));
+    created?.map_err(|error| NotDone::not_yet(format!("{name}: {error}")))
+}
+
+fn exported(topic: &str, from: &UnsentPartition, record: Record) -> ProducerRecord {
+    let exported = ProducerRecord {
+        topic: topic.to_owned(),
+        partition: Some(from.partition),
+        timestamp_ms: Some(record.timestamp),
+        key: record.key,
+        value: record.value,
+        headers: record.headers,
+    };
+    exported
+        .with_header("strait.topic", from.topic.clone())
+        .with_header("strait.partition", from.partition.to_string())
+        .with_header("strait.offset", record.offset.to_string())
+}

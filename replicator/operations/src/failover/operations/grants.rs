@@ -1,0 +1,268 @@
+//! What applications need at the side that opens. It is read at the other side beforehand and stored, because that side may be
+//! gone, or closed, when it is needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use strait_client::{Acl, Cluster};
+use strait_failover::operation::{Direction, Side};
+use strait_failover::permissions::{self, Applications, ClusterAcls};
+use strait_failover::way_back::{CopiedTopics, WayBack};
+use strait_replicator_core::acl_plan::{
+    AclRules, Operation, PatternType, Permission, TopicAcl, TopicPattern,
+};
+use strait_replicator_core::selection::TopicFilter;
+use strait_replicator_flow::configuration::{Flow, Rename};
+use strait_replicator_flow::flow::{acl_as_request, subnet_support};
+use tokio::time::timeout;
+
+use super::outcome::NotDone;
+use super::producer_ids::blocks_in_use;
+use super::progress::{Leg, selection_of};
+use super::steps::Steps;
+use crate::failover::{FailoverContext, cluster_acls};
+
+/// The Write permissions of the source, which ACL sync withholds at the target.
+const WITHHELD: &str = "withheld-write-permissions";
+/// The rest of what applications need at the target.
+const FOR_TARGET: &str = "pair-needs-at-target";
+/// What applications need at the source, with the id of the failback that has read it.
+const FOR_SOURCE: &str = "pair-needs-at-source";
+const KEEP_INTERVAL: Duration = Duration::from_secs(10);
+/// The interval while a running flow has not been looked at yet.
+const FIRST_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a source that may be gone is given to answer.
+const SOURCE_LIMIT: Duration = Duration::from_secs(1);
+
+/// A Write permission at the target, as it is stored.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct WritePermission {
+    topics: String,
+    is_prefix: bool,
+    principal: String,
+    host: String,
+}
+
+impl WritePermission {
+    fn of(acl: &TopicAcl) -> Self {
+        let (principal, host) = (acl.principal.clone(), acl.host.clone());
+        Self {
+            topics: acl.topics.name.clone(),
+            is_prefix: acl.topics.kind == PatternType::Prefixed,
+            principal,
+            host,
+        }
+    }
+
+    fn acl(self) -> TopicAcl {
+        let topics = if self.is_prefix {
+            TopicPattern::prefixed(self.topics)
+        } else {
+            TopicPattern::literal(self.topics)
+        };
+        TopicAcl {
+            topics,
+            principal: self.principal,
+            host: self.host,
+            operation: Operation::WRITE,
+            permission: Permission::Allow,
+        }
+    }
+}
+
+/// An ACL of any resource, with Kafka's codes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct StoredAcl {
+    resource_type: i8,
+    resource_name: String,
+    pattern_type: i8,
+    principal: String,
+    host: String,
+    operation: i8,
+    permission: i8,
+}
+
+impl StoredAcl {
+    fn of(
+        Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission }: Acl,
+    ) -> Self {
+        Self { resource_type, resource_name, pattern_type, principal, host, operation, permission }
+    }
+
+    fn acl(self) -> Acl {
+        let Self { resource_type, resource_name, pattern_type, principal, host, operation, permission } =
+            self;
+        Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission }
+    }
+}
+
+/// What applications need besides the Write permissions that an operation takes back when it closes the side again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Needs {
+    /// ACLs that stay at the side.
+    acls: Vec<StoredAcl>,
+    /// The blocks of producer ids that moving producers hold.
+    pub(super) producer_id_blocks: BTreeSet<i64>,
+}
+
+impl Needs {
+    /// The ACLs that a side lacks. A topic that already has a producer there keeps the ACLs that it has.
+    pub(super) fn missing_acls(&self, present: &ClusterAcls) -> Vec<Acl> {
+        let of_applications: Vec<Acl> =
+            present.of_applications.iter().map(cluster_acls::as_request).collect();
+        let acls = self.acls.iter().cloned().map(StoredAcl::acl);
+        acls.filter(|acl| match acl.resource_type {
+            cluster_acls::TOPIC => !permissions::has_writer(&present.of_topics, &acl.resource_name),
+            _ => !of_applications.contains(acl),
+        })
+        .collect()
+    }
+
+    /// Reads the needs of the applications that use `topics` at a cluster.
+    async fn read(
+        context: &FailoverContext,
+        flow: &Flow,
+        at: (&str, &Cluster),
+        topics: &[String],
+        acls: Option<&ClusterAcls>,
+    ) -> Result<Self, NotDone> {
+        let groups = TopicFilter::new(&flow.groups, &flow.groups_exclude).map_err(NotDone::lasting)?;
+        let own = cluster_acls::own_principal(&context.control.configuration(), at.0);
+        let names = topics.iter().map(String::as_str).collect();
+        let applications = Applications { topics: &names, groups: &groups, own_principal: own.as_deref() };
+        let granted = acls
+            .filter(|_| flow.sync_topic_acls)
+            .map(|acls| applications.acls_to_grant(acls))
+            .unwrap_or_default();
+        Ok(Self {
+            acls: granted.iter().map(cluster_acls::as_request).map(StoredAcl::of).collect(),
+            // Brokers before Kafka 2.8 do not describe producers.
+            producer_id_blocks: blocks_in_use(at.1, topics).await.unwrap_or_default(),
+        })
+    }
+}
+
+impl Steps {
+    /// The Write permissions and other needs at the target: from the source if it answers at once, and otherwise as stored.
+    pub(super) async fn needs_at_target(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
+        let control = &self.context.control;
+        let asked = async { read_at_source(&self.context, &self.leg(Direction::Forward).await?).await };
+        let (permissions, needs) = match self.context.is_away(&self.alias(Side::Source)?) {
+            true => None,
+            false => timeout(SOURCE_LIMIT, asked).await.ok().and_then(Result::ok),
+        }
+        .unwrap_or_else(|| {
+            (
+                control.document(&self.id, WITHHELD).unwrap_or_default(),
+                control.document(&self.id, FOR_TARGET).unwrap_or_default(),
+            )
+        });
+        let permissions = permissions.into_iter().map(WritePermission::acl).collect();
+        if !self.is_partial() {
+            return Ok((permissions, needs));
+        }
+        // A prefix would also open the topics that stay.
+        let topics = self.topics_at(Side::Target).await?;
+        Ok((permissions::restated(&permissions, topics.iter().zip(&topics)), needs))
+    }
+
+    /// The needs at the source. They are read once, before closing the target removes its Write permissions.
+    pub(super) async fn needs_at_source(&self) -> Result<Needs, NotDone> {
+        let stored: Option<(String, Needs)> = self.context.control.document(&self.id, FOR_SOURCE);
+        if let Some((_, needs)) = stored.filter(|(operation, _)| *operation == self.asked.id) {
+            return Ok(needs);
+        }
+        let (flow, back) = (self.flow()?, self.leg(Direction::Back).await?);
+        let (topics, acls) = (back.topics().await?, read_acls(&back.source, &flow.target).await?);
+        let mut needs =
+            Needs::read(&self.context, &flow, (&flow.target, &back.source), &topics, acls.as_ref()).await?;
+        if let Some(acls) = acls.filter(|_| flow.sync_topic_acls) {
+            // A topic that was created at the target has no ACLs at the source, and neither has any topic of a rebuilt source.
+            let is_rebuilt = self.pending_repair().is_some_and(|repair| repair.is_rebuilt);
+            let known = if is_rebuilt { CopiedTopics::new() } else { self.copied_by(&flow).await? };
+            let mut new: BTreeMap<String, String> =
+                topics.into_iter().map(|topic| (topic.clone(), back.remote_topic(&topic))).collect();
+            new.retain(|_, original| !known.contains_key(original));
+            // The source may not understand a DENY for a subnet, so such a topic gets no ACL at all.
+            let for_subnets = |acl: &&TopicAcl| acl.permission == Permission::Deny && acl.host.contains('/');
+            new.retain(|topic, _| {
+                !acls.of_topics.iter().filter(for_subnets).any(|acl| acl.topics.matches(topic))
+            });
+            needs.acls.extend(
+                permissions::restated(&acls.of_topics, &new).iter().map(acl_as_request).map(StoredAcl::of),
+            );
+        }
+        self.store(FOR_SOURCE, &(&self.asked.id, &needs)).await?;
+        Ok(needs)
+    }
+}
+
+/// Returns `None` if the cluster has no authorizer.
+pub(super) async fn read_acls(cluster: &Cluster, alias: &str) -> Result<Option<ClusterAcls>, NotDone> {
+    cluster_acls::read(cluster).await.map_err(|error| NotDone::at_cluster(alias, &error))
+}
+
+/// Keeps storing what a failover would need, for the day when the source no longer answers.
+pub(super) async fn keep_stored(context: &FailoverContext) {
+    let mut known = BTreeSet::new();
+    loop {
+        let applied = context.control.applied_flows();
+        let running = || applied.flows.iter().filter(|flow| !flow.paused);
+        for flow in running().filter(|flow| !context.is_away(&flow.source)) {
+            let id = flow.id();
+            // The daemon that runs the flow does it, with the flow's connections.
+            let Some(handle) = context.flows.get(&id) else { continue };
+            let Ok(leg) = Leg::new(flow.clone(), handle.source, handle.target) else { continue };
+            let Ok((permissions, needs)) = read_at_source(context, &leg).await else { continue };
+            // If a write fails, the next round tries again.
+            if context.control.document::<Vec<WritePermission>>(&id, WITHHELD).unwrap_or_default()
+                != permissions
+            {
+                let _ = context.control.write_document(&id, WITHHELD, &permissions).await;
+            }
+            if context.control.document::<Needs>(&id, FOR_TARGET).unwrap_or_default() != needs {
+                let _ = context.control.write_document(&id, FOR_TARGET, &needs).await;
+            }
+            known.insert(id);
+        }
+        let is_new = running().any(|flow| !known.contains(&flow.id()));
+        tokio::time::sleep(if is_new { FIRST_INTERVAL } else { KEEP_INTERVAL }).await;
+    }
+}
+
+async fn read_at_source(
+    context: &FailoverContext,
+    leg: &Leg,
+) -> Result<(Vec<WritePermission>, Needs), NotDone> {
+    let (flow, topics) = (&leg.flow, leg.topics().await?);
+    let acls = read_acls(&leg.source, &flow.source).await?;
+    let needs = Needs::read(context, flow, (&flow.source, &leg.source), &topics, acls.as_ref()).await?;
+    let Some(acls) = acls else { return Ok((Vec::new(), needs)) };
+    let copied = topics.iter().map(|topic| (topic.clone(), leg.remote_topic(topic))).collect();
+    // In a two-way pair producers keep their topic names, and what they wrote to a remote topic would never return.
+    let selection = match context.reverse_of(flow, &copied).map_err(NotDone::lasting)?.way_back {
+        WayBack::TwoWay => selection_of(&Flow {
+            rename: Rename::Identity,
+            remote_topic_names: BTreeMap::new(),
+            ..flow.clone()
+        })?,
+        WayBack::Inverse | WayBack::Unfit { .. } => leg.selection().clone(),
+    };
+    let rules = AclRules {
+        selection,
+        source_alias: flow.name_of_source().to_owned(),
+        source_cluster_id: leg.source.cluster_id().unwrap_or_default(),
+        target_cluster_id: leg.target.cluster_id().unwrap_or_default(),
+    };
+    let subnets = subnet_support(&acls.of_topics, &leg.source, &leg.target).await;
+    let subnets = subnets.map_err(|(_, error)| NotDone::not_yet(error))?;
+    let mut permissions = rules.write_permissions(&acls.of_topics, &topics, subnets);
+    // A prefix has no counterpart if the remote names do not share one. Each topic then gets a permission of its own.
+    let remote = |topic: &String| rules.selection.policy.remote_topic(&rules.source_alias, topic);
+    let uncovered: Vec<&String> =
+        topics.iter().filter(|topic| !permissions::has_writer(&permissions, &remote(topic))).collect();
+    let literal = permissions::restated(&acls.of_topics, uncovered.iter().map(|topic| (*topic, *topic)));
+    permissions.extend(rules.write_permissions(&literal, &topics, subnets));
+    Ok((permissions.iter().map(WritePermission::of).collect(), needs))
+}

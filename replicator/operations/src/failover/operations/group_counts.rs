@@ -1,0 +1,133 @@
+//! Counts what groups read again, or skipped, after a failover. That can be done only when the source is back.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use strait_failover::operation::{OperationKind, OperationState, Side};
+use strait_failover::report::{GroupMove, Report};
+use strait_replicator_core::group::GroupState;
+use strait_replicator_flow::partition_reader::PartitionReader;
+
+use super::group_sync::group_move;
+use super::outcome::NotDone;
+use super::progress::{Leg, Offsets, Place, read_from};
+use super::steps::Steps;
+use crate::failover::reports::REPORT;
+
+/// Ranges of offsets in each partition, each with the index of the count that its records are added to.
+type Ranges = BTreeMap<Place, Vec<(usize, Range<i64>)>>;
+
+impl Steps {
+    /// The groups as the last failover left them, with their counts. `copied_until` is `None` if the source has lost records.
+    pub(super) async fn groups_since_failover(
+        &self,
+        leg: &Leg,
+        copied_until: Option<&Offsets>,
+    ) -> Result<Vec<GroupMove>, NotDone> {
+        let mut reports = self.context.reports::<Report>(&self.id, REPORT).into_iter();
+        let Some(last) = reports.find(|report| report.operation.state == OperationState::Done) else {
+            return Ok(Vec::new());
+        };
+        let mut groups = last.findings.groups;
+        match (last.operation.kind, copied_until) {
+            // Once the reverse flow has run, it has changed the offsets at the source.
+            (OperationKind::Failover, Some(copied_until)) if !self.asked.reverse_ran => {
+                self.count(leg, copied_until, &mut groups).await?;
+            }
+            (OperationKind::Failover | OperationKind::Reverse, _) => {}
+            (OperationKind::Promote | OperationKind::Failback, _) => groups.clear(),
+        }
+        Ok(groups)
+    }
+
+    /// Compares each group's last offsets at the source with those that it began with at the target.
+    async fn count(
+        &self,
+        leg: &Leg,
+        copied_until: &Offsets,
+        groups: &mut Vec<GroupMove>,
+    ) -> Result<(), NotDone> {
+        let (mut repeated, mut skipped, mut counted) = (Ranges::new(), Ranges::new(), Vec::new());
+        for reader in
+            self.readers_at(Side::Source).await?.into_iter().filter(|reader| !reader.offsets.is_empty())
+        {
+            let Some(index) = groups.iter().position(|moved| moved.group == reader.id) else {
+                let reason =
+                    "it had no offsets at the target, so auto.offset.reset decided where it began".to_owned();
+                groups.push(group_move(&reader.id, GroupState::NoMapping, reason, BTreeMap::new()));
+                continue;
+            };
+            if ![GroupState::Synced.as_str(), GroupState::NotYetCopied.as_str()]
+                .contains(&groups[index].state.as_str())
+            {
+                continue;
+            }
+            let mut is_known = true;
+            for (place, last) in
+                reader.offsets.into_iter().filter(|(place, _)| copied_until.contains_key(place))
+            {
+                let end = copied_until[&place];
+                let Some(began) = groups[index].offsets.get(&place.0).and_then(|topic| topic.get(&place.1))
+                else {
+                    is_known = false;
+                    continue;
+                };
+                let (began, last) = (end.min(*began), end.min(last.offset));
+                repeated.entry(place.clone()).or_default().push((index, began..last));
+                skipped.entry(place).or_default().push((index, last..began));
+            }
+            match is_known {
+                true => counted.push(index),
+                false => {
+                    groups[index].reason = "in some partitions it had no offset at the target".to_owned()
+                }
+            }
+        }
+        let (repeated, skipped) =
+            (count_all(leg, repeated, groups.len()).await?, count_all(leg, skipped, groups.len()).await?);
+        for index in counted {
+            (groups[index].replayed, groups[index].skipped) = (Some(repeated[index]), Some(skipped[index]));
+        }
+        Ok(())
+    }
+}
+
+async fn count_all(leg: &Leg, ranges: Ranges, groups: usize) -> Result<Vec<u64>, NotDone> {
+    let mut counts = vec![0; groups];
+    for (place, mut ranges) in ranges {
+        ranges.retain(|(_, range)| !range.is_empty());
+        ranges.sort_by_key(|(_, range)| range.start);
+        count_ranges(&leg.source_reader(&place).committed(), &ranges, &mut counts).await?;
+    }
+    Ok(counts)
+}
+
+/// Reads ranges that overlap together, and nothing between them. The ranges are sorted by their starts.
+async fn count_ranges(
+    reader: &PartitionReader,
+    ranges: &[(usize, Range<i64>)],
+    counts: &mut [u64],
+) -> Result<(), NotDone> {
+    let mut counted_until = 0;
+    for (_, range) in ranges {
+        if range.end <= counted_until {
+            continue;
+        }
+        let from = range.start.max(counted_until);
+        // It keeps this value if the partition is read to its end.
+        counted_until = i64::MAX;
+        read_from(reader, from, |record| {
+            let mut is_counted = false;
+            for (index, _) in ranges.iter().filter(|(_, range)| range.contains(&record.offset)) {
+                counts[*index] += 1;
+                is_counted = true;
+            }
+            if !is_counted {
+                counted_until = record.offset;
+            }
+            is_counted
+        })
+        .await?;
+    }
+    Ok(())
+}

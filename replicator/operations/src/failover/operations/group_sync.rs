@@ -1,0 +1,430 @@
+//! Moves the offsets of groups to the side that clients move to.
+//!
+//! The operation commits them itself, so it works on any worker. Unlike a flow it also moves a group backwards: during a move,
+//! the side that clients leave knows what a group has read.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
+use strait_failover::operation::{Direction, Side};
+use strait_failover::report::{Findings, GroupMove};
+use strait_replicator_core::group::GroupState;
+use strait_replicator_flow::flow::Direction::ToSource;
+use strait_replicator_flow::status::GroupStatus;
+use tokio::time::timeout;
+
+use super::offset_map::Asked;
+use super::outcome::{NotDone, Tried, changed, unchanged};
+use super::progress::{Offsets, Place, named};
+use super::reader::Reader;
+use super::steps::Steps;
+use super::translation::{Landing, Repeats, Translation};
+use crate::failover::records::first_at;
+
+/// How long a failover waits for what the flow and the target know about groups.
+const KNOWN_LIMIT: Duration = Duration::from_secs(3);
+/// A group that is further behind than this is taken to have records left, without a look at the log.
+const MOST_MARKERS: i64 = 1_000;
+
+/// The offsets to commit, by group.
+type Commits = BTreeMap<String, CommittedOffsets>;
+
+/// One attempt to move all groups.
+#[derive(Default)]
+struct Round {
+    moves: Vec<GroupMove>,
+    commits: Commits,
+    /// By the group's place in `moves`: what it reads again.
+    repeats: Vec<(usize, Place, Repeats)>,
+    /// Why groups cannot get their offsets yet.
+    held: Vec<String>,
+}
+
+impl Steps {
+    /// Commits each group's offsets at the other side, and waits until the groups that still read have reached the end.
+    pub(super) async fn sync_groups(&self, direction: Direction, findings: &mut Findings) -> Tried {
+        let from = if direction == Direction::Forward { Side::Source } else { Side::Target };
+        let translation = Translation::open(self, direction).await?;
+        let (leg, readers) = (&translation.out, self.readers_at(from).await?);
+        let ends = leg.ends_to_copy().await?;
+        // A group may have committed an offset beyond the end.
+        let clamped =
+            |(place, at): (&Place, &CommittedOffset)| Some((place.clone(), at.offset.min(*ends.get(place)?)));
+        let asked: Asked =
+            readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(clamped)).collect();
+        let landings = translation.landings(&asked).await?;
+        let returning = translation.returning(&readers, &ends).await?;
+        let arrived = self.readers_at(from.other()).await?;
+        let arrived: BTreeMap<&str, &Reader> =
+            arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
+        let mut round = Round::default();
+        for reader in
+            readers.iter().filter(|reader| !reader.offsets.is_empty() || reader.left_behind.is_some())
+        {
+            let there = arrived.get(reader.id.as_str()).copied();
+            let mut wanted = Vec::new();
+            for (place, committed) in &reader.offsets {
+                match (clamped((place, committed)), returning.get(&(place.clone(), committed.offset))) {
+                    (Some(one), _) => {
+                        let landing = landings.get(&one).cloned().unwrap_or(Landing::Unknown);
+                        wanted.push((place, translation.arrival(place), landing));
+                    }
+                    (None, Some((original, offset))) if offset_at(there, original) < Some(*offset) => {
+                        wanted.push((
+                            place,
+                            original.clone(),
+                            Landing::At { offset: *offset, repeats: Repeats::Nothing },
+                        ));
+                    }
+                    (None, _) => {}
+                }
+            }
+            let before = findings.groups.iter().find(|moved| moved.group == reader.id);
+            round.add(reader, there, wanted, before);
+        }
+        commit(&leg.target, &leg.flow.target, &round.commits).await?;
+        findings.groups.clone_from(&round.moves);
+        if !round.held.is_empty() {
+            let held = round.held.join(", ");
+            return Err(NotDone::not_yet(format!(
+                "groups have no offsets at {} yet: {held}",
+                leg.flow.target
+            )));
+        }
+        if !findings.is_closed_to_consumers {
+            self.await_end_of_reading(&translation, &readers, &ends).await?;
+        }
+        findings.groups = round.counted(&translation).await?;
+        let (moved, left): (Vec<GroupMove>, Vec<GroupMove>) =
+            findings.groups.iter().cloned().partition(is_synced);
+        for GroupMove { group, reason, .. } in left {
+            findings.note_gap(format!("group {group} was not moved to {}: {reason}", leg.flow.target));
+        }
+        changed(format!("{} groups have their last offsets at {}", moved.len(), leg.flow.target))
+    }
+
+    async fn await_end_of_reading(
+        &self,
+        translation: &Translation,
+        readers: &[Reader],
+        ends: &Offsets,
+    ) -> Result<(), NotDone> {
+        let (leg, mut behind, mut read) = (&translation.out, Offsets::new(), 0_i64);
+        for reader in readers
+            .iter()
+            .filter(|reader| reader.left_behind.is_none() && self.group_progress.is_reading(reader))
+        {
+            for (place, CommittedOffset { offset, .. }) in &reader.offsets {
+                read = read.saturating_add(*offset);
+                let left = ends.get(place).map_or(0, |end| end - offset);
+                // Consumers do not commit past the markers and aborted records at the end of a log.
+                let has_records = left > MOST_MARKERS
+                    || left > 0
+                        && !matches!(
+                            first_at(&leg.source_reader(place).committed(), *offset).await,
+                            Ok(None)
+                        );
+                if has_records {
+                    behind.insert((format!("{}: {}", reader.id, place.0), place.1), left);
+                }
+            }
+        }
+        match behind.is_empty() {
+            true => Ok(()),
+            false => {
+                Err(NotDone::not_yet(format!("groups still read at {}: {}", leg.flow.source, named(&behind)))
+                    .at(read))
+            }
+        }
+    }
+
+    /// Names the groups that have committed at the side that they left since their offsets were moved.
+    pub(super) async fn check_groups_stayed(
+        &self,
+        side: Side,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let alias = self.alias(side)?;
+        for reader in self.readers_at(side).await? {
+            let moved = findings.groups.iter_mut().find(|moved| moved.group == reader.id && is_synced(moved));
+            let Some(moved) = moved.filter(|moved| moved.offsets != offsets_of(&reader)) else { continue };
+            moved.reason = format!("it committed at {alias} after its offsets were moved");
+            moved.replayed = None;
+            let gap = format!(
+                "group {} committed at {alias} after its offsets were moved, so it repeats records",
+                reader.id
+            );
+            findings.note_gap(gap);
+        }
+        Ok(())
+    }
+
+    /// Gives the groups the newest offsets that are known, without asking the source.
+    pub(super) async fn commit_known_groups(&self, findings: &mut Findings) -> Tried {
+        if self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target) {
+            return unchanged("the groups already work at the target");
+        }
+        let known = match self.context.flows.get(&self.id) {
+            Some(handle) => {
+                timeout(KNOWN_LIMIT, handle.commit_known_groups()).await.ok().and_then(Result::ok)
+            }
+            None => None,
+        };
+        let is_moved = |topic: &str| !self.is_partial() || self.asked.topics.contains(topic);
+        let mut groups = known.clone().unwrap_or_default();
+        for group in &mut groups {
+            group.partitions.retain(|partition| is_moved(&partition.topic));
+        }
+        groups.retain(|group| match group.state {
+            GroupState::NotCopied => false,
+            GroupState::NotSynced | GroupState::Failed => true,
+            _ => !group.partitions.is_empty(),
+        });
+        let (target, alias) = (self.cluster(Side::Target).await?, self.alias(Side::Target)?);
+        commit(&target, &alias, &set_back(&groups)).await?;
+        findings.groups = groups.iter().map(known_move).collect();
+        if known.is_some() {
+            return changed(format!("{} groups have the newest offsets that are known", groups.len()));
+        }
+        // This only adds detail to the report, so the failover does not wait for it.
+        if let Ok(Ok(moves)) = timeout(KNOWN_LIMIT, self.groups_as_last_synced()).await {
+            findings.groups = moves;
+        }
+        let found = format!(
+            "groups have the offsets of their last sync, because {} does not run in this process",
+            self.id
+        );
+        findings.note(found.clone());
+        unchanged(found)
+    }
+
+    /// The groups at the target, with the source offsets that their offsets stand for.
+    async fn groups_as_last_synced(&self) -> Result<Vec<GroupMove>, NotDone> {
+        let copied = self.copied_by(&self.flow()?).await?;
+        let originals: BTreeMap<&String, &String> =
+            copied.iter().map(|(topic, remote)| (remote, topic)).collect();
+        let at_source = |((remote, partition), at): (&Place, &CommittedOffset)| {
+            Some((((*originals.get(remote)?).clone(), *partition), at.offset))
+        };
+        let readers = self.readers_at(Side::Target).await?;
+        let asked = readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(at_source)).collect();
+        let answers = self.offset_map(Direction::Forward).await?.translate(ToSource, &asked).await?;
+        let moves = readers.iter().filter(|reader| !reader.offsets.is_empty()).map(|reader| {
+            let translated = reader
+                .offsets
+                .iter()
+                .filter_map(at_source)
+                .filter_map(|one| Some((answers.get(&one)?.exact()?, one.0)));
+            let offsets = by_topic(translated.map(|(offset, place)| (place, offset)));
+            group_move(
+                &reader.id,
+                GroupState::Synced,
+                "it has the offsets of its last sync".to_owned(),
+                offsets,
+            )
+        });
+        Ok(moves.collect())
+    }
+}
+
+impl Translation {
+    /// In a two-way pair a group also reads copies that never return. Their offsets become those of the originals.
+    async fn returning(
+        &self,
+        readers: &[Reader],
+        outgoing: &Offsets,
+    ) -> Result<BTreeMap<(Place, i64), (Place, i64)>, NotDone> {
+        let originals = self.opposite.topics().await?;
+        let originals: BTreeMap<String, &String> =
+            originals.iter().map(|topic| (self.opposite.remote_topic(topic), topic)).collect();
+        let copies = readers
+            .iter()
+            .flat_map(|reader| &reader.offsets)
+            .filter(|(place, _)| !outgoing.contains_key(*place));
+        let asked: Asked = copies
+            .filter_map(|((copy, partition), at)| {
+                Some((((*originals.get(copy)?).clone(), *partition), at.offset))
+            })
+            .collect();
+        let answers = self.opposite_map.translate(ToSource, &asked).await?.into_iter();
+        let found = answers.filter_map(|((original, offset), answer)| {
+            Some((
+                ((self.opposite.remote_topic(&original.0), original.1), offset),
+                (original, answer.offset()?),
+            ))
+        });
+        Ok(found.collect())
+    }
+}
+
+impl Round {
+    /// `wanted` has the group's partitions at both sides with where it lands, and `before` what an earlier attempt found.
+    fn add(
+        &mut self,
+        reader: &Reader,
+        there: Option<&Reader>,
+        wanted: Vec<(&Place, Place, Landing)>,
+        before: Option<&GroupMove>,
+    ) {
+        let offsets = offsets_of(reader);
+        if let Some(reason) = &reader.left_behind {
+            return self.moves.push(group_move(
+                &reader.id,
+                GroupState::NotSynced,
+                reason.to_string(),
+                offsets,
+            ));
+        }
+        let was_moved = before.is_some_and(|before| before.skipped == Some(0) && before.offsets == offsets);
+        let has_members = there.is_some_and(|there| there.has_members);
+        let (mut state, mut reason) = (GroupState::Synced, String::new());
+        for (place, arrival, landing) in wanted {
+            let (topic, partition) = place;
+            match landing {
+                Landing::At { offset, repeats } => {
+                    self.repeats.push((self.moves.len(), place.clone(), repeats));
+                    // Members that arrived after an earlier attempt have begun at the right offset.
+                    if offset_at(there, &arrival) == Some(offset) || has_members && was_moved {
+                        continue;
+                    }
+                    if has_members {
+                        (state, reason) = (GroupState::ActiveAtTarget, "it has members there".to_owned());
+                        continue;
+                    }
+                    let metadata =
+                        reader.offsets.get(place).map(|at| at.metadata.clone()).unwrap_or_default();
+                    let of_topic =
+                        self.commits.entry(reader.id.clone()).or_default().entry(arrival.0).or_default();
+                    of_topic.insert(arrival.1, CommittedOffset { offset, leader_epoch: -1, metadata });
+                }
+                Landing::NotYetCopied => {
+                    (state, reason) =
+                        (GroupState::NotYetCopied, format!("{topic}-{partition} is still being copied"))
+                }
+                Landing::Unknown if state == GroupState::Synced => {
+                    (state, reason) = (
+                        GroupState::NoMapping,
+                        format!("the offset map does not have its offset in {topic}-{partition}"),
+                    );
+                }
+                Landing::Unknown => {}
+            }
+        }
+        if matches!(state, GroupState::ActiveAtTarget | GroupState::NotYetCopied) {
+            self.held.push(format!("{} ({reason})", reader.id));
+        }
+        let skipped = (state == GroupState::Synced).then_some(0);
+        self.moves.push(GroupMove { skipped, ..group_move(&reader.id, state, reason, offsets) });
+    }
+
+    /// The moves, with the records that each group reads again.
+    async fn counted(mut self, translation: &Translation) -> Result<Vec<GroupMove>, NotDone> {
+        for moved in &mut self.moves {
+            moved.replayed = is_synced(moved).then_some(0);
+        }
+        let mut counts: Vec<(&Place, &Repeats, Option<u64>)> = Vec::new();
+        for (index, place, repeats) in
+            self.repeats.iter().filter(|(_, _, repeats)| *repeats != Repeats::Nothing)
+        {
+            let count = match counts.iter().find(|(at, same, _)| *at == place && *same == repeats) {
+                Some((_, _, count)) => *count,
+                None => translation.count(place, repeats).await?,
+            };
+            counts.push((place, repeats, count));
+            let moved = &mut self.moves[*index];
+            moved.replayed = moved.replayed.zip(count).map(|(sum, count)| sum + count);
+        }
+        Ok(self.moves)
+    }
+}
+
+fn is_synced(moved: &GroupMove) -> bool {
+    moved.state == GroupState::Synced.as_str()
+}
+
+fn offset_at(reader: Option<&Reader>, place: &Place) -> Option<i64> {
+    Some(reader?.offsets.get(place)?.offset)
+}
+
+fn offsets_of(reader: &Reader) -> BTreeMap<String, BTreeMap<i32, i64>> {
+    by_topic(reader.offsets.iter().map(|(place, committed)| (place.clone(), committed.offset)))
+}
+
+fn by_topic(offsets: impl Iterator<Item = (Place, i64)>) -> BTreeMap<String, BTreeMap<i32, i64>> {
+    let mut topics: BTreeMap<String, BTreeMap<i32, i64>> = BTreeMap::new();
+    for ((topic, partition), offset) in offsets {
+        topics.entry(topic).or_default().insert(partition, offset);
+    }
+    topics
+}
+
+pub(super) fn group_move(
+    id: &str,
+    state: GroupState,
+    reason: String,
+    offsets: BTreeMap<String, BTreeMap<i32, i64>>,
+) -> GroupMove {
+    GroupMove {
+        group: id.to_owned(),
+        state: state.as_str().to_owned(),
+        reason,
+        replayed: None,
+        skipped: None,
+        offsets,
+    }
+}
+
+/// A group that was rewound at the source is ahead at the target, and would skip records there.
+fn set_back(groups: &[GroupStatus]) -> Commits {
+    let mut commits = Commits::new();
+    for group in groups {
+        for partition in group.partitions.iter().filter(|partition| partition.sync == Some("ahead_at_target"))
+        {
+            let Some(offset) = partition.target_offset else { continue };
+            let of_topic = commits
+                .entry(group.id.clone())
+                .or_default()
+                .entry(partition.remote_topic.to_string())
+                .or_default();
+            of_topic.insert(
+                partition.partition,
+                CommittedOffset { offset, leader_epoch: -1, metadata: String::new() },
+            );
+        }
+    }
+    commits
+}
+
+fn known_move(group: &GroupStatus) -> GroupMove {
+    let offsets =
+        by_topic(group.partitions.iter().map(|at| ((at.topic.to_string(), at.partition), at.source_offset)));
+    match group.state {
+        GroupState::AheadAtTarget => group_move(
+            &group.id,
+            GroupState::Synced,
+            "it was ahead at the target and was set back".to_owned(),
+            offsets,
+        ),
+        state => group_move(&group.id, state, group.reason.clone(), offsets),
+    }
+}
+
+async fn commit(cluster: &Cluster, alias: &str, commits: &Commits) -> Result<(), NotDone> {
+    if commits.is_empty() {
+        return Ok(());
+    }
+    let answers = cluster
+        .group_committer()
+        .commit(commits)
+        .await
+        .map_err(|error| NotDone::at_cluster(alias, &error))?;
+    for (group, answer) in answers {
+        let refusal =
+            answer.map_or_else(Some, |results| results.into_iter().find_map(|(_, result)| result.err()));
+        if let Some(error) = refusal {
+            return Err(NotDone::not_yet(format!("{alias} refuses the offsets of group {group}: {error}")));
+        }
+    }
+    Ok(())
+}

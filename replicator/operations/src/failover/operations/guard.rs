@@ -1,0 +1,139 @@
+//! Looks after a pair between operations: it does at a cluster that returns what an operation could not do while it was away.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use strait_failover::active_side::ActiveRecord;
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
+use strait_failover::report::{Findings, Report};
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::last_failure::LastFailure;
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
+
+use super::outcome::NotDone;
+use super::steps::Steps;
+use super::{FailoverOperations, is_under_way};
+use crate::failover::reports::REPORT;
+
+/// The id of the last operation whose leftovers were dealt with.
+const GUARDED: &str = "operation-guarded";
+const INTERVAL: Duration = Duration::from_millis(500);
+const AFTER_FAILURE: Duration = Duration::from_secs(2);
+/// No operation of the flow begins in this process during an attempt.
+const ATTEMPT_LIMIT: Duration = Duration::from_secs(5);
+
+/// What an operation could not do before it ended.
+#[derive(PartialEq)]
+struct Leftover {
+    operation: Operation,
+    opens: Option<Side>,
+    closes_source: bool,
+}
+
+impl FailoverOperations {
+    /// Guards all pairs, forever.
+    pub(super) async fn guard(&self) {
+        let mut failures: BTreeMap<String, LastFailure> = BTreeMap::new();
+        loop {
+            let applied = self.context.control.applied_flows();
+            let attempts = applied.flows.iter().map(async |flow| (flow.id(), self.guard_pair(flow).await));
+            let mut pause = INTERVAL;
+            for (flow, result) in join_all(attempts).await {
+                let Err(error) = result else {
+                    failures.remove(&flow);
+                    continue;
+                };
+                pause = AFTER_FAILURE;
+                if let Some(error) = failures.entry(flow.clone()).or_default().news(&error) {
+                    warn!(
+                        flow,
+                        error,
+                        "a cluster that has returned could not be told about the active side, retrying"
+                    );
+                }
+            }
+            sleep(pause).await;
+        }
+    }
+
+    async fn guard_pair(&self, flow: &Flow) -> Result<(), NotDone> {
+        let record = self.context.active_record(flow).ok().flatten();
+        let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0) else {
+            return Ok(());
+        };
+        if self.context.is_away(&flow.source) || self.context.is_away(&flow.target) {
+            return Ok(());
+        }
+        let too_slow =
+            |_| NotDone::not_yet(format!("{} did not answer within {ATTEMPT_LIMIT:?}", flow.source));
+        let finished = match self.unguarded(flow, &record) {
+            Some(leftover) if self.take(&flow.id()) => {
+                let finished = timeout(ATTEMPT_LIMIT, Box::pin(self.finish(flow, &record, &leftover))).await;
+                self.release(&flow.id());
+                finished.map_err(too_slow).flatten()
+            }
+            _ => Ok(()),
+        };
+        let spread = timeout(ATTEMPT_LIMIT, self.context.spread_active_side(flow, &record)).await;
+        finished.and(spread.map_err(too_slow)?.map_err(NotDone::not_yet))
+    }
+
+    /// What the last operation that has ended could not do, unless another one is running.
+    fn unguarded(&self, flow: &Flow, record: &ActiveRecord) -> Option<Leftover> {
+        let mut operation = self.stored(&flow.id()).filter(|operation| !is_under_way(operation))?;
+        let guarded: Option<String> = self.context.control.document(&operation.flow, GUARDED);
+        // Given up while it opened a side, or while an abort opened that side again.
+        let is_aborted = operation.state == OperationState::Aborted;
+        let mut given_up = operation.steps.iter().filter(|begun| begun.is_incomplete);
+        let left_closed =
+            given_up.any(|begun| begun.step.opens().is_some_and(|(_, opens)| opens != is_aborted));
+        if !left_closed && operation.state != OperationState::Done {
+            // A `reverse` or `failback` that was aborted, or awaits its approval, leaves the failover's duty as it was.
+            let moved_by = Steps::new(self.context.clone(), &operation).switch_point().operation;
+            if record.writes != Some(Side::Target) || guarded.as_ref() == Some(&moved_by) {
+                return None;
+            }
+            let report: Report = self.context.control.document(&flow.id(), &format!("{REPORT}{moved_by}"))?;
+            operation = report.operation;
+        } else if operation.id != record.operation {
+            return None;
+        }
+        let leaves = operation.kind.leaves();
+        let leftover = Leftover {
+            opens: left_closed.then_some(if is_aborted { leaves } else { leaves.other() }),
+            closes_source: operation.state == OperationState::Done
+                && operation.kind == OperationKind::Failover
+                && operation.options.deny_writes,
+            operation,
+        };
+        let has_work = leftover.opens.is_some() || leftover.closes_source;
+        (has_work && guarded.as_ref() != Some(&leftover.operation.id)).then_some(leftover)
+    }
+
+    async fn finish(&self, flow: &Flow, record: &ActiveRecord, leftover: &Leftover) -> Result<(), NotDone> {
+        let operation = &leftover.operation;
+        let (steps, mut findings) = (Steps::new(self.context.clone(), operation), Findings::default());
+        // Another daemon may have begun an operation while this one was connecting.
+        steps.cluster(leftover.opens.unwrap_or(Side::Source)).await?;
+        self.context.control.read_documents(&operation.flow).await.map_err(NotDone::not_yet)?;
+        if self.unguarded(flow, record).as_ref() != Some(leftover) {
+            return Ok(());
+        }
+        let mut found = Vec::new();
+        if let Some(side) = leftover.opens {
+            found.push(steps.open(side, operation, &mut findings).await?.found);
+        }
+        if leftover.closes_source {
+            found.push(steps.keep_out(Side::Source, operation, &mut findings).await?.found);
+        }
+        info!(
+            flow = operation.flow,
+            operation = operation.id,
+            found = found.join("; "),
+            "finished the operation at a cluster that answers again"
+        );
+        steps.store(GUARDED, &operation.id).await
+    }
+}

@@ -1,0 +1,113 @@
+//! Asks the offset map of a flow, whether or not that flow runs in this process.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use strait_client::Cluster;
+use strait_replicator_core::group::{ByPartition, Translated};
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::{Direction as Way, FlowHandle, StoredOffsets};
+use tokio::sync::Mutex;
+
+use super::outcome::NotDone;
+use super::progress::Place;
+
+/// Offsets, each with its partition.
+pub(super) type Asked = BTreeSet<(Place, i64)>;
+pub(super) type Answers = BTreeMap<(Place, i64), Translated>;
+
+/// The stored maps of both directions. They are read once in each step.
+#[derive(Default)]
+pub(super) struct OffsetMaps(Mutex<BTreeMap<String, Arc<StoredOffsets>>>);
+
+impl OffsetMaps {
+    pub(super) async fn forget(&self) {
+        self.0.lock().await.clear();
+    }
+
+    /// The map of a flow, which is stored at `target`.
+    pub(super) async fn of(
+        &self,
+        flow: &Flow,
+        target: &Cluster,
+        running: Option<FlowHandle>,
+    ) -> Result<OffsetMap, NotDone> {
+        let (id, mut maps) = (flow.id(), self.0.lock().await);
+        if !maps.contains_key(&id) {
+            let found = StoredOffsets::find(&id, target)
+                .await
+                .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+            maps.extend(found.map(|stored| (id.clone(), Arc::new(stored))));
+        }
+        Ok(OffsetMap { stored: maps.get(&id).cloned(), running })
+    }
+}
+
+/// The offset map of one flow. Topics have their names at that flow's source.
+pub(super) struct OffsetMap {
+    stored: Option<Arc<StoredOffsets>>,
+    /// A flow that runs in this process knows more than it has stored.
+    running: Option<FlowHandle>,
+}
+
+impl OffsetMap {
+    pub(super) fn stored(&self) -> Option<&StoredOffsets> {
+        self.stored.as_deref()
+    }
+
+    /// Offsets without an answer belong to partitions that the flow has not copied.
+    pub(super) async fn translate(&self, way: Way, asked: &Asked) -> Result<Answers, NotDone> {
+        let mut answers = match &self.stored {
+            Some(stored) => {
+                in_order(asked, stored.translate(way, &by_partition(asked)).await.map_err(NotDone::not_yet)?)
+            }
+            None => Answers::new(),
+        };
+        let is_open = |one: &&(Place, i64)| answers.get(*one).is_none_or(|answer| answer.exact().is_none());
+        let open: Asked = asked.iter().filter(is_open).cloned().collect();
+        if let Some(running) = self.running.as_ref().filter(|_| !open.is_empty())
+            && let Ok(newer) = running.translator.translate(way, by_partition(&open)).await
+        {
+            answers
+                .extend(in_order(&open, newer).into_iter().filter(|(_, answer)| answer.offset().is_some()));
+        }
+        Ok(answers)
+    }
+
+    pub(super) async fn translate_one(
+        &self,
+        way: Way,
+        place: &Place,
+        offset: i64,
+    ) -> Result<Translated, NotDone> {
+        Ok(only(self.translate(way, &[(place.clone(), offset)].into()).await?))
+    }
+
+    /// For offsets of the flow's target: the source offset of the first copied record at or after each.
+    pub(super) async fn next_copied(&self, asked: &Asked) -> Result<Answers, NotDone> {
+        let Some(stored) = &self.stored else { return Ok(Answers::new()) };
+        Ok(in_order(asked, stored.next_copied(&by_partition(asked)).await.map_err(NotDone::not_yet)?))
+    }
+
+    pub(super) async fn next_copied_one(&self, place: &Place, offset: i64) -> Result<Translated, NotDone> {
+        Ok(only(self.next_copied(&[(place.clone(), offset)].into()).await?))
+    }
+}
+
+fn only(answers: Answers) -> Translated {
+    answers.into_values().next().unwrap_or(Translated::NotCopied)
+}
+
+fn by_partition(asked: &Asked) -> ByPartition<Vec<i64>> {
+    let mut offsets: ByPartition<Vec<i64>> = ByPartition::new();
+    for ((topic, partition), offset) in asked {
+        offsets.entry(topic.clone()).or_default().entry(*partition).or_default().push(*offset);
+    }
+    offsets
+}
+
+fn in_order(asked: &Asked, mut answers: ByPartition<std::vec::IntoIter<Translated>>) -> Answers {
+    let answer =
+        |one: &(Place, i64)| Some((one.clone(), answers.get_mut(&one.0.0)?.get_mut(&one.0.1)?.next()?));
+    asked.iter().filter_map(answer).collect()
+}

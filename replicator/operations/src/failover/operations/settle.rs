@@ -1,0 +1,187 @@
+//! Drops, exports or replays the records that the source accepted and Strait had not yet copied.
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+use strait_failover::operation::{Direction, Unsent};
+use strait_failover::report::{Findings, UnsentPartition};
+use strait_replicator_core::copy::StateName;
+use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_flow::clock::unix_ms;
+
+use super::export::export;
+use super::outcome::{Done, NotDone, Tried, changed, unchanged};
+use super::progress::{Leg, Offsets, Place, read_from};
+use super::steps::Steps;
+
+/// The most ranges that a replay leaves out because their keys have newer values. Each is an entry of the ledger.
+const MOST_OUTDATED_RANGES: usize = 10_000;
+const CLEANUP_POLICY: &str = "cleanup.policy";
+
+/// A partition with the first and last offset of a range.
+type SkippedRange = (Place, i64, i64);
+
+/// Does what `--unsent` says, as far as an abort can still take it back.
+pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
+    let (unsent, records) = (unsent_of(findings), findings.unsent_records().unwrap_or(0));
+    if records == 0 {
+        return unchanged("there is nothing to settle");
+    }
+    let leg = steps.leg(Direction::Forward).await?;
+    match steps.asked.options.unsent {
+        Unsent::Ask => Err(NotDone::lasting(format!(
+            "{records} records never reached the target; repeat the failback with `--unsent drop`, `export` or `replay`"
+        ))),
+        Unsent::Drop => unchanged(format!(
+            "{records} records will not be copied; the ledger lists them after the failback"
+        )),
+        Unsent::Export => {
+            let topics = export(steps, &leg, unsent).await?;
+            unchanged(format!("{records} records are in {}", topics.join(", ")))
+        }
+        Unsent::Replay if compacted_topics(&leg, unsent).await?.is_empty() => {
+            replay(steps, &leg, findings).await
+        }
+        Unsent::Replay => changed(format!(
+            "{records} records are replayed once the target is closed, because some topics are compacted"
+        )),
+    }
+}
+
+/// Replays what `settle` has put off. Only while the target accepts no writes is it known which keys have newer values there.
+pub(super) async fn replay_compacted(steps: &Steps, findings: &Findings) -> Result<Option<Done>, NotDone> {
+    if steps.asked.options.unsent != Unsent::Replay || unsent_of(findings).is_empty() {
+        return Ok(None);
+    }
+    let leg = steps.leg(Direction::Forward).await?;
+    if compacted_topics(&leg, unsent_of(findings)).await?.is_empty() {
+        return Ok(None);
+    }
+    replay(steps, &leg, findings).await.map(Some)
+}
+
+/// Enters dropped and exported records into the ledger, so that the flow leaves them out. This happens only after the source
+/// was opened, so an aborted failback has decided nothing.
+pub(super) async fn record_dropped(steps: &Steps, findings: &Findings) -> Result<(), NotDone> {
+    if !matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export) {
+        return Ok(());
+    }
+    let ranges = unsent_of(findings).iter().map(|one| (place_of(one), one.first_offset, one.last_offset));
+    skip(&steps.leg(Direction::Forward).await?, ranges.collect()).await
+}
+
+fn unsent_of(findings: &Findings) -> &[UnsentPartition] {
+    findings.unsent.as_deref().unwrap_or_default()
+}
+
+fn place_of(unsent: &UnsentPartition) -> Place {
+    (unsent.topic.clone(), unsent.partition)
+}
+
+/// Lets the flow copy the records to the end of their remote partitions, and stops it again.
+async fn replay(steps: &Steps, leg: &Leg, findings: &Findings) -> Tried {
+    let unsent = unsent_of(findings);
+    let ends: Offsets = unsent.iter().map(|one| (place_of(one), one.last_offset + 1)).collect();
+    // Until the repair has ended, the stored positions refer to records that the source has lost.
+    let is_repairing =
+        steps.pending_repair().is_some_and(|repair| ends.keys().any(|place| repair.damage(place).is_some()));
+    let left: i64 = leg.behind(&steps.context, &ends).await?.values().sum();
+    if left > 0 || is_repairing {
+        let prepare = async || {
+            steps.finish_repair().await?;
+            skip(leg, outdated_ranges(steps, leg, unsent).await?).await
+        };
+        steps.start_forward(prepare).await?;
+        let reason = format!("{left} offsets are still to be copied to {}", leg.flow.target);
+        return Err(NotDone::not_yet(reason).at(i64::MAX - left));
+    }
+    steps.stop_forward().await?;
+    steps.offset_maps.forget().await;
+    let (records, target) = (findings.unsent_records().unwrap_or(0), &leg.flow.target);
+    changed(match compacted_topics(leg, unsent).await?.is_empty() {
+        true => format!("{records} records were appended at {target}"),
+        false => format!(
+            "{records} records were appended at {target}, except those whose keys have newer values there, which the ledger lists"
+        ),
+    })
+}
+
+async fn compacted_topics(leg: &Leg, unsent: &[UnsentPartition]) -> Result<BTreeSet<String>, NotDone> {
+    let topics = Vec::from_iter(unsent.iter().map(|one| one.topic.clone()).collect::<BTreeSet<_>>());
+    let described = leg.source.describe_some_topic_configs(&topics, &[CLEANUP_POLICY]).await;
+    let mut compacted = BTreeSet::new();
+    for (topic, configs) in described.map_err(|error| leg.source_failed(&error))? {
+        let configs =
+            configs.map_err(|error| NotDone::not_yet(format!("the configs of {topic}: {error}")))?;
+        let mut policies =
+            configs.iter().filter(|config| config.name == CLEANUP_POLICY).flat_map(|config| &config.value);
+        if policies.any(|policy| policy.contains("compact")) {
+            compacted.insert(topic);
+        }
+    }
+    Ok(compacted)
+}
+
+/// The unsent records of compacted topics whose keys applications have written at the target since the failover.
+async fn outdated_ranges(
+    steps: &Steps,
+    leg: &Leg,
+    unsent: &[UnsentPartition],
+) -> Result<Vec<SkippedRange>, NotDone> {
+    let (compacted, point) = (compacted_topics(leg, unsent).await?, steps.switch_point());
+    let copies_at_source = Arc::new(leg.producers_at_source().await?);
+    let copies_at_target = Arc::new(steps.leg(Direction::Back).await?.producers_at_source().await?);
+    let stored = leg.stored().await?;
+    let mut ranges: Vec<SkippedRange> = Vec::new();
+    for one in unsent.iter().filter(|one| compacted.contains(&one.topic)) {
+        let (place, mut records) = (place_of(one), Vec::new());
+        let source = leg.source_reader(&place).committed().without(copies_at_source.clone());
+        read_from(&source, one.first_offset, |record| {
+            // A copy of the key, because the record shares the memory of its whole batch.
+            records.push((record.offset, record.key.map(|key| key.to_vec())));
+            record.offset < one.last_offset
+        })
+        .await?;
+        let mut current: HashSet<&[u8]> = records.iter().filter_map(|(_, key)| key.as_deref()).collect();
+        let copied_until = stored.get(&place).map(|position| position.target_offset);
+        let from =
+            point.end_of(&leg.remote_topic(&one.topic), one.partition).into_iter().chain(copied_until).min();
+        let target = leg.target_reader(&place).committed().without(copies_at_target.clone());
+        read_from(&target, from.unwrap_or(0), |record| {
+            if let Some(key) = record.key {
+                current.remove(&key[..]);
+            }
+            true
+        })
+        .await?;
+        let is_outdated = |key: &Option<Vec<u8>>| key.as_deref().is_some_and(|key| !current.contains(key));
+        let runs = records.chunk_by(|one, next| is_outdated(&one.1) == is_outdated(&next.1));
+        ranges.extend(
+            runs.filter(|run| is_outdated(&run[0].1))
+                .map(|run| (place.clone(), run[0].0, run[run.len() - 1].0)),
+        );
+    }
+    if ranges.len() > MOST_OUTDATED_RANGES {
+        return Err(NotDone::lasting(format!(
+            "{} ranges of unsent records have keys with newer values, and a replay leaves out at most {MOST_OUTDATED_RANGES}; use `--unsent export`",
+            ranges.len()
+        )));
+    }
+    Ok(ranges)
+}
+
+/// Enters ranges into the ledger, as `strait flow topic skip` does. The flow reads there what to leave out when it starts.
+async fn skip(leg: &Leg, ranges: Vec<SkippedRange>) -> Result<(), NotDone> {
+    let source_cluster_id = leg.source_id().await?;
+    let losses = ranges.into_iter().map(|((topic, partition), first_offset, last_offset)| {
+        let key = Key::Loss {
+            flow: leg.flow.id(),
+            source_cluster_id: source_cluster_id.clone(),
+            topic,
+            partition,
+            first_offset,
+        };
+        (key, Value::Loss { reason: StateName::Refused.to_string(), last_offset, at_ms: unix_ms() })
+    });
+    leg.write_state(losses.collect(), &[]).await
+}

@@ -1,0 +1,149 @@
+//! Notices a split brain: applications that write at the source although clients have moved to the target.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use strait_client::{IsolationLevel, ListOffsetsAt};
+use strait_failover::active_side::ActiveRecord;
+use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
+use strait_replicator_flow::clock::unix_ms;
+use tokio::time::{sleep, timeout};
+use tracing::{debug, error};
+
+use super::outcome::NotDone;
+use super::progress::{Offsets, Place, named};
+use super::steps::Steps;
+use crate::failover::FailoverContext;
+
+const INTERVAL: Duration = Duration::from_secs(3);
+const LOOK_LIMIT: Duration = Duration::from_secs(20);
+/// One look reads one fetch of at most this many partitions, so under load it takes a sample.
+const MOST_PARTITIONS: usize = 50;
+/// The log repeats the error at most this often.
+const LOG_INTERVAL_MS: i64 = 60_000;
+
+/// When a stray write was last seen, by flow, with the time since which the source was supposed to be closed.
+#[derive(Clone, Default)]
+pub(super) struct StrayWrites(Arc<Mutex<BTreeMap<String, (i64, i64)>>>);
+
+/// What is known about the source of one flow.
+struct Watch {
+    since_ms: i64,
+    steps: Steps,
+    /// Each partition was looked at up to this offset.
+    seen: Offsets,
+    /// The last partition of the previous look.
+    cursor: Place,
+    logged_at_ms: i64,
+}
+
+impl StrayWrites {
+    pub(super) fn last_seen_ms(&self, record: &ActiveRecord) -> Option<i64> {
+        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&record.flow()).copied();
+        known.filter(|(since_ms, _)| *since_ms == record.since_ms).map(|(_, at_ms)| at_ms)
+    }
+
+    /// Watches the sources of all failed-over flows, forever.
+    pub(super) async fn watch(&self, context: &FailoverContext) {
+        let mut watches: BTreeMap<String, Watch> = BTreeMap::new();
+        loop {
+            sleep(INTERVAL).await;
+            let mut before = std::mem::take(&mut watches);
+            for flow in
+                context.control.applied_flows().flows.iter().filter(|flow| !context.is_away(&flow.source))
+            {
+                let id = flow.id();
+                let Some(record) =
+                    context.active_record(flow).ok().flatten().filter(|record| record.flow() == id)
+                else {
+                    continue;
+                };
+                if record.writes != Some(Side::Target) && record.moved_topics.is_empty() {
+                    continue;
+                }
+                let known = before.remove(&id).filter(|watch| watch.since_ms == record.since_ms);
+                let mut watch = known.unwrap_or_else(|| Watch::new(context, &record));
+                match timeout(LOOK_LIMIT, Box::pin(watch.look())).await {
+                    Ok(Ok(found)) => self.note(&mut watch, &record, &found),
+                    // The next look connects again.
+                    failed => {
+                        debug!(flow = id, ?failed, "the source could not be checked for stray writes");
+                        continue;
+                    }
+                }
+                watches.insert(id, watch);
+            }
+        }
+    }
+
+    fn note(&self, watch: &mut Watch, record: &ActiveRecord, found: &Offsets) {
+        if found.is_empty() {
+            return;
+        }
+        let (flow, now_ms) = (record.flow(), unix_ms());
+        if now_ms - watch.logged_at_ms >= LOG_INTERVAL_MS {
+            watch.logged_at_ms = now_ms;
+            error!(
+                flow,
+                cluster = record.source,
+                partitions = named(found),
+                "split brain: applications write at the cluster that clients have left, and these records are not copied; stop them"
+            );
+        }
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(flow, (record.since_ms, now_ms));
+    }
+}
+
+impl Watch {
+    fn new(context: &FailoverContext, record: &ActiveRecord) -> Self {
+        // It only reads, so it also accepts a rebuilt source that applications have already written to.
+        let options = Options { force: true, ..Options::default() };
+        let reverse = Operation::new(&record.flow(), OperationKind::Reverse, options, 0);
+        let steps =
+            Steps::new(context.clone(), &Operation { topics: record.moved_topics.clone(), ..reverse });
+        Self {
+            since_ms: record.since_ms,
+            steps,
+            seen: Offsets::new(),
+            cursor: Place::default(),
+            logged_at_ms: 0,
+        }
+    }
+
+    /// The partitions in which applications have written since the last look, each with the number of records found.
+    async fn look(&mut self) -> Result<Offsets, NotDone> {
+        let leg = self.steps.leg(Direction::Forward).await?;
+        let ends = leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
+        let new: Vec<Place> = ends.keys().filter(|place| !self.seen.contains_key(*place)).cloned().collect();
+        if !new.is_empty() {
+            let first = leg
+                .source
+                .list_offsets(&new, ListOffsetsAt::Timestamp(self.since_ms), IsolationLevel::ReadUncommitted)
+                .await;
+            for (place, first) in first.map_err(|error| leg.source_failed(&error))? {
+                let (Ok(first), Some(end)) = (first, ends.get(&place)) else { continue };
+                self.seen.insert(place, if first.offset < 0 { *end } else { first.offset });
+            }
+        }
+        let grown =
+            ends.into_iter().filter(|(place, end)| self.seen.get(place).is_some_and(|seen| seen < end));
+        let (earlier, later): (Vec<_>, Vec<_>) = grown.partition(|(place, _)| *place <= self.cursor);
+        // A flow publishes its producer id before it writes, so this is read after the ends.
+        let copies = Arc::new(leg.producers_at_source().await?);
+        let mut found = Offsets::new();
+        for (place, end) in later.into_iter().chain(earlier).take(MOST_PARTITIONS) {
+            let (reader, from) = (leg.source_reader(&place).without(copies.clone()), self.seen[&place]);
+            let Some(leader) = reader.known_leader().await else { continue };
+            let batches = reader.batches(&leader, from).await.map_err(NotDone::not_yet)?;
+            let records = batches
+                .iter()
+                .flat_map(|batch| &batch.records)
+                .filter(|record| (from..end).contains(&record.offset));
+            found.extend(Some((place.clone(), records.count() as i64)).filter(|(_, records)| *records > 0));
+            self.seen.insert(place.clone(), end);
+            self.cursor = place;
+        }
+        Ok(found)
+    }
+}

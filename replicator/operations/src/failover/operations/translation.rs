@@ -1,0 +1,206 @@
+//! Where a group continues at the other side. Both sides hold records that were written at either, so the maps of both flows
+//! are asked and the earlier offset counts: a group may read records again, but it never skips one.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use strait_failover::operation::Direction;
+use strait_replicator_core::group::Translated;
+use strait_replicator_flow::flow::Direction as Way;
+use strait_replicator_flow::partition_reader::PartitionReader;
+
+use super::offset_map::{Asked, OffsetMap};
+use super::outcome::NotDone;
+use super::progress::{Leg, Place, read_from};
+use super::repair::Repair;
+use super::steps::Steps;
+use super::switch_point::SwitchPoint;
+use crate::failover::records::first_at;
+
+/// Records that are read again are counted only in a range of at most this many offsets.
+const MOST_COUNTED_OFFSETS: i64 = 5_000_000;
+
+/// Where an offset of the side that clients leave is at the other side.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Landing {
+    At {
+        offset: i64,
+        repeats: Repeats,
+    },
+    /// The copy has not reached it, or has not stored that yet.
+    NotYetCopied,
+    Unknown,
+}
+
+/// Which records after a landing the group has already read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Repeats {
+    Nothing,
+    /// Those in the range that a flow has written.
+    Copies(Range<i64>),
+    /// Those in the range that applications have written.
+    Originals(Range<i64>),
+    Unknown,
+}
+
+/// Translates in the direction in which clients move.
+pub(super) struct Translation {
+    pub(super) out: Leg,
+    pub(super) opposite: Leg,
+    out_map: OffsetMap,
+    pub(super) opposite_map: OffsetMap,
+    /// Both are known only on the way back to the source.
+    switch_point: Option<SwitchPoint>,
+    repair: Option<Repair>,
+}
+
+impl Translation {
+    pub(super) async fn open(steps: &Steps, direction: Direction) -> Result<Self, NotDone> {
+        let is_back = direction == Direction::Back;
+        Ok(Self {
+            out: steps.leg(direction).await?,
+            opposite: steps.leg(direction.opposite()).await?,
+            out_map: steps.offset_map(direction).await?,
+            opposite_map: steps.offset_map(direction.opposite()).await?,
+            switch_point: is_back.then(|| steps.switch_point()),
+            repair: steps.pending_repair().filter(|_| is_back),
+        })
+    }
+
+    /// The partition at the side that clients move to.
+    pub(super) fn arrival(&self, (topic, partition): &Place) -> Place {
+        (self.out.remote_topic(topic), *partition)
+    }
+
+    pub(super) async fn landings(&self, asked: &Asked) -> Result<BTreeMap<(Place, i64), Landing>, NotDone> {
+        let own = self.out_map.translate(Way::ToTarget, asked).await?;
+        let arriving = asked.iter().map(|(place, offset)| (self.arrival(place), *offset)).collect();
+        let unread = self.opposite_map.next_copied(&arriving).await?;
+        let mut landings = BTreeMap::new();
+        for one @ (place, offset) in asked {
+            let arrival = self.arrival(place);
+            let lost_from = self
+                .repair
+                .as_ref()
+                .and_then(|repair| repair.damage(&arrival))
+                .map(|damage| damage.lost_from);
+            // The other flow's map still names the offsets that the source has lost.
+            let is_valid =
+                |unread: &Translated| lost_from.is_none_or(|lost_from| unread.offset() < Some(lost_from));
+            let unread =
+                unread.get(&(arrival, *offset)).copied().filter(is_valid).unwrap_or(Translated::NotCopied);
+            let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
+            landings.insert(one.clone(), self.landing(place, *offset, own, unread).await?);
+        }
+        Ok(landings)
+    }
+
+    /// `own` is the first unread record that was written at the side that is left, `unread` the first that came from the other.
+    async fn landing(
+        &self,
+        place: &Place,
+        offset: i64,
+        own: Translated,
+        unread: Translated,
+    ) -> Result<Landing, NotDone> {
+        let at = |offset, repeats| Landing::At { offset, repeats };
+        let unread = match (own, unread) {
+            (Translated::Exact(own), Translated::NotYetCopied(end)) if end < own => {
+                self.first_left_at_target(place, end).await?.map_or(unread, Translated::Exact)
+            }
+            _ => unread,
+        };
+        Ok(match (own, unread) {
+            (Translated::NotYetCopied(_), _) => Landing::NotYetCopied,
+            (Translated::Exact(own), Translated::Exact(unread)) if unread < own => {
+                at(unread, Repeats::Copies(unread..own))
+            }
+            (Translated::Exact(own), Translated::NotYetCopied(end))
+                if end < own && self.is_unmapped_copy(place, offset).await? =>
+            {
+                at(end, Repeats::Unknown)
+            }
+            (Translated::Exact(own), Translated::Exact(unread) | Translated::NotYetCopied(unread))
+                if own < unread =>
+            {
+                at(own, Repeats::Originals(own..unread))
+            }
+            (Translated::Exact(own), _) => at(own, Repeats::Nothing),
+            (_, Translated::Exact(unread)) if self.is_next_record(place, offset, unread).await? => {
+                at(unread, Repeats::Nothing)
+            }
+            _ => Landing::Unknown,
+        })
+    }
+
+    /// The first record that applications wrote at the target before it was lost, if the reverse flow stopped at `end` without
+    /// copying it. On the way back to the source, `--unsent` has decided about such records.
+    async fn first_left_at_target(&self, place: &Place, end: i64) -> Result<Option<i64>, NotDone> {
+        if self.switch_point.is_some() {
+            return Ok(None);
+        }
+        let Some(original) = self.out_map.translate_one(Way::ToSource, place, end).await?.exact() else {
+            return Ok(None);
+        };
+        let next_copy = self.out_map.translate_one(Way::ToTarget, place, original).await?.exact();
+        let Some(next_copy) = next_copy.filter(|next_copy| *next_copy > end) else { return Ok(None) };
+        Ok(self.next_offset(self.out.target_reader(place), end).await?.filter(|next| *next < next_copy))
+    }
+
+    /// Whether the next record is a copy that a killed daemon wrote after it had last stored its map.
+    async fn is_unmapped_copy(&self, place: &Place, offset: i64) -> Result<bool, NotDone> {
+        let switched_at = self.switch_point.as_ref().and_then(|point| point.end_of(&place.0, place.1));
+        if switched_at.is_none_or(|switched_at| offset >= switched_at) {
+            return Ok(false);
+        }
+        let next = self.next_offset(self.out.source_reader(place), offset).await?;
+        let copies = Arc::new(self.out.producers_at_source().await?);
+        Ok(next != self.next_offset(self.out.source_reader(place).without(copies), offset).await?)
+    }
+
+    /// Whether the first record at or after `offset` is the copy of `original`, so that nothing lies in between.
+    async fn is_next_record(&self, place: &Place, offset: i64, original: i64) -> Result<bool, NotDone> {
+        let copy = self.opposite_map.translate_one(Way::ToTarget, &self.arrival(place), original).await?;
+        let Some(copy) = copy.exact() else { return Ok(false) };
+        Ok(copy <= offset
+            || self
+                .next_offset(self.out.source_reader(place), offset)
+                .await?
+                .is_some_and(|next| next >= copy))
+    }
+
+    async fn next_offset(&self, reader: PartitionReader, offset: i64) -> Result<Option<i64>, NotDone> {
+        Ok(first_at(&reader.committed(), offset).await.map_err(NotDone::not_yet)?.map(|record| record.offset))
+    }
+
+    /// Counts the records that a group reads again in a partition; `None` if that is not known or would take too long.
+    pub(super) async fn count(&self, place: &Place, repeats: &Repeats) -> Result<Option<u64>, NotDone> {
+        let range = match repeats {
+            Repeats::Nothing => return Ok(Some(0)),
+            Repeats::Copies(range) | Repeats::Originals(range)
+                if range.end - range.start <= MOST_COUNTED_OFFSETS =>
+            {
+                range
+            }
+            _ => return Ok(None),
+        };
+        let all = self.out.target_reader(place).committed();
+        let copies = Arc::new(self.opposite.producers_at_source().await?);
+        let originals = count_records(&all.clone().without(copies), range).await?;
+        Ok(Some(match repeats {
+            Repeats::Copies(_) => count_records(&all, range).await?.saturating_sub(originals),
+            _ => originals,
+        }))
+    }
+}
+
+async fn count_records(reader: &PartitionReader, range: &Range<i64>) -> Result<u64, NotDone> {
+    let mut count = 0;
+    read_from(reader, range.start, |record| {
+        count += u64::from(record.offset < range.end);
+        record.offset < range.end
+    })
+    .await?;
+    Ok(count)
+}

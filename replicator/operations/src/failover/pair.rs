@@ -1,0 +1,80 @@
+//! Reads and writes the record of the active side, which both clusters of a pair store.
+
+use strait_failover::active_side::{ActiveRecord, StoredRecord, UnknownSide};
+use strait_failover::operation::Operation;
+use strait_replicator_flow::configuration::Flow;
+
+use super::FailoverContext;
+use crate::control::ControlError;
+
+/// The newest operation of a flow.
+pub(super) const OPERATION: &str = "operation";
+const ACTIVE: &str = "active";
+
+/// Takes the place of a flow id in the state topic, and is the same for both directions.
+fn pair_id(flow: &Flow) -> String {
+    let (first, second) = ((&flow.source).min(&flow.target), (&flow.source).max(&flow.target));
+    format!("pair/{first}/{second}")
+}
+
+impl FailoverContext {
+    /// Where the clients of a flow's clusters work. `None` means that no operation has ever moved them.
+    pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, UnknownSide> {
+        let (at_source, at_target) =
+            (self.stored_record(flow, &flow.source), self.stored_record(flow, &flow.target));
+        let mut record = ActiveRecord::resolve((&flow.source, at_source), (&flow.target, at_target))?;
+        // Version 0.2.0 stored only its operations.
+        for (source, target) in [(&flow.source, &flow.target), (&flow.target, &flow.source)] {
+            let id = format!("{source}--{target}");
+            let Some(text) = self.control.document_at(target, &id, OPERATION).flatten() else { continue };
+            let operation = match serde_json::from_str::<Operation>(&text) {
+                Ok(operation) => operation,
+                Err(_) if record.is_some() => continue,
+                Err(_) => return Err(UnknownSide::DamagedOperation(id)),
+            };
+            let is_newer = |record: &ActiveRecord| {
+                operation.started_at_ms > record.operation_started_at_ms && !operation.steps.is_empty()
+            };
+            if record.as_ref().is_none_or(is_newer) {
+                record = Some(ActiveRecord::of(&operation, (source, target), record.as_ref()));
+            }
+        }
+        Ok(record)
+    }
+
+    /// Writes what an operation says about the active side to the target of its flow, unless the target already has it.
+    pub(super) async fn store_active_side(
+        &self,
+        flow: &Flow,
+        operation: &Operation,
+    ) -> Result<(), ControlError> {
+        let before = self.active_record(flow).ok().flatten();
+        let record = ActiveRecord::of(operation, (&flow.source, &flow.target), before.as_ref());
+        match self.stored_record(flow, &flow.target) {
+            StoredRecord::Present(stored) if stored.agrees_with(&record) => Ok(()),
+            _ => self.control.write_document_at(&flow.target, &pair_id(flow), ACTIVE, &record).await,
+        }
+    }
+
+    /// Carries the record to the cluster at which its operation is not stored, if that cluster has an older one.
+    pub(super) async fn spread_active_side(
+        &self,
+        flow: &Flow,
+        record: &ActiveRecord,
+    ) -> Result<(), ControlError> {
+        match self.stored_record(flow, &record.source) {
+            StoredRecord::Present(stored) if stored.generation >= record.generation => Ok(()),
+            _ => self.control.write_document_at(&record.source, &pair_id(flow), ACTIVE, record).await,
+        }
+    }
+
+    fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {
+        match self.control.document_at(alias, &pair_id(flow), ACTIVE) {
+            None => StoredRecord::Unread,
+            Some(None) => StoredRecord::Absent,
+            Some(Some(text)) => {
+                serde_json::from_str(&text).map_or(StoredRecord::Damaged, StoredRecord::Present)
+            }
+        }
+    }
+}

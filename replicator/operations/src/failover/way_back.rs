@@ -1,0 +1,197 @@
+//! The flow that copies back. Strait derives it from the flow, unless the user has configured one.
+
+use serde_json::{Map, Value};
+use strait_failover::way_back::{
+    CopiedTopics, ForwardNames, InverseNames, WayBack, is_moved_pattern, literal,
+};
+use strait_replicator_core::selection::FlowSelection;
+use strait_replicator_flow::configuration::{Delivery, Flow, Rename};
+
+use super::FailoverContext;
+
+/// Marks a reverse flow that an operation has created. It is a document of that flow, and is deleted with it.
+pub(super) const DERIVED: &str = "derived";
+
+/// The keys that decide which topics return, under which names, and who may move them. Each operation updates them.
+const UPDATED_KEYS: [&str; 7] = [
+    "topics",
+    "topics_exclude",
+    "rename",
+    "rename_pattern",
+    "rename_replacement",
+    "remote_topic_names",
+    "operations_need_approval",
+];
+
+/// The reverse flow of a pair.
+pub(super) struct Reverse {
+    /// As it is to run.
+    pub(super) flow: Flow,
+    /// As it is configured now, if it exists.
+    pub(super) existing: Option<Flow>,
+    pub(super) is_derived: bool,
+    pub(super) way_back: WayBack,
+}
+
+impl FailoverContext {
+    /// The reverse flow for the topics that `flow` selects, of which it has copied `copied`.
+    pub(super) fn reverse_of(&self, flow: &Flow, copied: &CopiedTopics) -> Result<Reverse, String> {
+        let (id, applied) = (flow.reversed().id(), self.control.applied_flows());
+        let existing = applied.flows.iter().find(|other| other.id() == id).cloned();
+        let is_derived = existing.is_none() || self.control.document::<bool>(&id, DERIVED).is_some();
+        let reverse = match &existing {
+            Some(existing) if !is_derived => with_moved_topics(existing.clone()),
+            Some(existing) => with_inverse_names(existing.clone(), flow, copied)?,
+            None => derive(flow, copied)?,
+        };
+        let way_back = WayBack::of(copied, &selection_of(&reverse)?, reverse.name_of_source());
+        Ok(Reverse { flow: reverse, existing, is_derived, way_back })
+    }
+}
+
+impl Reverse {
+    /// The settings to store so that a derived flow runs as it should. `baseline` applies where nothing is stored.
+    pub(super) fn settings_to_store(&self, baseline: &Flow) -> Map<String, Value> {
+        let changed = self.existing.as_ref().unwrap_or(baseline).changed_keys(&self.flow);
+        let is_stored = |name: &str| {
+            changed.iter().any(|key| key.name() == name)
+                && (self.existing.is_none() || UPDATED_KEYS.contains(&name))
+        };
+        let values =
+            self.flow.values().into_iter().filter(|(key, _)| self.is_derived && is_stored(key.name()));
+        values.map(|(key, value)| (key.name().to_owned(), value)).collect()
+    }
+}
+
+/// A reverse flow with the inverse names and the same groups and policies. Limits, initial offsets and secrets are not taken
+/// over, because they were chosen for one direction.
+fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
+    let reverse = Flow {
+        source_alias: flow.target_alias.clone(),
+        target_alias: flow.source_alias.clone(),
+        separator: flow.separator.clone(),
+        internal_topic_separator_enabled: flow.internal_topic_separator_enabled,
+        replication_factor: flow.replication_factor,
+        sync_topic_configs: flow.sync_topic_configs,
+        topic_configs_exclude: flow.topic_configs_exclude.clone(),
+        topic_defaults_from: flow.topic_defaults_from,
+        sync_topic_acls: flow.sync_topic_acls,
+        acl_interval_ms: flow.acl_interval_ms,
+        groups: flow.groups.clone(),
+        groups_exclude: flow.groups_exclude.clone(),
+        sync_groups: flow.sync_groups,
+        group_interval_ms: flow.group_interval_ms,
+        checkpoints: flow.checkpoints,
+        heartbeat_interval_ms: flow.heartbeat_interval_ms,
+        copy_heartbeats: flow.copy_heartbeats,
+        // Without a producer id, the flow could not tell the returned records from new ones.
+        delivery: if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery },
+        isolation: flow.isolation,
+        timestamps: flow.timestamps,
+        on_retention_gap: flow.on_retention_gap,
+        on_recreated: flow.on_recreated,
+        on_truncated: flow.on_truncated,
+        on_diverged: flow.on_diverged,
+        on_refused: flow.on_refused,
+        refresh_interval_ms: flow.refresh_interval_ms,
+        position_interval_ms: flow.position_interval_ms,
+        rpo_target_ms: flow.rpo_target_ms,
+        ..flow.reversed()
+    };
+    with_inverse_names(reverse, flow, copied)
+}
+
+fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
+    let policy = selection_of(flow)?.policy;
+    let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } =
+        InverseNames::of(ForwardNames {
+            policy: &policy,
+            source_alias: flow.name_of_source(),
+            topics: &flow.topics,
+            topics_exclude: &flow.topics_exclude,
+            own_topics: &[flow.dead_letter_topic(), policy.checkpoints_topic(flow.name_of_source())],
+            copied,
+        });
+    let (rename, replacement) =
+        if rename_pattern.is_some() { (Rename::Regex, "${1}") } else { (Rename::Identity, "") };
+    Ok(Flow {
+        topics,
+        topics_exclude,
+        rename,
+        rename_pattern: rename_pattern.unwrap_or_default(),
+        rename_replacement: replacement.to_owned(),
+        remote_topic_names,
+        operations_need_approval: flow.operations_need_approval,
+        ..reverse
+    })
+}
+
+pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, String> {
+    let policy = flow
+        .policy()
+        .map_err(|problem| format!("{} of {}: expected {}", problem.key, flow.id(), problem.allowed))?;
+    flow.selection(policy).map_err(|error| error.to_string())
+}
+
+/// The flow with all its topics, including those that an operation has excluded because they have moved.
+pub(super) fn with_moved_topics(mut flow: Flow) -> Flow {
+    flow.topics_exclude.retain(|pattern| !is_moved_pattern(pattern));
+    flow
+}
+
+/// The flow as if it selected only these topics.
+pub(super) fn narrowed<'a>(flow: Flow, topics: impl IntoIterator<Item = &'a String>) -> Flow {
+    Flow {
+        topics: topics.into_iter().map(|topic| literal(topic)).collect(),
+        topics_exclude: Vec::new(),
+        ..flow
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_derived_flow_is_valid_and_inverts_every_naming() {
+        type Change = fn(&mut Flow);
+        let namings: [Change; 7] = [
+            |_| {},
+            |flow| flow.rename = Rename::Identity,
+            |flow| (flow.source_alias, flow.separator) = (Some("lab".to_owned()), "_".to_owned()),
+            |flow| (flow.source_alias, flow.separator) = (Some(String::new()), String::new()),
+            |flow| {
+                (flow.rename, flow.rename_template) = (Rename::Template, "{topic}.from-{source}".to_owned())
+            },
+            |flow| {
+                flow.rename = Rename::Regex;
+                (flow.rename_pattern, flow.rename_replacement) = ("ord(.*)".to_owned(), "dr${1}".to_owned());
+            },
+            |flow| flow.remote_topic_names = [("orders".to_owned(), "orders-eu".to_owned())].into(),
+        ];
+        for (case, change) in namings.into_iter().enumerate() {
+            let mut flow = Flow { operations_need_approval: true, ..Flow::new("east", "west") };
+            change(&mut flow);
+            let policy = flow.policy().expect("a policy");
+            let remote = |topic: &str| (topic.to_owned(), policy.remote_topic(flow.name_of_source(), topic));
+            let copied = ["orders", "pay.eu"].map(remote).into();
+            let reverse = derive(&flow, &copied).expect("derived");
+            let selection = selection_of(&reverse).expect("valid");
+            assert_eq!(
+                WayBack::of(&copied, &selection, reverse.name_of_source()),
+                WayBack::Inverse,
+                "case {case}"
+            );
+            assert!(reverse.operations_need_approval);
+
+            let new = Reverse {
+                flow: reverse.clone(),
+                existing: None,
+                is_derived: true,
+                way_back: WayBack::Inverse,
+            };
+            let stored = flow.reversed().with_settings(new.settings_to_store(&flow.reversed()));
+            assert_eq!(stored.map(|stored| stored.changed_keys(&reverse).len()), Ok(0), "case {case}");
+        }
+    }
+}
