@@ -6,3 +6,11 @@ mod applications;
 mod counts;
 // Each kind of drill, by its command.
 mod drills;
+// The active side and the history of a pair.
+mod pair;
+// The runbooks, from their own text.
+mod runbooks;
+// Whole cycles, drawn by seed.
+mod scenarios;
+// A cluster with its application.
+mod site;
