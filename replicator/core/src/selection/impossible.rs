@@ -22,7 +22,10 @@ fn impossible(expression: &Expr) -> Option<String> {
             let found = val.chars().find(|letter| !is_name_character(*letter));
             found.map(String::from)
         }
-        Expr::Delegate { inner, size: 1, .. } => (!has_name_character(inner)).then(|| inner.clone()),
+        // The message names the class as the user wrote it.
+        Expr::Delegate { inner, size: 1, .. } => {
+            (!has_name_character(inner)).then(|| inner.replace("[[:space:]]", r"\s"))
+        }
         Expr::Concat(parts) => parts.iter().find_map(impossible),
         Expr::Alt(alternatives) => {
             let found: Option<Vec<String>> = alternatives.iter().map(impossible).collect();

@@ -1,15 +1,18 @@
 //! Which topics take part in a flow, and why the others do not: MirrorMaker 2's rule with reasons.
 //! Patterns match whole names; exclude beats include; an empty include list selects nothing.
 
+// What a pattern costs to compile.
+mod cost;
 // Patterns that match nothing.
 mod impossible;
 // Topics that a flow names in full.
 mod named;
 
-use fancy_regex::Regex;
+use fancy_regex::{Expr, Regex};
 
 use crate::rename::{ReplicationPolicy, canary_topic, is_canary_topic};
 
+pub use cost::{MAX_TOTAL_PATTERN_COST, pattern_cost};
 pub use impossible::impossible_part;
 
 /// What MirrorMaker 2 excludes by default, since 4.0.
@@ -182,13 +185,14 @@ fn is_reserved(topic: &str) -> bool {
 }
 
 /// A regular expression that matches whole texts only. Java's look-around, possessive quantifiers, `\Q..\E` and classes
-/// such as `\p{Alnum}` work.
+/// such as `\p{Alnum}` work. As in Java, `\w`, `\d` and `\s` match only ASCII.
 pub fn full_match(pattern: &str) -> Result<Regex, PatternError> {
     let failure =
         |error: fancy_regex::Error| PatternError { pattern: pattern.to_owned(), reason: error.to_string() };
+    cost::check(pattern)?;
     let unquoted = from_java(pattern);
     // A pattern such as `a)|(b` is only whole inside our own group: it must be valid on its own.
-    Regex::new(&unquoted).map_err(failure)?;
+    Expr::parse_tree(&unquoted).map_err(failure)?;
     // A group id may contain a line break, which `.*` has to match as well.
     Regex::new(&format!(r"\A(?s:{unquoted})\z")).map_err(failure)
 }
@@ -209,6 +213,22 @@ fn posix_class(escape: &str) -> Option<(String, &str)> {
     POSIX_CLASSES.contains(&name).then(|| (format!("[{negation}[:{}:]]", name.to_ascii_lowercase()), rest))
 }
 
+/// The ASCII class for `\w`, `\d`, `\s` or a negation of these at the beginning of `escape`, and what follows it. Their
+/// Unicode forms have thousands of states for each repetition.
+fn shorthand_class(escape: &str) -> Option<(String, &str)> {
+    let (class, rest) = escape.split_at_checked(2)?;
+    let ascii = match class {
+        r"\w" => "[[:word:]]",
+        r"\W" => "[^[:word:]]",
+        r"\d" => "[[:digit:]]",
+        r"\D" => "[^[:digit:]]",
+        r"\s" => "[[:space:]]",
+        r"\S" => "[^[:space:]]",
+        _ => return None,
+    };
+    Some((ascii.to_owned(), rest))
+}
+
 /// Java's `\Q..\E` as escaped text, and its classes of ASCII by POSIX's names.
 fn from_java(pattern: &str) -> String {
     let mut out = String::with_capacity(pattern.len());
@@ -220,7 +240,7 @@ fn from_java(pattern: &str) -> String {
             let (text, after) = quoted.split_once(r"\E").unwrap_or((quoted, ""));
             out.push_str(&fancy_regex::escape(text));
             rest = after;
-        } else if let Some((class, after)) = posix_class(escape) {
+        } else if let Some((class, after)) = posix_class(escape).or_else(|| shorthand_class(escape)) {
             out.push_str(&class);
             rest = after;
         } else {

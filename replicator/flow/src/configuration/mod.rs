@@ -16,6 +16,8 @@ mod limits;
 mod metrics;
 // Rules over remote names.
 mod names;
+// The limit on all patterns together.
+mod pattern_budget;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -118,6 +120,10 @@ impl Configuration {
 
     /// What is wrong with values of the right type, where more than one key or more than a range decides.
     pub fn validate(&self) -> Vec<Problem> {
+        // The other checks compile every pattern.
+        if let Err(problem) = pattern_budget::check(&self.flows) {
+            return vec![problem];
+        }
         let mut problems = Vec::new();
         self.http.validate(&mut problems);
         problems.extend(self.metrics.otlp_exporter().err());

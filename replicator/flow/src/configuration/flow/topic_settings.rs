@@ -58,6 +58,10 @@ impl TopicPatterns {
         matches!(self.patterns.as_slice(), [pattern] if pattern.replace(r"\.", ".") == topic)
     }
 
+    pub(in crate::configuration) fn patterns(&self) -> &[String] {
+        &self.patterns
+    }
+
     pub(super) fn includes(&self, topic: &str) -> bool {
         self.filter.as_ref().is_some_and(|filter| filter.includes(topic))
     }
