@@ -7,12 +7,12 @@ pub struct TopicNames {
     /// Producer ids, positions, owners, losses, ACLs.
     pub state: &'static str,
     /// Sealed chunks of offset maps.
-    pub(crate) offset_map: &'static str,
+    pub offset_map: &'static str,
 }
 
 /// What is made where nothing is.
 pub const CURRENT: TopicNames = TopicNames { state: "__strait_state", offset_map: "__strait_offset_map" };
 
 /// Names that may be found, the first that is there counts.
-pub(crate) const KNOWN: [TopicNames; 2] =
+pub const KNOWN: [TopicNames; 2] =
     [CURRENT, TopicNames { state: "strait-state.internal", offset_map: "strait-offset-map.internal" }];

@@ -3,6 +3,8 @@
 //! This crate is a layer of the daemon and may change in any version. Programs should use `strait-replicator`, which
 //! re-exports the stable names.
 
+// Tests whether a configuration can run on its clusters.
+pub mod check;
 // Changes of flows while they run.
 pub mod control;
 // Readiness, failover, verification and drills.

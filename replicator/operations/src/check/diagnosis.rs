@@ -1,0 +1,100 @@
+//! The likely cause of a failed connection, and its fix. Pure.
+
+use strait_client::ConnectionError;
+use strait_replicator_flow::configuration::Cluster;
+
+/// Where the address of a connection comes from.
+#[derive(Clone, Copy)]
+pub(super) enum Origin {
+    Bootstrap,
+    /// The metadata, for the broker with this id.
+    Advertised(i32),
+}
+
+/// Returns the cause and the fix.
+pub(super) fn diagnose(
+    alias: &str,
+    cluster: &Cluster,
+    origin: Origin,
+    error: &ConnectionError,
+) -> (&'static str, String) {
+    let table = format!("clusters.{alias}");
+    match (error, origin) {
+        (ConnectionError::Connect { .. } | ConnectionError::ConnectTimeout { .. }, Origin::Bootstrap) => (
+            "the bootstrap address is unreachable",
+            format!("Correct {table}.bootstrap, start the broker, or open its port to this machine."),
+        ),
+        (
+            ConnectionError::Connect { address, .. } | ConnectionError::ConnectTimeout { address, .. },
+            Origin::Advertised(id),
+        ) => (
+            "the broker's advertised address is unreachable",
+            format!(
+                "Set advertised.listeners of broker {id} to an address that this machine can reach, or make {address} resolvable and reachable from here."
+            ),
+        ),
+        (ConnectionError::Tls { source, .. }, _) => diagnose_tls(&table, &source.to_string()),
+        (ConnectionError::Unauthorized { .. }, _) if cluster.sasl.is_some() => (
+            "the login was refused",
+            format!(
+                "Correct the user name, the password or the mechanism in [{table}.sasl], or create the user on the cluster."
+            ),
+        ),
+        (ConnectionError::Unauthorized { .. }, _) => (
+            "the broker refused the client",
+            format!("Give [{table}.tls] a client certificate that the broker trusts, or add [{table}.sasl]."),
+        ),
+        (ConnectionError::Security { .. }, _) => (
+            "a certificate, key or secret can't be used",
+            format!("Correct the file or variable that [{table}] names."),
+        ),
+        (ConnectionError::Unsupported(_) | ConnectionError::VersionsRefused { .. }, _) => {
+            ("the broker does not support a request that Strait needs", "Upgrade the broker.".to_owned())
+        }
+        _ => {
+            let fix = match (cluster.tls.is_some(), cluster.sasl.is_some()) {
+                (false, false) => {
+                    format!("If the listener uses TLS or SASL, add [{table}.tls] or [{table}.sasl].")
+                }
+                (false, true) => format!("If the listener uses TLS, add [{table}.tls]."),
+                (true, false) => format!(
+                    "If the listener uses SASL, add [{table}.sasl]. If it requires a client certificate, add one to [{table}.tls]."
+                ),
+                (true, true) => format!(
+                    "If the listener requires a client certificate, add one to [{table}.tls]. Otherwise read the broker's log."
+                ),
+            };
+            (
+                "the broker accepted the connection but did not answer, so its listener probably uses another security protocol",
+                fix,
+            )
+        }
+    }
+}
+
+/// `error` is the message of rustls.
+fn diagnose_tls(table: &str, error: &str) -> (&'static str, String) {
+    let has = |words: &[&str]| words.iter().any(|word| error.contains(word));
+    if has(&["UnknownIssuer", "BadSignature", "CaUsedAsEndEntity"]) {
+        let fix = format!(
+            "Set {table}.tls.ca_file to the certificate of the authority that signed the broker's certificate."
+        );
+        ("the broker's certificate is signed by an unknown authority", fix)
+    } else if has(&["not valid for name", "NotValidForName"]) {
+        let fix =
+            "Connect by a name that the certificate has, or add this name to its subject alternative names.";
+        ("the broker's certificate is for another host name", fix.to_owned())
+    } else if has(&["received fatal alert"]) {
+        (
+            "the broker refused the TLS handshake",
+            format!("Give [{table}.tls] a valid client certificate that the broker trusts."),
+        )
+    } else if has(&["expired", "Expired", "not valid yet", "NotValidYet"]) {
+        (
+            "the broker's certificate is not valid at this time",
+            "Renew the certificate, or correct this machine's clock.".to_owned(),
+        )
+    } else {
+        ("the TLS handshake failed", format!("If the listener does not use TLS, remove [{table}.tls]."))
+    }
+}

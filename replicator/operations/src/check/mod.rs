@@ -1,0 +1,158 @@
+//! Tests whether a configuration can run on its clusters: connections, logins, topics and permissions. It writes nothing.
+
+// Each bootstrap address and broker.
+mod connections;
+// The cause of a failed connection.
+mod diagnosis;
+// The permissions that flows and failovers need.
+mod needs;
+// Missing permissions and their commands.
+mod permissions;
+// Requests that reveal permissions.
+mod probes;
+// The result.
+mod report;
+// The topics and groups of a flow.
+mod selection;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::join_all;
+use strait_client::ClientError;
+use strait_replicator_flow::configuration::{Cluster, Configuration};
+use strait_replicator_flow::topic_names::{CURRENT, KNOWN, TopicNames};
+use strait_wire::message::metadata::MetadataRequest;
+
+use connections::Connected;
+use needs::{Need, Setup};
+use permissions::{Answers, Grantee};
+pub use report::{Finding, Level, MatchingTopic, Report};
+use selection::Listing;
+
+/// What to check besides the configuration's own features.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct CheckOptions {
+    /// Leaves out the permissions that only a failover needs.
+    pub skips_failover: bool,
+    /// Strait's principal for the printed commands, by the alias of the cluster, if the configuration does not reveal it.
+    pub principals: BTreeMap<String, String>,
+}
+
+/// A cluster that has answered, with what it lists.
+struct Reached {
+    connected: Connected,
+    listing: Listing,
+}
+
+/// Checks every cluster and flow of a valid configuration.
+pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Report {
+    let mut report = Report::default();
+    let mut clusters: BTreeMap<String, Reached> = BTreeMap::new();
+    let attempts =
+        join_all(configuration.clusters.iter().map(|(alias, cluster)| reach(alias, cluster))).await;
+    for (alias, (reached, findings)) in configuration.clusters.keys().zip(attempts) {
+        report.findings.extend(findings);
+        clusters.extend(reached.map(|reached| (alias.clone(), reached)));
+    }
+    let own_topics: BTreeMap<String, TopicNames> =
+        clusters.iter().map(|(alias, reached)| (alias.clone(), own_topics(&reached.listing))).collect();
+    let setup = Setup {
+        worker_group: &configuration.worker_group,
+        flows: &configuration.flows,
+        own_topics: &own_topics,
+    };
+    let (mut needs, mut flows) = (Vec::<Need>::new(), Vec::new());
+    for flow in &configuration.flows {
+        let matches = clusters.get(&flow.source).map(|source| selection::select(flow, &source.listing));
+        let selected = matches.as_ref().map(|matches| matches.selected.clone()).unwrap_or_default();
+        needs.extend(needs::of_flow(flow, &selected, &setup));
+        if !options.skips_failover {
+            needs.extend(needs::of_failover(flow, &selected, &setup));
+        }
+        flows.push((flow, matches));
+    }
+    let mut answers: BTreeMap<&str, Answers> = BTreeMap::new();
+    for (alias, cluster) in &configuration.clusters {
+        let needs: Vec<&Need> = needs.iter().filter(|need| need.cluster == *alias).collect();
+        let Some(Reached { connected: Connected { connection, .. }, .. }) =
+            clusters.get(alias).filter(|_| !needs.is_empty())
+        else {
+            continue;
+        };
+        let resources: BTreeSet<_> =
+            needs.iter().map(|need| (need.resource_type, need.name.text.clone())).collect();
+        let found = probes::ask(connection, &resources).await;
+        let principal = options.principals.get(alias).cloned().unwrap_or_else(|| principal(cluster));
+        let grantee = Grantee { cluster: alias, bootstrap: connection.address(), principal: &principal };
+        report.findings.extend(permissions::judge(&grantee, &needs, &found));
+        answers.insert(alias, found);
+    }
+    for (flow, matches) in flows {
+        match matches.zip(answers.get(flow.source.as_str())) {
+            Some((matches, source)) => {
+                report.findings.extend(matches.findings(flow, source));
+                report.topics.extend(matches.topics);
+            }
+            None => {
+                let found = format!(
+                    "its topics and groups were not tested on either cluster, because {} did not answer",
+                    flow.source
+                );
+                report.findings.push(Finding::new(Level::Warning, &flow.id(), "topics", found));
+            }
+        }
+    }
+    report
+}
+
+async fn reach(alias: &str, cluster: &Cluster) -> (Option<Reached>, Vec<Finding>) {
+    let (connected, mut findings) = connections::connect(alias, cluster).await;
+    let Some(connected) = connected else { return (None, findings) };
+    let request =
+        MetadataRequest { topics: None, allow_auto_topic_creation: false, ..MetadataRequest::default() };
+    let topics = match connected.connection.call(&request).await {
+        Ok(metadata) => metadata.topics.into_iter().filter(|topic| !topic.is_internal),
+        Err(error) => {
+            findings.push(Finding::new(
+                Level::Failure,
+                alias,
+                "topics",
+                format!("failed to list the topics: {error}"),
+            ));
+            return (None, findings);
+        }
+    };
+    let topics = topics.filter_map(|topic| Some((topic.name?, topic.partitions.len()))).collect();
+    let groups = match connected.is_complete {
+        true => list_groups(&connected).await.map_err(|error| error.to_string()),
+        false => Err("not all brokers are reachable".to_owned()),
+    };
+    let groups = groups.unwrap_or_else(|reason| {
+        let found = format!("the groups were not listed, so their permissions were not tested: {reason}");
+        findings.push(Finding::new(Level::Warning, alias, "permissions", found));
+        Vec::new()
+    });
+    (Some(Reached { connected, listing: Listing { topics, groups } }), findings)
+}
+
+async fn list_groups(connected: &Connected) -> Result<Vec<String>, ClientError> {
+    let groups = strait_client::Cluster::connect(connected.config.clone()).await?.list_groups().await?;
+    Ok(groups.into_iter().filter(|group| group.is_of_consumers()).map(|group| group.group_id).collect())
+}
+
+fn own_topics(listing: &Listing) -> TopicNames {
+    KNOWN.into_iter().find(|names| listing.topics.contains_key(names.state)).unwrap_or(CURRENT)
+}
+
+/// A broker derives the principal of a certificate or a token by rules of its own, so these get a placeholder.
+fn principal(cluster: &Cluster) -> String {
+    let has_certificate =
+        cluster.tls.as_ref().is_some_and(|tls| tls.certificate_file.is_some() || tls.keystore_file.is_some());
+    let name = match &cluster.sasl {
+        Some(sasl) => sasl.username.as_deref().unwrap_or("PRINCIPAL"),
+        None if has_certificate => "PRINCIPAL",
+        None => "ANONYMOUS",
+    };
+    format!("User:{name}")
+}

@@ -1,0 +1,377 @@
+//! Which permissions a flow and its failover need on each cluster. Pure; docs/security.md has the same as a table.
+
+use std::collections::BTreeMap;
+
+use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy, canary_topic};
+use strait_replicator_flow::configuration::{Delivery, Flow, OffsetSyncs, OnRefused, Rename};
+use strait_replicator_flow::topic_names::{CURRENT, TopicNames};
+
+use Operation::{Alter, AlterConfigs, Create, Describe, DescribeConfigs, Read, Write};
+
+/// Ends the names that are made up to test a prefix. Nothing is ever created under them.
+const SAMPLE: &str = "strait-check";
+
+/// An operation of an ACL, with its code in Kafka's protocol. The names are those that `kafka-acls.sh` takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Operation {
+    Read = 3,
+    Write = 4,
+    Create = 5,
+    Alter = 7,
+    Describe = 8,
+    DescribeConfigs = 10,
+    AlterConfigs = 11,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ResourceType {
+    Cluster,
+    Topic,
+    Group,
+    TransactionalId,
+}
+
+/// A name to test, and the prefix for which an ACL is better granted, so that it covers later names too.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Name {
+    pub(super) text: String,
+    pub(super) prefix: Option<String>,
+}
+
+/// One permission.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Need {
+    pub(super) cluster: String,
+    pub(super) resource_type: ResourceType,
+    pub(super) name: Name,
+    pub(super) operation: Operation,
+    /// Completes "needed for".
+    pub(super) purpose: &'static str,
+    /// Without it a configured feature or a failover does not work.
+    pub(super) is_required: bool,
+}
+
+/// The names that a flow deals with at its source.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Selected {
+    pub(super) topics: Vec<Name>,
+    pub(super) groups: Vec<Name>,
+}
+
+/// What all flows have in common.
+pub(super) struct Setup<'a> {
+    pub(super) worker_group: &'a str,
+    pub(super) flows: &'a [Flow],
+    /// The names of Strait's own topics, by the alias of the cluster.
+    pub(super) own_topics: &'a BTreeMap<String, TopicNames>,
+}
+
+impl Name {
+    pub(super) fn literal(text: &str) -> Self {
+        Self { text: text.to_owned(), prefix: None }
+    }
+
+    fn below(prefix: &str) -> Self {
+        Self { text: format!("{prefix}{SAMPLE}"), prefix: Some(prefix.to_owned()) }
+    }
+
+    /// A name that a pattern matches, if the pattern is a plain name or a prefix followed by `.*`.
+    pub(super) fn matching(pattern: &str) -> Option<Self> {
+        let prefix = pattern.trim().strip_suffix(".*");
+        let text = prefix.unwrap_or(pattern.trim()).replace(r"\.", ".");
+        let is_plain = text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter));
+        match prefix {
+            Some(_) => is_plain.then(|| Self::below(&text)),
+            None => (is_plain && !text.is_empty()).then(|| Self::literal(&text)),
+        }
+    }
+
+    pub(super) fn is_sample(&self) -> bool {
+        self.text.ends_with(SAMPLE)
+    }
+}
+
+/// Collects the needs at one cluster.
+struct At<'a> {
+    cluster: &'a str,
+    needs: &'a mut Vec<Need>,
+    is_required: bool,
+}
+
+impl At<'_> {
+    fn add(
+        &mut self,
+        resource_type: ResourceType,
+        name: &Name,
+        operations: &[Operation],
+        purpose: &'static str,
+    ) {
+        // A made-up topic or group only suggests that real ones are hidden.
+        let is_guess = name.is_sample() && resource_type != ResourceType::TransactionalId;
+        self.needs.extend(operations.iter().map(|operation| Need {
+            cluster: self.cluster.to_owned(),
+            resource_type,
+            name: name.clone(),
+            operation: *operation,
+            purpose,
+            is_required: self.is_required && !is_guess,
+        }));
+    }
+
+    fn cluster(&mut self, operations: &[Operation], purpose: &'static str) {
+        self.add(ResourceType::Cluster, &Name::default(), operations, purpose);
+    }
+
+    fn own_topic(&mut self, topic: &str, purpose: &'static str) {
+        self.add(ResourceType::Topic, &Name::literal(topic), &[Read, Write, Create], purpose);
+    }
+}
+
+/// The permissions for a flow's configured features.
+pub(super) fn of_flow(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Vec<Need> {
+    let mut needs = Vec::new();
+    let Ok(policy) = flow.policy() else { return needs };
+    let writes_to_source = |other: &Flow| other.target == flow.source && other.heartbeat_interval_ms > 0;
+    let gets_heartbeats = flow.source_heartbeat_interval_ms > 0 || setup.flows.iter().any(writes_to_source);
+    let mut selected = selected.clone();
+    // The source's topic of heartbeats may not exist yet, but the flow will copy it.
+    selected
+        .topics
+        .extend((gets_heartbeats && flow.copies_heartbeats()).then(|| Name::literal(HEARTBEATS_TOPIC)));
+    let selected = &selected;
+    at_source(
+        flow,
+        &policy,
+        selected,
+        &mut At { cluster: &flow.source, needs: &mut needs, is_required: true },
+    );
+    let mut target = At { cluster: &flow.target, needs: &mut needs, is_required: true };
+    for_records(flow, &policy, selected, &mut target);
+    for_own_topics(flow, &policy, setup, &mut target);
+    for_clients(flow, selected, &mut target);
+    target.is_required = false;
+    target.cluster(&[DescribeConfigs], "reading how long the target remembers producers");
+    target.cluster(&[Describe], "the readiness checks of disks and clocks");
+    target.cluster = &flow.source;
+    target.cluster(&[Describe], "the readiness checks of disks and clocks");
+    needs
+}
+
+/// A failover needs what the flow needs in the opposite direction, and creates ACLs on both clusters to stop producers.
+pub(super) fn of_failover(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Vec<Need> {
+    let both = [opposite(flow), flow.clone()];
+    let setup = Setup { flows: &both, ..*setup };
+    let mut needs = of_flow(&both[0], selected, &setup);
+    // The heartbeats of the opposite flow are one more topic for this one.
+    let heartbeats = flow
+        .policy()
+        .map(|policy| policy.remote_topic(flow.name_of_source(), HEARTBEATS_TOPIC))
+        .unwrap_or_default();
+    let is_about_heartbeats = |need: &Need| {
+        need.name.text == if need.cluster == flow.source { HEARTBEATS_TOPIC } else { heartbeats.as_str() }
+    };
+    needs.extend(of_flow(flow, &Selected::default(), &setup).into_iter().filter(is_about_heartbeats));
+    for cluster in [&flow.source, &flow.target] {
+        At { cluster, needs: &mut needs, is_required: true }.cluster(&[Alter], "");
+    }
+    for need in &mut needs {
+        need.purpose = "failover and failback";
+    }
+    if let Ok(policy) = flow.policy() {
+        let canary = canary_topic(flow.name_of_target());
+        let remote = policy.remote_topic(flow.name_of_source(), &canary);
+        for (cluster, topic) in [(&flow.source, canary), (&flow.target, remote)] {
+            At { cluster, needs: &mut needs, is_required: flow.rehearse_interval_ms > 0 }
+                .own_topic(&topic, "the canary records of drills");
+        }
+    }
+    needs
+}
+
+/// The flow that copies back, without the features that belong to one direction.
+fn opposite(flow: &Flow) -> Flow {
+    Flow {
+        source_alias: flow.target_alias.clone(),
+        target_alias: flow.source_alias.clone(),
+        rename: if flow.rename == Rename::Identity { Rename::Identity } else { Rename::Default },
+        separator: flow.separator.clone(),
+        internal_topic_separator_enabled: flow.internal_topic_separator_enabled,
+        sync_topic_configs: flow.sync_topic_configs,
+        sync_topic_acls: flow.sync_topic_acls,
+        sync_groups: flow.sync_groups,
+        checkpoints: flow.checkpoints,
+        delivery: flow.delivery,
+        ..flow.reversed()
+    }
+}
+
+fn at_source(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, source: &mut At<'_>) {
+    for topic in &selected.topics {
+        source.add(ResourceType::Topic, topic, &[Read], "copying records");
+        if flow.sync_topic_configs {
+            source.add(ResourceType::Topic, topic, &[DescribeConfigs], "sync_topic_configs");
+        }
+    }
+    for group in selected.groups.iter().filter(|_| flow.sync_groups || flow.checkpoints) {
+        source.add(ResourceType::Group, group, &[Describe], "translating group offsets");
+    }
+    for (is_on, operation, purpose) in [
+        (flow.sync_topic_acls, Describe, "sync_topic_acls"),
+        (flow.sync_scram_users, Describe, "sync_scram_users"),
+        (flow.sync_client_quotas, DescribeConfigs, "sync_client_quotas"),
+    ] {
+        if is_on {
+            source.cluster(&[operation], purpose);
+        }
+    }
+    if flow.offset_syncs == OffsetSyncs::Source {
+        source.own_topic(&policy.offset_syncs_topic(flow.name_of_target()), "offset_syncs");
+    }
+    if flow.source_heartbeat_interval_ms > 0 {
+        source.own_topic(HEARTBEATS_TOPIC, "source_heartbeat_interval_ms");
+    }
+}
+
+fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, target: &mut At<'_>) {
+    let common_prefix = format!("{}{}", flow.name_of_source(), flow.separator);
+    for topic in &selected.topics {
+        let text = policy.remote_topic(flow.name_of_source(), &topic.text);
+        let prefix = match flow.rename {
+            Rename::Default if text.starts_with(&common_prefix) && !common_prefix.is_empty() => {
+                Some(common_prefix.clone())
+            }
+            _ if text == topic.text => topic.prefix.clone(),
+            _ if topic.is_sample() => continue,
+            _ => None,
+        };
+        let remote = Name { text, prefix };
+        target.add(ResourceType::Topic, &remote, &[Read, Write, Create], "copying records");
+        target.add(ResourceType::Topic, &remote, &[Alter], "adding partitions");
+        if flow.sync_topic_configs {
+            target.add(ResourceType::Topic, &remote, &[DescribeConfigs, AlterConfigs], "sync_topic_configs");
+        }
+    }
+    if flow.delivery != Delivery::AtLeastOnce {
+        let ids = Name::below(&format!("strait-{}-", flow.id()));
+        target.add(
+            ResourceType::TransactionalId,
+            &ids,
+            &[Write],
+            "copying old and compacted records exactly once",
+        );
+    }
+    let of_topics = flow.topic_settings.iter().filter_map(|table| table.on_refused);
+    if of_topics.chain([flow.on_refused]).any(|policy| policy == OnRefused::DeadLetter) {
+        target.add(
+            ResourceType::Topic,
+            &Name::literal(&flow.dead_letter_topic()),
+            &[Write, Create],
+            "dead letters",
+        );
+    }
+}
+
+fn for_own_topics(flow: &Flow, policy: &ReplicationPolicy, setup: &Setup<'_>, target: &mut At<'_>) {
+    let own = setup.own_topics.get(&flow.target).unwrap_or(&CURRENT);
+    for (is_on, topic, purpose) in [
+        (true, own.state, "storing positions"),
+        (true, own.offset_map, "storing the offset map"),
+        (flow.checkpoints, policy.checkpoints_topic(flow.name_of_source()).as_str(), "checkpoints"),
+        (
+            flow.offset_syncs == OffsetSyncs::Target,
+            policy.offset_syncs_topic(flow.name_of_source()).as_str(),
+            "offset_syncs",
+        ),
+        (flow.heartbeat_interval_ms > 0, HEARTBEATS_TOPIC, "heartbeat_interval_ms"),
+        (!flow.hand_over.is_empty(), flow.hand_over.as_str(), "export_mm2_offsets_to"),
+    ] {
+        if is_on {
+            target.own_topic(topic, purpose);
+        }
+    }
+    if !flow.take_over.is_empty() {
+        target.add(ResourceType::Topic, &Name::literal(&flow.take_over), &[Read], "import_mm2_offsets_from");
+    }
+    if !setup.worker_group.is_empty() {
+        target.add(ResourceType::Group, &Name::literal(setup.worker_group), &[Read], "worker_group");
+    }
+}
+
+fn for_clients(flow: &Flow, selected: &Selected, target: &mut At<'_>) {
+    for group in selected.groups.iter().filter(|_| flow.sync_groups) {
+        target.add(ResourceType::Group, group, &[Read], "sync_group_offsets");
+    }
+    for (is_on, operations, purpose) in [
+        (flow.sync_topic_acls, [Describe, Alter], "sync_topic_acls"),
+        (flow.sync_scram_users, [Describe, Alter], "sync_scram_users"),
+        (flow.sync_client_quotas, [DescribeConfigs, AlterConfigs], "sync_client_quotas"),
+    ] {
+        if is_on {
+            target.cluster(&operations, purpose);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lines(needs: fn(&Flow, &Selected, &Setup<'_>) -> Vec<Need>, flow: &Flow) -> Vec<String> {
+        let selected =
+            Selected { topics: vec![Name::literal("orders")], groups: vec![Name::literal("billing")] };
+        let needs =
+            needs(flow, &selected, &Setup { worker_group: "", flows: &[], own_topics: &BTreeMap::new() });
+        let required = needs.iter().filter(|need| need.is_required);
+        required.map(|need| format!("{} {:?} {}", need.cluster, need.operation, need.name.text)).collect()
+    }
+
+    #[test]
+    fn a_feature_that_is_off_needs_nothing() {
+        let flow = Flow {
+            sync_topic_configs: false,
+            sync_topic_acls: false,
+            sync_groups: false,
+            checkpoints: false,
+            offset_syncs: OffsetSyncs::Off,
+            heartbeat_interval_ms: 0,
+            delivery: Delivery::AtLeastOnce,
+            ..Flow::new("east", "west")
+        };
+        let mut needs = lines(of_flow, &flow);
+        needs.retain(|line| !line.contains("__strait_"));
+        let expected = [
+            "east Read orders",
+            "west Read east.orders",
+            "west Write east.orders",
+            "west Create east.orders",
+            "west Alter east.orders",
+        ];
+        assert_eq!(needs, expected);
+    }
+
+    #[test]
+    fn a_failover_needs_the_opposite_direction_and_acls() {
+        let flow = Flow { rename: Rename::Identity, sync_topic_acls: false, ..Flow::new("east", "west") };
+        let needs = lines(of_failover, &flow);
+        for line in [
+            "east Write orders",
+            "east Write __strait_state",
+            "east Read billing",
+            "east Write west.heartbeats",
+            "west Write east.heartbeats",
+            "east Write strait-west--east-strait-check",
+            "east Alter ",
+            "west Alter ",
+        ] {
+            assert!(needs.iter().any(|need| need == line), "{line} is not in {needs:?}");
+        }
+    }
+
+    #[test]
+    fn only_names_and_prefixes_have_a_sample() {
+        assert_eq!(Name::matching(r"shop\.eu"), Some(Name::literal("shop.eu")));
+        assert_eq!(Name::matching(r"shop\..*"), Some(Name::below("shop.")));
+        assert_eq!(Name::matching(".*"), Some(Name::below("")));
+        assert_eq!(Name::matching("(a|b).*"), None);
+    }
+}

@@ -1,0 +1,261 @@
+//! Compares the permissions that are needed with a cluster's answers, and words the `kafka-acls.sh` commands. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::needs::{Need, Operation, ResourceType};
+use super::report::{Finding, Level};
+
+/// A finding names this many resources; its command has all of them.
+const NAMES_SHOWN: usize = 5;
+
+/// What a cluster says about the principal's access to one resource.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Access {
+    /// One bit for each allowed operation, by its code.
+    Operations { bits: i32, exists: bool },
+    /// The principal may not describe the resource, so the cluster reveals nothing else.
+    Hidden,
+    /// Why it could not be tested.
+    Unknown(String),
+}
+
+pub(super) type Answers = BTreeMap<(ResourceType, String), Access>;
+
+/// Whom a command grants something, and where.
+pub(super) struct Grantee<'a> {
+    pub(super) cluster: &'a str,
+    pub(super) bootstrap: &'a str,
+    pub(super) principal: &'a str,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verdict<'a> {
+    Allowed,
+    Denied,
+    /// It can be tested only once the principal may describe the resource.
+    Hidden,
+    Unknown(&'a str),
+}
+
+impl Operation {
+    pub(super) fn bit(self) -> i32 {
+        1 << self as i32
+    }
+}
+
+fn verdict<'a>(need: &Need, answers: &'a Answers) -> Verdict<'a> {
+    let may_create_any = matches!(
+        answers.get(&(ResourceType::Cluster, String::new())),
+        Some(Access::Operations { bits, .. }) if bits & Operation::Create.bit() != 0
+    );
+    match (answers.get(&(need.resource_type, need.name.text.clone())), need.operation) {
+        (None, _) => Verdict::Unknown("the cluster did not answer for it"),
+        (Some(Access::Unknown(reason)), _) => Verdict::Unknown(reason),
+        (Some(Access::Operations { exists: true, .. }), Operation::Create) => Verdict::Allowed,
+        (_, Operation::Create) if may_create_any => Verdict::Allowed,
+        (Some(Access::Operations { bits, .. }), operation) if bits & operation.bit() != 0 => Verdict::Allowed,
+        // Unlike the other operations, these do not imply Describe.
+        (Some(Access::Hidden), Operation::Create | Operation::DescribeConfigs | Operation::AlterConfigs) => {
+            Verdict::Hidden
+        }
+        (Some(Access::Operations { .. } | Access::Hidden), _) => Verdict::Denied,
+    }
+}
+
+/// What is missing on one resource or prefix.
+#[derive(Clone, Default)]
+struct Missing {
+    denied: BTreeSet<Operation>,
+    hidden: BTreeSet<Operation>,
+    purposes: BTreeSet<&'static str>,
+    is_required: bool,
+}
+
+/// One finding for each command that is needed, or one that says that nothing is missing.
+pub(super) fn judge(grantee: &Grantee<'_>, needs: &[&Need], answers: &Answers) -> Vec<Finding> {
+    let mut missing: BTreeMap<(ResourceType, bool, &str), Missing> = BTreeMap::new();
+    let (mut tested, mut untested) = (BTreeSet::new(), BTreeMap::<&str, BTreeSet<_>>::new());
+    for need in needs {
+        let permission = (need.resource_type, &need.name.text, need.operation);
+        let verdict = verdict(need, answers);
+        match verdict {
+            Verdict::Allowed => _ = tested.insert(permission),
+            Verdict::Unknown(reason) => _ = untested.entry(reason).or_default().insert(permission),
+            Verdict::Denied | Verdict::Hidden => {
+                let (is_prefixed, name) = match need.name.prefix.as_deref() {
+                    None => (false, need.name.text.as_str()),
+                    Some("") => (false, "*"),
+                    Some(prefix) => (true, prefix),
+                };
+                let entry = missing.entry((need.resource_type, is_prefixed, name)).or_default();
+                let is_denied = verdict == Verdict::Denied;
+                let operations = if is_denied { &mut entry.denied } else { &mut entry.hidden };
+                operations.insert(need.operation);
+                entry.purposes.insert(need.purpose);
+                entry.is_required |= need.is_required && is_denied;
+            }
+        }
+    }
+    // Resources that lack the same operations share a command.
+    let mut commands: BTreeMap<_, (Missing, Vec<&str>)> = BTreeMap::new();
+    for ((resource_type, is_prefixed, name), missing) in missing {
+        let key =
+            (resource_type, is_prefixed, missing.is_required, missing.denied.clone(), missing.hidden.clone());
+        let (together, names) = commands.entry(key).or_insert_with(|| (missing.clone(), Vec::new()));
+        together.purposes.extend(missing.purposes);
+        names.push(name);
+    }
+    let finding = |level, found| Finding::new(level, grantee.cluster, "permissions", found);
+    let mut findings = Vec::new();
+    for ((resource_type, is_prefixed, ..), (missing, names)) in &commands {
+        let level = if missing.is_required { Level::Failure } else { Level::Warning };
+        let resources = Resources { resource_type: *resource_type, is_prefixed: *is_prefixed, names };
+        findings.push(
+            finding(level, resources.describe(grantee, missing))
+                .with_fix(resources.command(grantee, missing)),
+        );
+    }
+    for (reason, permissions) in untested {
+        findings.push(finding(
+            Level::Warning,
+            format!("{} permissions were not tested: {reason}", permissions.len()),
+        ));
+    }
+    if findings.is_empty() {
+        findings.push(finding(
+            Level::Ok,
+            format!("{} has all {} permissions that it needs", grantee.principal, tested.len()),
+        ));
+    }
+    findings
+}
+
+struct Resources<'a> {
+    resource_type: ResourceType,
+    is_prefixed: bool,
+    names: &'a [&'a str],
+}
+
+impl Resources<'_> {
+    /// The noun for people, and the option of `kafka-acls.sh`.
+    fn words(&self) -> (&'static str, &'static str) {
+        match self.resource_type {
+            ResourceType::Cluster => ("cluster", "--cluster"),
+            ResourceType::Topic => ("topic", "--topic"),
+            ResourceType::Group => ("group", "--group"),
+            ResourceType::TransactionalId => ("transactional id", "--transactional-id"),
+        }
+    }
+
+    fn describe(&self, grantee: &Grantee<'_>, missing: &Missing) -> String {
+        let (noun, _) = self.words();
+        let mut names = self.names.iter().take(NAMES_SHOWN).copied().collect::<Vec<_>>().join(", ");
+        if self.names.len() > NAMES_SHOWN {
+            names = format!("{names} and {} more", self.names.len() - NAMES_SHOWN);
+        }
+        let resources = match (self.resource_type, self.is_prefixed, self.names) {
+            (ResourceType::Cluster, ..) => "the cluster".to_owned(),
+            (_, true, _) => format!("the {noun}s with the prefix {names}"),
+            (_, false, [_]) => format!("the {noun} {names}"),
+            (_, false, _) => format!("the {noun}s {names}"),
+        };
+        let listed = |operations: &BTreeSet<Operation>| {
+            operations.iter().map(|one| format!("{one:?}")).collect::<Vec<_>>().join(", ")
+        };
+        let hidden = match missing.hidden.is_empty() {
+            true => String::new(),
+            false => format!("; {} can't be tested without Describe", listed(&missing.hidden)),
+        };
+        let denied = if missing.denied.is_empty() { "Describe".to_owned() } else { listed(&missing.denied) };
+        let purposes = missing.purposes.iter().copied().collect::<Vec<_>>().join(", ");
+        format!("{} lacks {denied} on {resources} (needed for {purposes}){hidden}", grantee.principal)
+    }
+
+    fn command(&self, grantee: &Grantee<'_>, missing: &Missing) -> String {
+        let mut words = vec![
+            "kafka-acls.sh",
+            "--bootstrap-server",
+            grantee.bootstrap,
+            "--command-config",
+            "admin.properties",
+        ];
+        words.extend(["--add", "--allow-principal", grantee.principal]);
+        let mut operations: BTreeSet<Operation> = missing.denied.union(&missing.hidden).copied().collect();
+        if missing.denied.is_empty() {
+            operations.insert(Operation::Describe);
+        }
+        let operations: Vec<String> = operations.iter().map(|one| format!("{one:?}")).collect();
+        words.extend(operations.iter().flat_map(|operation| ["--operation", operation]));
+        let (_, option) = self.words();
+        match self.resource_type {
+            ResourceType::Cluster => words.push(option),
+            _ => words.extend(self.names.iter().flat_map(|name| [option, name])),
+        }
+        if self.is_prefixed {
+            words.extend(["--resource-pattern-type", "prefixed"]);
+        }
+        words.into_iter().map(quoted).collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// A word for a POSIX shell. A group id may contain anything.
+fn quoted(word: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-:,=/@".contains(letter);
+    match !word.is_empty() && word.chars().all(is_plain) {
+        true => word.to_owned(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::needs::Name;
+    use super::*;
+
+    fn judged(
+        resource_type: ResourceType,
+        name: &str,
+        operations: &[Operation],
+        access: Access,
+    ) -> Vec<Finding> {
+        let need = |operation: &Operation| Need {
+            cluster: "west".to_owned(),
+            resource_type,
+            name: Name::literal(name),
+            operation: *operation,
+            purpose: "a test",
+            is_required: true,
+        };
+        let needs: Vec<Need> = operations.iter().map(need).collect();
+        let grantee = Grantee { cluster: "west", bootstrap: "west:9092", principal: "User:strait" };
+        judge(&grantee, &Vec::from_iter(&needs), &Answers::from([((resource_type, name.to_owned()), access)]))
+    }
+
+    #[test]
+    fn only_a_tested_permission_passes() {
+        let writable = |exists| Access::Operations { bits: Operation::Write.bit(), exists };
+        for (access, level, found) in [
+            (writable(true), Level::Ok, "has all 2 permissions"),
+            (writable(false), Level::Failure, "lacks Create on the topic t"),
+            (
+                Access::Hidden,
+                Level::Failure,
+                "lacks Write on the topic t (needed for a test); Create can't be tested",
+            ),
+            (Access::Unknown("too old".to_owned()), Level::Warning, "2 permissions were not tested: too old"),
+        ] {
+            let findings = judged(ResourceType::Topic, "t", &[Operation::Write, Operation::Create], access);
+            assert!(
+                matches!(&findings[..], [one] if one.level == level && one.found.contains(found)),
+                "{findings:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_name_stays_one_word_of_the_command() {
+        let findings = judged(ResourceType::Group, "it's $(x)", &[Operation::Read], Access::Hidden);
+        let expected = r"kafka-acls.sh --bootstrap-server west:9092 --command-config admin.properties --add --allow-principal User:strait --operation Read --group 'it'\''s $(x)'";
+        assert_eq!(findings[0].fix.as_deref(), Some(expected));
+    }
+}

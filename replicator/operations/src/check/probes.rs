@@ -1,0 +1,125 @@
+//! Asks a broker what the principal may do, with requests that change nothing.
+//!
+//! Metadata reports the authorized operations of the cluster and of topics, including topics that do not exist (KIP-430). For groups
+//! and transactional ids the probe is a request that is certain to fail: a broker authorizes it before it looks at anything else, so
+//! any other error proves the permission, even on a broker that is not the coordinator.
+
+use std::collections::BTreeSet;
+
+use futures_util::{StreamExt, stream};
+use strait_client::{Connection, ConnectionError};
+use strait_wire::error_code::ErrorCode;
+use strait_wire::message::describe_groups::DescribeGroupsRequest;
+use strait_wire::message::end_txn::EndTxnRequest;
+use strait_wire::message::heartbeat::HeartbeatRequest;
+use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
+
+use super::needs::{Operation, ResourceType};
+use super::permissions::{Access, Answers};
+
+/// The versions of Metadata that report authorized operations for both topics and the cluster.
+const FIRST_VERSION: i16 = 8;
+const LAST_VERSION: i16 = 10;
+/// Kafka's value for operations that it does not report.
+const NOT_REPORTED: i32 = i32::MIN;
+const TOPICS_PER_REQUEST: usize = 1_000;
+const PROBES_AT_ONCE: usize = 32;
+const TOO_OLD: &str = "the broker does not report authorized operations, as Kafka does from 2.3 on";
+
+pub(super) async fn ask(connection: &Connection, resources: &BTreeSet<(ResourceType, String)>) -> Answers {
+    let of_type = |wanted| resources.iter().filter(move |(resource_type, _)| *resource_type == wanted);
+    let topics: Vec<&str> = of_type(ResourceType::Topic).map(|(_, name)| name.as_str()).collect();
+    let mut answers = Answers::new();
+    // The empty request asks about the cluster alone.
+    for topics in topics.chunks(TOPICS_PER_REQUEST).chain([&[][..]]) {
+        match of_topics_and_cluster(connection, topics).await {
+            Ok(found) => answers.extend(found),
+            Err(reason) => {
+                let asked = topics.iter().map(|name| (ResourceType::Topic, (*name).to_owned()));
+                let asked = asked.chain([(ResourceType::Cluster, String::new())]);
+                answers.extend(asked.map(|resource| (resource, Access::Unknown(reason.clone()))));
+            }
+        }
+    }
+    let probes = of_type(ResourceType::Group).chain(of_type(ResourceType::TransactionalId)).map(
+        |(resource_type, name)| async move {
+            let bits = match resource_type {
+                ResourceType::Group => of_group(connection, name).await,
+                _ => of_transactional_id(connection, name).await,
+            };
+            let access = bits.map_or_else(
+                |error| Access::Unknown(error.to_string()),
+                |bits| Access::Operations { bits, exists: false },
+            );
+            ((*resource_type, name.clone()), access)
+        },
+    );
+    answers.extend(stream::iter(probes).buffer_unordered(PROBES_AT_ONCE).collect::<Vec<_>>().await);
+    answers
+}
+
+async fn of_topics_and_cluster(connection: &Connection, topics: &[&str]) -> Result<Answers, String> {
+    let version =
+        connection.version_of::<MetadataRequest>().map_err(|error| error.to_string())?.min(LAST_VERSION);
+    if version < FIRST_VERSION {
+        return Err(TOO_OLD.to_owned());
+    }
+    let named = |name: &&str| MetadataRequestTopic {
+        name: Some((*name).to_owned()),
+        ..MetadataRequestTopic::default()
+    };
+    let request = MetadataRequest {
+        topics: Some(topics.iter().map(named).collect()),
+        allow_auto_topic_creation: false,
+        include_cluster_authorized_operations: true,
+        include_topic_authorized_operations: true,
+    };
+    let response = connection.call_at(&request, version).await.map_err(|error| error.to_string())?;
+    let access = |bits: i32, exists| match bits {
+        NOT_REPORTED => Access::Unknown(TOO_OLD.to_owned()),
+        0 => Access::Hidden,
+        bits => Access::Operations { bits, exists },
+    };
+    let mut answers = Answers::from([(
+        (ResourceType::Cluster, String::new()),
+        access(response.cluster_authorized_operations, false),
+    )]);
+    for topic in response.topics {
+        let found = match ErrorCode(topic.error_code) {
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED => Access::Hidden,
+            code => access(topic.topic_authorized_operations, code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+        };
+        answers.insert((ResourceType::Topic, topic.name.unwrap_or_default()), found);
+    }
+    Ok(answers)
+}
+
+fn bit_unless_refused(operation: Operation, error_code: i16) -> i32 {
+    if ErrorCode(error_code).is_authorization() { 0 } else { operation.bit() }
+}
+
+async fn of_group(connection: &Connection, group: &str) -> Result<i32, ConnectionError> {
+    let describe =
+        DescribeGroupsRequest { groups: vec![group.to_owned()], ..DescribeGroupsRequest::default() };
+    let described = connection.call(&describe).await?.groups;
+    // No member has this id.
+    let heartbeat = HeartbeatRequest {
+        group_id: group.to_owned(),
+        generation_id: -1,
+        member_id: "strait-check".to_owned(),
+        group_instance_id: None,
+    };
+    let read = bit_unless_refused(Operation::Read, connection.call(&heartbeat).await?.error_code);
+    Ok(read | described.first().map_or(0, |group| bit_unless_refused(Operation::Describe, group.error_code)))
+}
+
+/// The id is made up, so it has no transaction that this could end.
+async fn of_transactional_id(connection: &Connection, id: &str) -> Result<i32, ConnectionError> {
+    let request = EndTxnRequest {
+        transactional_id: id.to_owned(),
+        producer_id: -1,
+        producer_epoch: -1,
+        committed: false,
+    };
+    Ok(bit_unless_refused(Operation::Write, connection.call(&request).await?.error_code))
+}

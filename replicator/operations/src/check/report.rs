@@ -1,0 +1,64 @@
+//! The result of a check.
+
+use serde::Serialize;
+
+/// How serious a finding is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Level {
+    Ok,
+    /// The flows work, but something is degraded or could not be tested.
+    Warning,
+    /// A configured feature or a failover does not work.
+    Failure,
+}
+
+/// One thing that was tested.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Finding {
+    pub level: Level,
+    /// The alias of a cluster, or the id of a flow.
+    pub subject: String,
+    /// `connection`, `broker`, `topics` or `permissions`.
+    pub check: &'static str,
+    pub found: String,
+    /// A command or an instruction that removes the problem.
+    pub fix: Option<String>,
+}
+
+/// A topic that a flow would copy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct MatchingTopic {
+    pub flow: String,
+    pub topic: String,
+    pub remote_topic: String,
+    pub partitions: usize,
+}
+
+/// Everything that a check found.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Report {
+    pub findings: Vec<Finding>,
+    pub topics: Vec<MatchingTopic>,
+}
+
+impl Finding {
+    pub(super) fn new(level: Level, subject: &str, check: &'static str, found: String) -> Self {
+        Self { level, subject: subject.to_owned(), check, found, fix: None }
+    }
+
+    pub(super) fn with_fix(self, fix: String) -> Self {
+        Self { fix: Some(fix), ..self }
+    }
+}
+
+impl Report {
+    /// The number of findings at this level.
+    pub fn count(&self, level: Level) -> usize {
+        self.findings.iter().filter(|finding| finding.level == level).count()
+    }
+}

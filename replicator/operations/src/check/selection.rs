@@ -1,0 +1,96 @@
+//! Which of a source's topics and groups a flow selects, and which names to test where the source shows none. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strait_replicator_core::rename::is_canary_topic;
+use strait_replicator_core::selection::TopicFilter;
+use strait_replicator_flow::configuration::Flow;
+
+use super::needs::{Name, ResourceType, Selected};
+use super::permissions::{Access, Answers};
+use super::report::{Finding, Level, MatchingTopic};
+
+/// What a cluster lets the principal see.
+#[derive(Default)]
+pub(super) struct Listing {
+    /// With their numbers of partitions, and without Kafka's internal topics.
+    pub(super) topics: BTreeMap<String, usize>,
+    pub(super) groups: Vec<String>,
+}
+
+/// A flow's view of its source.
+#[derive(Default)]
+pub(super) struct Matches {
+    pub(super) topics: Vec<MatchingTopic>,
+    /// Topics that the flow names in full and the source does not list.
+    unlisted: Vec<String>,
+    pub(super) selected: Selected,
+}
+
+pub(super) fn select(flow: &Flow, source: &Listing) -> Matches {
+    let selection = flow.policy().ok().and_then(|policy| flow.selection(policy).ok());
+    let (Some(selection), Ok(group_filter)) =
+        (selection, TopicFilter::new(&flow.groups, &flow.groups_exclude))
+    else {
+        return Matches::default();
+    };
+    let topics = source
+        .topics
+        .iter()
+        .filter(|(topic, _)| selection.selects(topic).is_selected() && !is_canary_topic(topic));
+    let topics: Vec<MatchingTopic> = topics
+        .map(|(topic, partitions)| MatchingTopic {
+            flow: flow.id(),
+            topic: topic.clone(),
+            remote_topic: selection.policy.remote_topic(flow.name_of_source(), topic),
+            partitions: *partitions,
+        })
+        .collect();
+    let listed: BTreeSet<&str> = source.topics.keys().map(String::as_str).collect();
+    let unlisted = selection.named_topics_missing_from(&listed);
+    let names = topics.iter().map(|one| &one.topic).chain(&unlisted);
+    let groups = source.groups.iter().filter(|group| group_filter.includes(group));
+    let selected =
+        Selected { topics: with_samples(names, &flow.topics), groups: with_samples(groups, &flow.groups) };
+    Matches { topics, unlisted, selected }
+}
+
+/// Kafka hides what the principal may not describe, so an empty list may mean that permissions are missing.
+fn with_samples<'a>(names: impl Iterator<Item = &'a String>, patterns: &[String]) -> Vec<Name> {
+    let names: Vec<Name> = names.map(|name| Name::literal(name)).collect();
+    if names.is_empty() {
+        patterns.iter().filter_map(|pattern| Name::matching(pattern)).collect()
+    } else {
+        names
+    }
+}
+
+impl Matches {
+    /// `source` has the source's answers about permissions, which tell a hidden topic from one that does not exist.
+    pub(super) fn findings(&self, flow: &Flow, source: &Answers) -> Vec<Finding> {
+        let finding = |level, found| Finding::new(level, &flow.id(), "topics", found);
+        let is_missing = |topic: &&String| {
+            matches!(
+                source.get(&(ResourceType::Topic, (*topic).clone())),
+                Some(Access::Operations { exists: false, .. })
+            )
+        };
+        let missing = self.unlisted.iter().filter(is_missing).map(|topic| {
+            let found = format!("`topics` names {topic}, but {} has no such topic", flow.source);
+            finding(Level::Failure, found)
+                .with_fix("Correct the name in `topics`, or create the topic.".to_owned())
+        });
+        let mut findings: Vec<Finding> = missing.collect();
+        let partitions: usize = self.topics.iter().map(|topic| topic.partitions).sum();
+        findings.push(match self.topics.len() {
+            0 => finding(
+                Level::Warning,
+                format!("no topic that {} lets Strait see matches the flow", flow.source),
+            )
+            .with_fix("Correct `topics` and `topics_exclude`, or grant Read on the topics.".to_owned()),
+            1 => finding(Level::Ok, format!("1 topic matches; partitions: {partitions}")),
+            count => finding(Level::Ok, format!("{count} topics match; partitions: {partitions}")),
+        });
+        findings
+    }
+}
