@@ -10,6 +10,8 @@ use super::rules::Role;
 
 /// Characters of a name.
 const LONGEST_NAME: usize = 200;
+/// A shorter secret can be guessed. It is accepted with a warning, because earlier versions accepted it.
+const SHORTEST_SAFE_SECRET: usize = 16;
 const HASH: &str = "sha256:";
 /// In place of a secret: the name is that of a client certificate.
 const CERTIFICATE: &str = "certificate";
@@ -76,6 +78,12 @@ impl Tokens {
                 continue;
             }
             let hash = hash_of(secret).ok_or(TokensError::Secret { line })?;
+            if secret.len() < SHORTEST_SAFE_SECRET {
+                tracing::warn!(
+                    line,
+                    "a token's secret has fewer than {SHORTEST_SAFE_SECRET} characters and can be guessed; replace it, for example with the output of `openssl rand -hex 32`"
+                );
+            }
             is_first(tokens.by_hash.iter().position(|(other, _)| *other == hash), &hashes, line)?;
             tokens.by_hash.push((hash, known));
             hashes.push(line);

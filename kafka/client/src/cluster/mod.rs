@@ -53,6 +53,18 @@ struct Inner {
     unreachable: StdMutex<Unreachable>,
 }
 
+/// Whether no warning about clear-text credentials has named these addresses yet. A caller that retries would otherwise
+/// repeat it with every attempt.
+fn is_first_warning(bootstrap: &[String]) -> bool {
+    const MOST_REMEMBERED: usize = 1_000;
+    static WARNED: StdMutex<BTreeSet<Vec<String>>> = StdMutex::new(BTreeSet::new());
+    let mut warned = lock(&WARNED);
+    if warned.len() >= MOST_REMEMBERED {
+        warned.clear();
+    }
+    warned.insert(bootstrap.to_vec())
+}
+
 impl Cluster {
     /// Gets the metadata from the first bootstrap address that responds. Fails where no broker can be reached at its
     /// advertised address.
@@ -88,7 +100,7 @@ impl Cluster {
 
     /// Connects with the first call, so the cluster need not be available yet.
     pub(crate) fn lazy(config: ClientConfig) -> Self {
-        if config.security.sends_secrets_in_clear() {
+        if config.security.sends_secrets_in_clear() && is_first_warning(&config.bootstrap) {
             warn!(bootstrap = ?config.bootstrap, "credentials are sent without encryption: SASL without TLS");
         }
         let inner = Inner {

@@ -7,7 +7,7 @@ use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic, State, StoredPosition, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
-use tracing::{error, info, warn};
+use tracing::{error, warn};
 
 use super::acls::MadeAcls;
 use super::principals::MadePrincipals;
@@ -230,7 +230,7 @@ async fn identities(
         state.write(vec![producer_entry(&flow.id(), origin, false, identity, target)]).await?;
         state.catch_up(view, Isolation::Committed).await?;
         stored = published(&view.state, flow, ends);
-        info!(flow = %flow.id(), producer_id = identity.producer_id, "producer id is published");
+        tracing::debug!(flow = %flow.id(), producer_id = identity.producer_id, "producer id is published");
     }
     let missing =
         || StateError::Lost { topic: state.name(), reason: "a producer id just written".to_owned() };

@@ -46,11 +46,11 @@ pub enum StateError {
     Connection(#[from] ConnectionError),
     #[error("state topic: {0}")]
     Unsupported(#[from] UnsupportedApiError),
-    #[error("state topic can't be created: {0}")]
+    #[error("failed to create the state topic {topic}: {0}{advice}", topic = CURRENT.state, advice = permission_advice(.0.code))]
     Create(BrokerError),
     #[error("state topic has no leader")]
     NoLeader,
-    #[error("state topic: the target answers {code}")]
+    #[error("state topic: the target answers {code}{}", permission_advice(*.code))]
     Refused { code: ErrorCode },
     #[error("state topic: no answer for partition {STATE_PARTITION}")]
     Missing,
@@ -70,6 +70,13 @@ pub enum StateError {
     TooLarge { topic: &'static str, key: String, bytes: usize },
     #[error("state topic: not written within {deadline:?}: {reason}")]
     NotWritten { deadline: Duration, reason: String },
+}
+
+fn permission_advice(code: ErrorCode) -> &'static str {
+    if !code.is_authorization() {
+        return "";
+    }
+    "; Strait's principal needs Create, Read and Write on this topic, and `strait check` prints the kafka-acls.sh command"
 }
 
 impl StateError {

@@ -38,14 +38,26 @@ impl TryFrom<String> for Start {
         match value.as_str() {
             "earliest" => Ok(Self::Earliest),
             "latest" => Ok(Self::Latest),
-            time => {
-                let parsed = humantime::parse_rfc3339_weak(time).ok();
-                let since = parsed.and_then(|time| time.duration_since(std::time::UNIX_EPOCH).ok());
-                let millis = since.and_then(|since| i64::try_from(since.as_millis()).ok());
-                millis.map(Self::Timestamp).ok_or(StartError { value })
-            }
+            time => unix_ms_of(time).map(Self::Timestamp).ok_or(StartError { value }),
         }
     }
+}
+
+/// Reads a time of RFC 3339, in UTC or with an offset such as `+05:30`.
+fn unix_ms_of(text: &str) -> Option<i64> {
+    let offset = text.split_at_checked(text.len().saturating_sub("+05:30".len()));
+    let offset = offset.and_then(|(local, offset)| Some((local, offset_ms(offset)?)));
+    let (local, offset) = offset.unwrap_or((text, 0));
+    let since = humantime::parse_rfc3339_weak(local).ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+    i64::try_from(since.as_millis()).ok()?.checked_sub(offset).filter(|millis| *millis >= 0)
+}
+
+fn offset_ms(text: &str) -> Option<i64> {
+    let (sign, rest) =
+        text.strip_prefix('+').map(|rest| (1, rest)).or_else(|| Some((-1, text.strip_prefix('-')?)))?;
+    let (hours, minutes) = rest.split_once(':')?;
+    let (hours, minutes) = (hours.parse::<u8>().ok()?, minutes.parse::<u8>().ok()?);
+    (hours < 24 && minutes < 60).then(|| sign * (i64::from(hours) * 60 + i64::from(minutes)) * 60_000)
 }
 
 impl From<Start> for String {
@@ -57,6 +69,22 @@ impl From<Start> for String {
                 let since = std::time::Duration::from_millis(u64::try_from(millis).unwrap_or(0));
                 humantime::format_rfc3339_millis(std::time::UNIX_EPOCH + since).to_string()
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_may_have_an_offset() {
+        let noon = unix_ms_of("2026-01-31T12:00:00Z").expect("a time");
+        for text in ["2026-01-31T17:30:00+05:30", "2026-01-31T04:00:00-08:00", "2026-01-31 12:00:00"] {
+            assert_eq!(unix_ms_of(text), Some(noon), "{text}");
+        }
+        for text in ["2026-01-31T12:00:00+25:00", "1970-01-01T00:00:00+01:00", "+05:30", "ééé", ""] {
+            assert_eq!(unix_ms_of(text), None, "{text}");
         }
     }
 }

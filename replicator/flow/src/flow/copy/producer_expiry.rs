@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster};
-use tracing::{info, warn};
+use tracing::warn;
 
 use crate::configuration::{Delivery, Flow};
 
@@ -42,7 +42,7 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
         }
     };
     let old_after_ms = expiration_ms.min(DEFAULT_EXPIRATION_MS) / 2;
-    info!(flow, expiration_ms, old_after_ms, "older records go in transactions");
+    tracing::debug!(flow, expiration_ms, old_after_ms, "older records go in transactions");
     old_after_ms
 }
 

@@ -60,6 +60,8 @@ pub(super) async fn start(
     let losses = Losses::new(flow.id(), context.status.clone(), &loaded.losses);
     context.status.set_ledger(&shard, loaded.losses);
     context.status.end_error(&shard, Subject::Start);
+    // A copy task clears only the errors that it has reported itself.
+    context.status.end_error(&shard, Subject::Copy);
     let (identities, origins) = (loaded.identities.clone(), loaded.origins.clone());
     let provenance = Provenance::new(&flow, clusters.clone(), state.clone(), identities, origins);
     let settings = context.settings.borrow().clone();
