@@ -36,6 +36,8 @@ pub(crate) enum Cause {
     Unreachable = 6,
     TimedOut = 7,
     Differs = 8,
+    /// The replicator answers, but a Kafka cluster does not, or refuses.
+    ClusterFailed = 9,
 }
 
 impl From<std::io::Error> for Failure {
@@ -53,6 +55,13 @@ impl Failure {
         match self {
             Self::WrongInput(_) => None,
             Self::Failed(error) => error.downcast_ref::<Known>().map(|known| known.cause),
+        }
+    }
+
+    pub(crate) fn message(&self) -> String {
+        match self {
+            Self::WrongInput(message) => message.clone(),
+            Self::Failed(error) => with_causes(error),
         }
     }
 

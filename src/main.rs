@@ -19,6 +19,10 @@ mod input_file;
 mod keys;
 // From a file and the environment to a checked configuration.
 mod load;
+// The log and its filter.
+mod log;
+// How far long work is.
+mod progress;
 // Java properties files.
 mod properties;
 // Values that stand elsewhere.
@@ -39,10 +43,10 @@ mod yaml_limits;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
-use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
-use tracing_subscriber::EnvFilter;
+use clap::{CommandFactory, Parser, Subcommand};
 
 pub(crate) use failure::{Cause, Failure};
+use log::LogFormat;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -66,20 +70,20 @@ struct Arguments {
     command: Command,
 }
 
-#[derive(Clone, Copy, ValueEnum)]
-enum LogFormat {
-    Text,
-    Json,
-}
-
 #[derive(Subcommand)]
 // Made once, at the start.
 #[allow(clippy::large_enum_variant)]
 enum Command {
     /// Run a demo: two clusters and a flow between them.
     Demo(command::demo::Arguments),
+    /// Ask for two clusters, write a short configuration, and check it.
+    Init(command::init::Arguments),
+    /// Test the connections, logins, topics and permissions of a configuration, and print the fix for each problem.
+    Check(command::check::Arguments),
     /// Run the replicator.
     Replicate(command::replicate::Arguments),
+    /// Show the clusters and flows of a running replicator on one screen, with everything that needs attention.
+    Status(command::status::Arguments),
     /// Run a Kafka-compatible broker.
     Broker(command::broker::Arguments),
     /// Check whether a broker can join an Apache Kafka 4.x cluster.
@@ -110,6 +114,10 @@ enum Command {
     Audit(command::audit::Arguments),
     /// Print what happens on a running replicator, until Ctrl-C.
     Events(command::events::Arguments),
+    /// Show the log level of a running replicator, or change it for a while.
+    LogLevel(command::log_level::Arguments),
+    /// Collect the state, settings, metrics and log of a running replicator in one file, without secrets.
+    SupportBundle(command::support_bundle::Arguments),
     /// Name replicators, so that commands need no address.
     Context(command::context::Arguments),
     /// Preview a migration from MirrorMaker 2 (dry run).
@@ -127,13 +135,21 @@ fn main() -> ExitCode {
     if let Some(commit) = COMMIT {
         strait_http::set_commit(commit);
     }
-    if let Err(reason) = start_log(&arguments) {
-        output::tell(&format!("error: --log-level {}: {reason}", arguments.log_level));
-        return ExitCode::from(failure::WRONG_INPUT);
-    }
+    let log = match log::start(log_filter(&arguments), arguments.log_format) {
+        Ok(log) => log,
+        Err(reason) => {
+            output::tell(&format!("error: --log-level {}: {reason}", arguments.log_level));
+            return ExitCode::from(failure::WRONG_INPUT);
+        }
+    };
     let result = match arguments.command {
         Command::Demo(arguments) => command::demo::run(&arguments),
-        Command::Replicate(arguments) => command::replicate::run(&arguments),
+        Command::Init(arguments) => command::init::run(&arguments),
+        Command::Check(arguments) => command::check::run(&arguments),
+        Command::Replicate(arguments) => command::replicate::run(&arguments, log),
+        Command::Status(arguments) => command::status::run(&arguments),
+        Command::LogLevel(arguments) => command::log_level::run(&arguments),
+        Command::SupportBundle(arguments) => command::support_bundle::run(&arguments),
         Command::Broker(arguments) => command::broker::run(&arguments),
         Command::Cluster(arguments) => command::cluster::run(&arguments),
         Command::Metadata(arguments) => command::metadata::run(&arguments),
@@ -164,16 +180,13 @@ fn main() -> ExitCode {
 /// The demo's clients lose their broker on purpose.
 const DEMO_LOG_LEVEL: &str = "info,strait_client=error";
 
-fn start_log(arguments: &Arguments) -> Result<(), String> {
-    let level = match (&arguments.command, arguments.log_level.as_str()) {
+/// A check reports as a finding whatever the client would warn of.
+const CHECK_LOG_LEVEL: &str = "error";
+
+fn log_filter(arguments: &Arguments) -> &str {
+    match (&arguments.command, arguments.log_level.as_str()) {
         (Command::Demo(_), "info") => DEMO_LOG_LEVEL,
+        (Command::Check(_) | Command::Init(_), "info") => CHECK_LOG_LEVEL,
         (_, level) => level,
-    };
-    let filter = EnvFilter::try_new(level).map_err(|error| error.to_string())?;
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| screen::LogWriter);
-    match arguments.log_format {
-        LogFormat::Text => log.with_ansi(false).init(),
-        LogFormat::Json => log.json().init(),
     }
-    Ok(())
 }

@@ -21,7 +21,9 @@ mod process;
 // Metrics pushed to an OpenTelemetry receiver.
 mod otlp;
 
-pub use access::{Access, AccessError, AccessSettings, Audit, AuditEntry, Caller, Need, Role};
+pub use access::{
+    Access, AccessError, AccessSettings, Audit, AuditEntry, AuditedChange, AuditedChanges, Caller, Need, Role,
+};
 pub use commit::{commit, set_commit};
 pub use health::health;
 pub use metrics::{Families, Kind, metrics};

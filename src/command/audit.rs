@@ -1,7 +1,9 @@
 //! `strait audit`: who changed what of a running replicator.
 
-use super::daemon::{DaemonArguments, Request, WatchArguments, show};
-use super::kafka::{Columns, Output};
+use serde_json::Value;
+
+use super::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
+use super::kafka::{Columns, Output, time};
 use crate::Failure;
 
 #[derive(clap::Args)]
@@ -9,6 +11,18 @@ pub(crate) struct Arguments {
     /// Show only the last COUNT entries.
     #[arg(long, value_name = "COUNT")]
     last: Option<usize>,
+    /// Only calls about this flow.
+    #[arg(long, value_parser = flow)]
+    flow: Option<String>,
+    /// Only calls by this token or certificate name.
+    #[arg(long, value_name = "NAME")]
+    caller: Option<String>,
+    /// Only calls from this time on, such as 2026-01-31T08:00:00Z.
+    #[arg(long, value_name = "TIME", value_parser = time)]
+    since: Option<i64>,
+    /// Leave out dry runs, plans and refused calls.
+    #[arg(long)]
+    changes_only: bool,
     #[command(flatten)]
     watch: WatchArguments,
     /// `wide` shows all columns, `jsonl` one JSON object per line.
@@ -19,16 +33,51 @@ pub(crate) struct Arguments {
 }
 
 const COLUMNS: Columns = Columns {
-    all: &["at_ms", "caller", "role", "address", "method", "path", "status", "reason", "dry_run", "instance"],
+    all: &[
+        "at_ms", "caller", "role", "address", "method", "path", "status", "reason", "dry_run", "instance",
+        "changes",
+    ],
     table: &["at_ms", "caller", "method", "status", "dry_run", "path", "reason"],
 };
 
+const WITH_CHANGES: Columns =
+    Columns::few(&["at_ms", "caller", "method", "status", "dry_run", "path", "reason", "changes"]);
+
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let (since, changes_only) =
+        (arguments.since.map(|ms| ms.to_string()), arguments.changes_only.then(|| "true".to_owned()));
+    let filters = [
+        ("flow", &arguments.flow),
+        ("caller", &arguments.caller),
+        ("since_ms", &since),
+        ("changes_only", &changes_only),
+    ];
     arguments.watch.run(&|| {
-        let mut answer = arguments.daemon.call(&Request::get(&["v1", "audit"]))?.body;
+        let query = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?))).collect();
+        let mut answer = arguments.daemon.call(&Request { query, ..Request::get(&["v1", "audit"]) })?.body;
+        if matches!(arguments.output, Output::Table | Output::Wide | Output::Csv) {
+            let entries = answer["entries"].as_array_mut().into_iter().flatten();
+            for changes in entries.filter_map(|entry| entry.get_mut("changes")) {
+                *changes = in_words(changes).into();
+            }
+        }
         if let (Some(entries), Some(last)) = (answer["entries"].as_array_mut(), arguments.last) {
             drop(entries.drain(..entries.len().saturating_sub(last)));
         }
-        show(arguments.output, &answer, "entries", &COLUMNS)
+        let has_changes =
+            answer["entries"].as_array().into_iter().flatten().any(|entry| entry.get("changes").is_some());
+        match arguments.output {
+            // Wrapped into the little width that is left, the values would be unreadable.
+            Output::Table if has_changes => show(Output::Wide, &answer, "entries", &WITH_CHANGES),
+            output => show(output, &answer, "entries", &COLUMNS),
+        }
     })
+}
+
+/// Such as `paused: false -> true`.
+fn in_words(changes: &Value) -> String {
+    let words = |change: &Value| {
+        format!("{}: {} -> {}", change["key"].as_str().unwrap_or_default(), change["from"], change["to"])
+    };
+    changes.as_array().into_iter().flatten().map(words).collect::<Vec<_>>().join("; ")
 }

@@ -1,5 +1,9 @@
 //! `strait config`: check a file before it is used, or print one to start from.
 
+// Changes by REST that override the file.
+mod drift;
+// The running flows as a file.
+mod export;
 // The configuration of a running replicator.
 mod running;
 
@@ -24,7 +28,7 @@ pub(crate) struct Arguments {
 enum Action {
     /// Print a commented configuration.
     Template,
-    /// Check a file and list all of its errors; exits 2 if there are any.
+    /// List all errors of a file without connecting to its clusters. The exit code is 2 if there are any.
     Validate { file: PathBuf },
     /// Convert a MirrorMaker 2 configuration: a properties file, Connect's JSON or Strimzi's YAML. Connectors in separate
     /// files are given together.
@@ -39,10 +43,16 @@ enum Action {
     Explain { key: Option<String> },
     /// Show the configuration of a running replicator and where each value is from; secrets are hidden.
     Show(ShowArguments),
-    /// Show what a running replicator would change by a configuration file.
+    /// Show what a reload would change, and which values of the file are overridden by REST.
     Plan(PlanArguments),
-    /// Let a running replicator read its configuration file again. Only what changed is applied.
+    /// Make a running replicator read its configuration file again and apply the differences.
     Reload(ReloadArguments),
+    /// List the changes by REST or by command that override the configuration file.
+    Drift(drift::DriftArguments),
+    /// Print the running flows as TOML, or a configuration file with the overrides written into it.
+    Export(export::ExportArguments),
+    /// Remove the overrides, so that the flows are what the configuration file says.
+    Reset(drift::ResetArguments),
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -59,6 +69,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Show(arguments) => running::show(arguments)?,
         Action::Plan(arguments) => running::plan(arguments)?,
         Action::Reload(arguments) => running::reload(arguments)?,
+        Action::Drift(arguments) => drift::show(arguments)?,
+        Action::Export(arguments) => export::run(arguments)?,
+        Action::Reset(arguments) => drift::reset(arguments)?,
     }
     Ok(())
 }

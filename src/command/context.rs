@@ -104,6 +104,11 @@ fn list(output: Output) -> Result<(), Failure> {
     if rows.is_empty() {
         output::tell("no contexts");
     }
+    if let Some(name) = contexts.current.as_ref().filter(|name| !contexts.contexts.contains_key(*name)) {
+        output::tell(&format!(
+            "warning: the current context {name:?} does not exist; choose one with `strait context use NAME`"
+        ));
+    }
     print(output, &COLUMNS, rows)
 }
 

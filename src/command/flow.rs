@@ -10,10 +10,14 @@ mod effect;
 mod failover;
 // Some of a flow's partitions.
 mod filter;
+// The subcommands in groups.
+mod help;
 // How fast a flow may read.
 mod limit;
 // Whether it can fail over.
 mod readiness;
+// Remote topics deleted and copied again.
+mod remote_topics;
 // `KEY=VALUE`.
 mod settings;
 // What is shown.
@@ -24,6 +28,8 @@ mod topic;
 mod topics;
 // Both sides compared.
 mod verify;
+// Until the copy has caught up.
+mod wait;
 
 use clap::Subcommand;
 
@@ -32,6 +38,7 @@ use super::kafka::Output;
 use crate::Failure;
 
 #[derive(clap::Args)]
+#[command(help_template = help::template::<Action>())]
 pub(crate) struct Arguments {
     #[command(flatten)]
     daemon: DaemonArguments,
@@ -52,10 +59,12 @@ enum Action {
     Failover(failover::Action),
     /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exit code 3: it can't.
     Readiness(readiness::Arguments),
-    /// Pause, resume and reset single topics of a flow, and skip records.
+    /// Add, remove, pause, resume, reset, recopy and prune single topics, and skip records.
     Topic(topic::Arguments),
     /// Compare both sides of a flow record by record, while it runs.
     Verify(verify::VerifyArguments),
+    /// Wait until a flow has copied what its source has now, and show the progress and the time left.
+    Wait(wait::Arguments),
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -67,5 +76,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Readiness(arguments) => readiness::run(daemon, output, arguments),
         Action::Topic(arguments) => topic::run(daemon, output, arguments),
         Action::Verify(arguments) => verify::run(daemon, output, arguments),
+        Action::Wait(arguments) => wait::run(daemon, arguments),
     }
 }

@@ -4,6 +4,7 @@ pub(crate) mod audit;
 pub(crate) mod bench;
 pub(crate) mod bootstrap;
 pub(crate) mod broker;
+pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod config;
 pub(crate) mod consume;
@@ -15,11 +16,13 @@ pub(crate) mod events;
 pub(crate) mod flow;
 pub(crate) mod group;
 pub(crate) mod health;
+pub(crate) mod init;
 // What commands on any Kafka cluster share.
 mod hooks;
 mod kafka;
 // The table that `replicate` shows on a terminal.
 mod live;
+pub(crate) mod log_level;
 pub(crate) mod metadata;
 pub(crate) mod migrate;
 pub(crate) mod offsets;
@@ -29,5 +32,7 @@ pub(crate) mod replicate;
 mod systemd;
 // Completions and manual pages.
 pub(crate) mod shell;
+pub(crate) mod status;
+pub(crate) mod support_bundle;
 pub(crate) mod topic;
 pub(crate) mod worker;

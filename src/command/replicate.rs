@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use strait_replicator::configuration::Configuration;
 use strait_replicator::status::DaemonStatus;
-use strait_replicator::{Reload, RunOptions};
+use strait_replicator::{ProcessLog, Reload, RunOptions};
 
 use super::hooks::HookArguments;
 use super::live;
@@ -26,6 +26,9 @@ pub(crate) struct Arguments {
     /// With `--mm2`: only flows whose target is one of these aliases.
     #[arg(long, value_name = "ALIAS", value_delimiter = ',', num_args = 1.., requires = "mm2")]
     clusters: Vec<String>,
+    /// Let the file take precedence: refuse changes of flows by REST, and ignore stored ones. Failovers still work.
+    #[arg(long)]
+    file_wins: bool,
     /// Stop after this time, such as `30s`; also --duration.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
@@ -33,7 +36,7 @@ pub(crate) struct Arguments {
     hooks: HookArguments,
 }
 
-pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments, log: Arc<dyn ProcessLog>) -> Result<(), Failure> {
     // Huge pages that buffers use only in part cost about 25 MiB, and save no measurable CPU.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
@@ -41,6 +44,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut options = RunOptions::default();
     options.reload = Some(reload(arguments));
     options.hooks = arguments.hooks.hooks()?;
+    options.file_wins = arguments.file_wins;
+    options.log = Some(log);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
@@ -100,7 +105,7 @@ fn configuration(arguments: &Arguments) -> Result<Configuration, Failure> {
     }
 }
 
-fn of_mirror_maker(path: &Path, clusters: &[String]) -> Result<Configuration, Failure> {
+pub(super) fn of_mirror_maker(path: &Path, clusters: &[String]) -> Result<Configuration, Failure> {
     let imported = import::mirror_maker(path, clusters, Purpose::Run)?;
     imported.warn();
     let translated = imported.translated;

@@ -29,6 +29,12 @@ pub(super) fn plan(entries: Vec<Entry>, targets: &[String], report: &mut Report)
     if aliases.is_empty() {
         reader.refuse("clusters", "expected aliases of clusters, separated by commas");
     }
+    if aliases.iter().any(|alias| alias.contains(['"', '\''])) {
+        reader.refuse(
+            "clusters",
+            "expected aliases without quotes, because a properties file takes quotes as part of the value",
+        );
+    }
     for target in targets.iter().filter(|target| !aliases.contains(target)) {
         report.refuse("--clusters", target, format!("expected {}", aliases.join(", ")));
     }

@@ -57,7 +57,9 @@ impl Report {
 
     /// The text for a file that can't be used.
     pub(crate) fn refused(&self, path: &Path) -> String {
-        let mut text = format!("error: {}: {} can't be honoured", path.display(), self.refusals.len());
+        let values = if self.refusals.len() == 1 { "value" } else { "values" };
+        let mut text =
+            format!("error: {}: {} {values} can't be honoured", path.display(), self.refusals.len());
         for Refusal { key, value, reason } in &self.refusals {
             let _ = write!(text, "\n  {key} = {value}: {reason}");
         }

@@ -96,6 +96,10 @@ fn a_name_is_asked_for_as_it_is() {
         let output = strait(arguments).env("STRAIT_ADDRESS", &address).output().expect("ended");
         assert!(output.status.success(), "{}", said(&output));
         assert_eq!(next_path(&questions), path);
+        // Pending losses are in the partitions' states.
+        if let Some(flow) = path.strip_suffix("/ledger") {
+            assert_eq!(next_path(&questions), format!("{flow}/partitions"));
+        }
     }
     for (arguments, path) in [
         (&["group", "sync", "east--west", "a/b"][..], "/v1/flows/east--west/groups/a%2Fb/sync"),

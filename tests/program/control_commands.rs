@@ -64,7 +64,9 @@ fn replicator() -> (String, Receiver<Asked>) {
                 ("412 Precondition Failed", problem("changed-since", "the flow was changed since"))
             }
             "PATCH /v1/flows/east--west" => ("200 OK", change("changed")),
-            "POST /v1/flows/east--west/pause" => ("200 OK", change("changed")),
+            "POST /v1/flows/east--west/pause" | "POST /v1/flows/east--west/limit" => {
+                ("200 OK", change("changed"))
+            }
             "POST /v1/flows/east--west/restart" => {
                 ("202 Accepted\r\nLocation: http://elsewhere.invalid/v1/operations/12", json!({ "id": "12" }))
             }
@@ -116,7 +118,7 @@ fn each_command_asks_for_its_route() {
         ),
         (
             &["limit", "east--west", "1MiB", "--hours", "08:00-18:00=none"],
-            "PATCH /v1/flows/east--west",
+            "POST /v1/flows/east--west/limit",
             r#"{"rate_limit_bytes":1048576,"rate_limit_hours":{"08:00-18:00":0}}"#,
         ),
         (

@@ -69,8 +69,9 @@ fn add_help(command: &[String], page: &mut String) {
     let name = [&["strait".to_owned()], command].concat().join(" ");
     page.push_str(&format!("\n## {name}\n\n```text\n{text}\n```\n"));
     let below =
-        help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    for line in below.filter(|line| !line.starts_with("   ")) {
+        help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| *line != "Options:");
+    // The heading of a group of commands is indented less, and the rest of a long description more.
+    for line in below.filter(|line| line.starts_with("  ") && !line.starts_with("   ")) {
         let word = line.split_whitespace().next().expect("a name");
         if word != "help" {
             add_help(&[command, &[word.to_owned()]].concat(), page);

@@ -15,7 +15,13 @@ use crate::support::demo::Demo;
 const DEADLINE: Duration = Duration::from_secs(120);
 const FLOW: &str = "/v1/flows/east--west";
 /// The daemon logs one of these before it answers a change that its other routes do not show, such as a restart.
-const LOGGED_CHANGES: [&str; 3] = ["flow is changed", "partitions are changed", "configuration reloaded"];
+const LOGGED_CHANGES: [&str; 5] = [
+    "flow is changed",
+    "partitions are changed",
+    "configuration reloaded",
+    "remote topic is deleted",
+    "log filter is changed",
+];
 
 /// The demo's daemon, once it has copied records.
 struct Daemon {
@@ -113,7 +119,8 @@ impl Daemon {
 fn valid_body(operation: &str) -> Map<String, Value> {
     let body = match operation {
         "create_flow" => json!({ "source": "west", "target": "east" }),
-        "change_flow" | "limit_topic" => json!({ "rate_limit_bytes": 1_000_000 }),
+        "set_log_level" => json!({ "filter": "debug" }),
+        "change_flow" | "limit_flow" | "limit_topic" => json!({ "rate_limit_bytes": 1_000_000 }),
         "reset_topic" => json!({ "to": "earliest" }),
         "skip_records" => json!({ "partition": 0, "first_offset": 0 }),
         "run_drill" => json!({ "mode": "isolate" }),
@@ -126,6 +133,8 @@ fn valid_body(operation: &str) -> Map<String, Value> {
 #[test]
 fn a_dry_run_or_unknown_input_changes_nothing() {
     let daemon = Daemon::start();
+    // So that a reset has something to remove.
+    assert_eq!(daemon.call("PATCH", FLOW, Some(&json!({ "rpo_target_ms": 90_000 }))).0, 200);
     let before = daemon.state();
     let (routes, mut planned) = (daemon.changing_routes(), 0);
     for Route { method, path, body, has_dry_run } in &routes {
@@ -154,11 +163,12 @@ fn a_dry_run_or_unknown_input_changes_nothing() {
         let (status, exchange) = call("&no_such_parameter=true", None);
         assert_eq!(status, 400, "{exchange}");
     }
-    assert!(routes.len() >= 29 && planned >= 15, "{planned} of {} routes answered a plan", routes.len());
+    assert!(routes.len() >= 36 && planned >= 21, "{planned} of {} routes answered a plan", routes.len());
 
     let audit = daemon.get("/v1/audit");
     let entries = audit["entries"].as_array().expect("entries");
-    let accepted: Vec<&Value> = entries.iter().filter(|entry| entry["status"] == 200).collect();
+    let accepted: Vec<&Value> =
+        entries.iter().filter(|entry| entry["status"] == 200 && entry["reason"] == "test").collect();
     assert!(accepted.len() > planned && accepted.iter().all(|entry| entry["dry_run"] == true), "{audit}");
 
     let (code, said) = daemon.command("flow delete east--west --dry-run");
@@ -186,6 +196,9 @@ fn a_name_that_matches_nothing_is_an_error() {
         ("flow describe east--west --topic ordres", 4, "`ordres`"),
         ("flow lag east--west --topic orders --topic ordres", 4, "`ordres`"),
         ("config show limtis", 4, "`limtis`"),
+        ("flow topics east--west --state bad", 2, "copied, excluded"),
+        ("flow topic remove east--west ordres", 2, "ordres"),
+        ("flow wait east--wets", 4, "east--wets"),
     ] {
         let (found, said) = daemon.command(line);
         assert!(found == Some(code) && said.contains(expected), "{line}: {found:?} {said}");

@@ -9,6 +9,7 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, watch};
 use tracing::{info, warn};
 
+use super::audited_changes::AuditedChange;
 use super::rules::Role;
 
 /// Entries in memory.
@@ -29,6 +30,9 @@ pub struct AuditEntry {
     /// The query or the body asked for a dry run.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
+    /// The values that the request changed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<AuditedChange>,
 }
 
 /// The newest entries, and who gets the next ones.
@@ -100,9 +104,11 @@ impl Log {
 
 /// Writes an entry to the log.
 pub(crate) fn write(entry: &AuditEntry) {
-    let AuditEntry { at_ms: _, caller, role, address, method, path, reason, status, dry_run } = entry;
+    let AuditEntry { at_ms: _, caller, role, address, method, path, reason, status, dry_run, changes } =
+        entry;
+    let changes = (!changes.is_empty()).then(|| serde_json::to_string(changes).unwrap_or_default());
     let reason = reason.as_deref().unwrap_or_default();
-    info!(target: "audit", caller, role = role.name(), %address, method, path, reason, status, dry_run, "{method} {path}");
+    info!(target: "audit", caller, role = role.name(), %address, method, path, reason, status, dry_run, changes, "{method} {path}");
 }
 
 #[cfg(test)]
@@ -122,6 +128,7 @@ mod tests {
             reason: None,
             status,
             dry_run: false,
+            changes: Vec::new(),
         }
     }
 

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::audit::{self, AuditEntry};
 use super::caller::Identified;
 use super::rules::{Proof, decide};
-use super::{Access, Caller, Peer};
+use super::{Access, AuditedChanges, Caller, Peer};
 use crate::problem::{Problem, with_details};
 
 /// For the body of a request.
@@ -51,9 +51,11 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
         (Err(problem), _) | (Ok(()), Err(problem)) => Err(problem),
     };
     let dry_run = is_dry_run(&uri, admitted.as_ref().map_or(&[][..], |(_, body)| &body[..]));
+    let changed = AuditedChanges::default();
     let response = match admitted {
         Ok((mut request, _)) => {
             request.extensions_mut().insert(caller.clone());
+            request.extensions_mut().insert(changed.clone());
             next.run(request).await
         }
         Err(problem) => problem.into_response(),
@@ -61,6 +63,7 @@ pub(super) async fn answer(State(access): State<Access>, request: Request, next:
     let response = with_details(response, (&method, uri.path())).await;
     if changes {
         let entry = entry(caller, (&method, &uri), noted, response.status(), dry_run);
+        let entry = AuditEntry { changes: changed.take(), ..entry };
         if is_kept { access.0.audit.add(entry) } else { audit::write(&entry) }
     }
     protected(response, takes_basic)
@@ -189,6 +192,7 @@ fn entry(
         reason,
         status: status.as_u16(),
         dry_run,
+        changes: Vec::new(),
     }
 }
 

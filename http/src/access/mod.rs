@@ -10,6 +10,8 @@ mod host;
 mod caller;
 // Requests that changed something, and who sent them.
 mod audit;
+// The values that a request changed.
+mod audited_changes;
 // From a request to its answer.
 mod guard;
 
@@ -23,6 +25,7 @@ use axum::middleware::from_fn_with_state;
 use rustls::ServerConfig;
 
 pub use audit::{Audit, AuditEntry};
+pub use audited_changes::{AuditedChange, AuditedChanges};
 pub use rules::{Need, Role};
 
 use crate::reload::{Reloaded, Source};

@@ -24,7 +24,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use tracing::{error, info, warn};
 
-use crate::{metrics, rest};
+use crate::log::ProcessLog;
+use crate::{metrics, pause_ends, rest};
 
 /// From being told to stop to the end, whatever does not answer. Flows end sooner on their own.
 const STOP_LIMIT: Duration = Duration::from_millis(4_700);
@@ -56,6 +57,11 @@ pub struct RunOptions {
     pub reload: Option<Reload>,
     /// Called when an operation closes or opens a side, or moves the groups.
     pub hooks: Vec<Hook>,
+    /// The configuration takes precedence over changes by REST: the daemon refuses new ones and ignores stored ones, except for the
+    /// pauses and reverse flows that a failover depends on.
+    pub file_wins: bool,
+    /// Lets REST read the log and change its filter.
+    pub log: Option<Arc<dyn ProcessLog>>,
 }
 
 /// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile.
@@ -88,7 +94,7 @@ pub async fn run_with_options(
     started: impl FnOnce(),
     shutdown: impl Future<Output = ()>,
 ) -> Result<(), DaemonError> {
-    let RunOptions { reload, hooks } = options;
+    let RunOptions { reload, hooks, file_wins, log } = options;
     let listen = configuration.http.listen.clone();
     let failed = |source| DaemonError::Listen { listen: listen.clone(), source };
     // First of all: the address may be that of another daemon, whose flows continue.
@@ -116,6 +122,7 @@ pub async fn run_with_options(
         registry: flows.clone(),
         status: status.clone(),
         store: store.clone(),
+        file_wins,
     };
     let (is_reloadable, has_connect) = (reload.is_some(), configuration.http.connect_rest);
     let control = Control::new(configuration, common, reload);
@@ -142,7 +149,8 @@ pub async fn run_with_options(
     supervisor.start_monitor()?;
     supervisor.start_failover(failover.clone())?;
     supervisor.start_missing()?;
-    let registry = metrics::registry(&status, &failover, metrics)
+    let _resuming = AbortOnDrop(tokio::spawn(pause_ends::resume_when_due(control.clone(), failover.clone())));
+    let registry = metrics::registry(&status, &control, &failover, metrics)
         .map_err(|error| DaemonError::Metrics { reason: error.to_string() })?;
     let _exporting = exporter
         .map(|exporter| AbortOnDrop(tokio::spawn(exporter.run(registry.clone(), "strait", instance))));
@@ -159,7 +167,10 @@ pub async fn run_with_options(
         failover,
         started_at_ms: unix_ms(),
         connect,
+        log: rest::Log::new(log),
     };
+    let scheme = if control.configuration().http.tls.is_some() { "https" } else { "http" };
+    info!(console = format!("{scheme}://{}/", server.address()), file_wins, "daemon is started");
     let serving = server.serve(&access, rest::router(sources, registry), async move {
         // An error means that the sender is gone: stop too.
         let _ = http_stopped.wait_for(|stop| *stop).await;

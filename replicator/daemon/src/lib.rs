@@ -5,14 +5,33 @@
 
 // Starts the flows on their threads, and the HTTP server beside them.
 mod daemon;
+// Keeps changes from undoing a failover.
+mod failover_guard;
+// The log of the process, as far as REST controls it.
+mod log;
+// Resumes flows whose pauses have ended.
+mod pause_ends;
 // The status as metrics, as REST and as pages for people.
 mod console;
 mod metrics;
 mod rest;
 
 pub use daemon::{DaemonError, RunOptions, run, run_with, run_with_options};
+pub use log::ProcessLog;
 pub use strait_replicator_operations::control::Reload;
 pub use strait_replicator_operations::failover::{Hook, HookEvent};
+
+/// Tests whether a configuration can run on its clusters, as `strait check` does.
+pub mod check {
+    pub use strait_replicator_operations::check::{
+        CheckOptions, Finding, Level, MatchingTopic, Report, check,
+    };
+}
+
+/// The changes by REST that override the configuration file, as REST serves them.
+pub mod drift {
+    pub use strait_replicator_operations::control::{Drift, Override, OverrideKind};
+}
 
 /// The typed configuration of the daemon. The caller reads files and the environment.
 pub mod configuration {

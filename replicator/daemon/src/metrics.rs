@@ -20,16 +20,20 @@ use strait_http::{Families, Kind};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Metrics;
 use strait_replicator_flow::status::{DaemonStatus, Rpo};
+use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
 
 /// A registry that shows `status` and readiness as `metrics` says.
 pub(crate) fn registry(
     status: &DaemonStatus,
+    control: &Control,
     failover: &Failover,
     metrics: Metrics,
 ) -> Result<Registry, prometheus::Error> {
     let (registry, status, failover) = (Registry::new(), status.clone(), failover.clone());
+    let control = control.clone();
     strait_http::register(&registry, move |families| {
+        collect_changes(&control, families);
         collect(&status, &failover, &metrics, families);
         for readiness in failover.readiness.all() {
             readiness::collect(&readiness, metrics.detail, families);
@@ -56,6 +60,22 @@ fn collect(status: &DaemonStatus, failover: &Failover, metrics: &Metrics, famili
     }
     collect_clusters(status, families);
     collect_workers(status, families);
+}
+
+fn collect_changes(control: &Control, families: &mut Families) {
+    for (flow, end) in control.pause_ends() {
+        let (help, at) = ("When the timed pause of the flow ends.", end.until_ms as f64 / 1_000.0);
+        families.add(
+            "strait_flow_pause_end_timestamp_seconds",
+            help,
+            Kind::Gauge,
+            &[("flow", flow.as_str())],
+            at,
+        );
+    }
+    let hidden = control.drift().overrides.iter().filter(|one| one.hides_file()).count();
+    let help = "Values and flows of the configuration file that changes by REST override.";
+    families.add("strait_config_overrides", help, Kind::Gauge, &[], hidden as f64);
 }
 
 fn collect_clusters(status: &DaemonStatus, families: &mut Families) {

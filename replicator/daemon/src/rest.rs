@@ -6,10 +6,14 @@ pub(crate) mod access;
 mod changes;
 // The clusters that flows use, and the version.
 mod clusters;
+// Who changed what.
+mod audit;
 // The configuration as it is.
 mod configuration;
 // Flows as connectors of Kafka Connect.
 mod connect;
+// Changes that override the file.
+mod drift;
 // Drills.
 mod drills;
 // What happens, while it does.
@@ -22,6 +26,8 @@ mod flow_changes;
 mod flows;
 // Groups, and syncing them on demand.
 mod groups;
+// The log and its filter.
+mod log;
 // Offsets of one side as offsets of the other.
 mod offsets;
 // What takes longer than a caller waits.
@@ -34,6 +40,10 @@ mod pages;
 mod parameters;
 // Whether a flow can fail over.
 mod readiness;
+// Remote topics deleted and copied again.
+mod remote_topics;
+// Schemas that can't be derived from a type.
+mod schemas;
 // Configs, ACLs, quotas and users.
 mod settings;
 // All of it over a socket.
@@ -72,6 +82,7 @@ use crate::console;
 
 pub(crate) use connect::{Connect, connect_by};
 pub(crate) use events::Events;
+pub(crate) use log::Log;
 pub(crate) use operations::Operations;
 
 /// What handlers answer from; each takes the parts that it needs.
@@ -88,6 +99,7 @@ pub(crate) struct Sources {
     pub(crate) started_at_ms: i64,
     /// With it, Connect's routes are there too.
     pub(crate) connect: Option<Connect>,
+    pub(crate) log: Log,
 }
 
 macro_rules! parts {
@@ -112,6 +124,8 @@ parts! {
     failover.drills: Drills,
     control: Control,
     audit: AuditLog,
+    log: Log,
+    failover: Failover,
 }
 
 /// All routes of the daemon.
@@ -140,12 +154,16 @@ fn routes() -> OpenApiRouter<Sources> {
 }
 
 /// The routes of each file.
-fn resources() -> [OpenApiRouter<Sources>; 17] {
-    [
+fn resources() -> Vec<OpenApiRouter<Sources>> {
+    vec![
         flows::routes(),
         flow_changes::routes(),
         topic_changes::routes(),
+        remote_topics::routes(),
         configuration::routes(),
+        drift::routes(),
+        audit::routes(),
+        log::routes(),
         topics::routes(),
         groups::routes(),
         offsets::routes(),

@@ -130,6 +130,8 @@ pub struct FlowStatus {
     /// When the source told the end of each partition last, of all the earliest; milliseconds since 1970.
     pub lag_measured_at_ms: Option<i64>,
     pub partition_count: usize,
+    /// When a timed pause ends, milliseconds since 1970; null without one.
+    pub paused_until_ms: Option<i64>,
     #[serde(skip)]
     pub partitions: Vec<PartitionStatus>,
     /// Topics that are not copied although somebody may expect it.
@@ -216,6 +218,7 @@ impl DaemonStatus {
             lag_seconds: None,
             lag_measured_at_ms: None,
             partition_count: 0,
+            paused_until_ms: None,
             partitions: Vec::new(),
             not_copied: Arc::default(),
             losses: LossStatus::default(),

@@ -12,6 +12,8 @@ use strait_wire::ids::Uuid;
 const PROGRESS: &[u8] = b"progress";
 /// Before the key of each record.
 const RECORD: u8 = b'/';
+/// The tree with the changes by REST that each cluster had when it was last read.
+const LAST_CHANGES: &str = "last-changes";
 /// Memory for pages of the database.
 const CACHE_BYTES: u64 = 1 << 20;
 
@@ -98,6 +100,21 @@ impl Store {
     pub fn copies(&self) -> Result<Vec<State>, StoreError> {
         let names = self.database.tree_names().into_iter().filter(|name| name.starts_with(b"state/"));
         names.map(|name| Ok(State::restored(entries_of(&self.database.open_tree(name)?)?))).collect()
+    }
+
+    /// Saves the changes of flows that a cluster stores, for a start during which the cluster is unreachable.
+    pub fn save_last_changes(&self, cluster: &str, changes: &[u8]) -> Result<(), StoreError> {
+        let tree = self.database.open_tree(LAST_CHANGES)?;
+        if tree.get(cluster)?.as_deref() != Some(changes) {
+            tree.insert(cluster, changes)?;
+            tree.flush()?;
+        }
+        Ok(())
+    }
+
+    /// The bytes that [`Self::save_last_changes`] saved for a cluster.
+    pub fn last_changes(&self, cluster: &str) -> Result<Option<Vec<u8>>, StoreError> {
+        Ok(self.database.open_tree(LAST_CHANGES)?.get(cluster)?.map(|bytes| bytes.to_vec()))
     }
 
     /// Held while a state topic is opened: who comes next finds it as it shall be.

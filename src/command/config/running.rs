@@ -3,9 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use strait_replicator::drift::Override;
 
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, show_change, show_values};
-use crate::command::kafka::Output;
+use crate::command::kafka::{Output, printable};
 use crate::{Cause, Failure, load, output};
 
 /// What the three commands share.
@@ -34,7 +35,7 @@ pub(super) struct ShowArguments {
 pub(super) struct PlanArguments {
     /// Configuration in TOML or YAML. Default: the replicator's own file as it is.
     file: Option<PathBuf>,
-    /// End with exit code 8 if anything would change.
+    /// End with exit code 8 if anything would change, or if a change by REST overrides a value of the file.
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -78,20 +79,35 @@ pub(super) fn reload(arguments: &ReloadArguments) -> Result<(), Failure> {
     show_changes(arguments.asked.output, &answer).map(drop)
 }
 
-/// Prints what changes and gives how many flows and other keys that are.
+/// Prints the differences between the file and the running configuration, and returns their number.
 fn show_changes(output: Output, answer: &Value) -> Result<usize, Failure> {
-    let changes = answer["changes"].as_array().map_or(&[][..], Vec::as_slice);
-    let count = changes.iter().filter(|change| change["kind"] != "unchanged").count();
-    let later: Vec<&str> =
-        answer["after_restart"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    let list = |field: &str| answer[field].as_array().into_iter().flatten();
+    // A key outside the flows gets a row like that of a flow's setting.
+    let of_key = |key: &Value| json!({ "kind": "changed", "dry_run": answer["dry_run"], "applied": key["applied"], "settings": [key] });
+    let changes: Vec<Value> = list("keys").map(of_key).chain(list("changes").cloned()).collect();
+    let later: Vec<&str> = list("after_restart").filter_map(Value::as_str).collect();
+    let count = changes.iter().filter(|change| change["kind"] != "unchanged").count() + later.len();
+    let hidden: Vec<Override> =
+        list("hidden").filter_map(|one| serde_json::from_value(one.clone()).ok()).collect();
+    if count == 0 {
+        output::tell(if hidden.is_empty() {
+            "nothing changes"
+        } else {
+            "no flow changes, because changes by REST override the file"
+        });
+    }
+    show_change(output, answer, &changes)?;
     if !later.is_empty() {
-        output::tell(&format!("only after a restart of the replicator: {}", later.join(", ")));
+        output::tell(&format!(
+            "these keys take effect only after a restart of the replicator: {}",
+            later.join(", ")
+        ));
     }
-    if count + later.len() == 0 {
-        output::tell("nothing changes");
+    let warnings = list("warnings").filter_map(Value::as_str).map(str::to_owned);
+    for warning in warnings.chain(hidden.iter().map(Override::describe)) {
+        output::tell(&format!("warning: {}", printable(&warning)));
     }
-    show_change(output, answer, changes)?;
-    Ok(count + later.len())
+    Ok(count + list("hidden").count())
 }
 
 /// The text of a file; YAML becomes TOML, which the replicator reads.

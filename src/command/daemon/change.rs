@@ -1,17 +1,19 @@
 //! What commands share that change something: a reason, a dry run, and what was changed.
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use serde_json::{Value, json};
 
 use super::{DaemonArguments, Request};
-use crate::command::kafka::{Columns, Output, confirm, preview, print, print_answer};
+use crate::command::kafka::{Columns, Output, confirm, preview, print, print_answer, printable};
 use crate::{Failure, output};
 
 #[derive(clap::Args)]
 pub(in crate::command) struct ChangeArguments {
-    /// Why it is done, for the audit log.
+    /// The reason, which the audit log records.
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
-    /// Only show what would be done.
+    /// Show what the command would do, and change nothing.
     #[arg(long)]
     dry_run: bool,
 }
@@ -95,7 +97,15 @@ pub(in crate::command) fn change_rows(changes: &[Value]) -> Planned {
             row(kind.clone(), &none, &none, &none);
         }
         for setting in settings {
-            row(kind.clone(), &setting["key"], &setting["from"], &setting["to"]);
+            let [from, to] = ["from", "to"].map(|side| {
+                match setting[side].as_u64().filter(|_| setting["key"] == "paused_until_ms") {
+                    Some(ms) => json!(
+                        humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms)).to_string()
+                    ),
+                    None => setting[side].clone(),
+                }
+            });
+            row(kind.clone(), &setting["key"], &from, &to);
         }
         for topic in list(&change["topics"]["added"]) {
             row(json!("topic added"), &topic["topic"], &none, &topic["remote_topic"]);
@@ -118,15 +128,20 @@ pub(in crate::command) fn show_change(
 ) -> Result<(), Failure> {
     for change in changes {
         let flow = change["flow"].as_str().unwrap_or_default();
-        if change["applied"] == "flow_restart" && change["kind"] != "unchanged" {
+        for warning in change["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+            output::tell(&format!("warning: {}", printable(warning)));
+        }
+        if change["applied"] == "flow_restart" && change["kind"] == "changed" && !flow.is_empty() {
             let verb = if change["dry_run"] == true { "would be" } else { "is" };
-            output::tell(&format!("{flow}: the whole flow {verb} restarted for it"));
+            output::tell(&format!("{flow}: the flow {verb} restarted to apply this change"));
         }
         let selects = |setting: &Value| setting["key"].as_str().is_some_and(|key| SELECTING.contains(&key));
         if change["topics"].is_null()
             && change["settings"].as_array().is_some_and(|all| all.iter().any(selects))
         {
-            output::tell(&format!("{flow}: the source can't be asked which topics this adds or removes"));
+            output::tell(&format!(
+                "{flow}: the topics that this adds or removes are unknown, because the source was not reached"
+            ));
         }
     }
     if output.is_whole() {

@@ -13,6 +13,10 @@ pub(super) fn failure(status: u16, message: String, problem: &Value) -> Failure 
         400 | 422 => Failure::known(Cause::Refused, message),
         404 => Failure::known(Cause::NotFound, message),
         409 | 412 => Failure::known(Cause::Conflict, message),
+        // A proxy before the replicator answers 502 too, but not with the replicator's problem details.
+        502 if problem["type"] == "urn:strait:problem:cluster-failed" => {
+            Failure::known(Cause::ClusterFailed, message)
+        }
         502 | 504 => Failure::known(Cause::Unreachable, message),
         503 => Failure::known(Cause::NotReady, message),
         _ => Failure::Failed(anyhow::Error::msg(message)),
@@ -60,6 +64,8 @@ mod tests {
             let found = failure(status, "x".to_owned(), &Value::Null).cause();
             assert_eq!(found, cause, "{status}");
         }
+        let of_cluster = json!({ "type": "urn:strait:problem:cluster-failed" });
+        assert_eq!(failure(502, "x".to_owned(), &of_cluster).cause(), Some(Cause::ClusterFailed));
     }
 
     #[test]

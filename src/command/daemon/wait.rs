@@ -38,7 +38,10 @@ impl WaitArguments {
                 Ok(None) => return Ok(()),
                 Ok(Some(still)) => still,
                 Err(failure) => match (failure.cause(), failure) {
-                    (Some(Cause::Unreachable | Cause::NotReady), Failure::Failed(error)) => error.to_string(),
+                    (
+                        Some(Cause::Unreachable | Cause::NotReady | Cause::ClusterFailed),
+                        Failure::Failed(error),
+                    ) => error.to_string(),
                     (_, failure) => return Err(failure),
                 },
             };

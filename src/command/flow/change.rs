@@ -1,6 +1,7 @@
 //! What is changed of flows.
 
 use std::io::IsTerminal;
+use std::time::Duration;
 
 use clap::Subcommand;
 use serde_json::{Map, Value, json};
@@ -11,11 +12,11 @@ use super::limit::{self, LimitArguments};
 use super::settings::{Setting, body, key, setting};
 use crate::Failure;
 use crate::command::daemon::{DaemonArguments, Request, change_rows, flow, show_values};
-use crate::command::kafka::{Output, confirm};
+use crate::command::kafka::{Output, confirm, time};
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// Show the settings of a flow and where each is from.
+    /// Show the settings of a flow and the origin of each.
     Config {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
@@ -33,6 +34,9 @@ pub(super) enum Action {
         settings: Vec<Setting>,
     },
     /// Change settings of a flow while it runs.
+    #[command(
+        after_help = "Write lists and tables as in TOML, for example:\n  strait flow update east--west 'topic_settings=[{ topics = [\"audit.*\"], on_refused = \"skip\" }]'"
+    )]
     Update {
         #[command(flatten)]
         of: Changed,
@@ -48,8 +52,17 @@ pub(super) enum Action {
     },
     /// Limit how fast a flow reads; without a limit, show the limits.
     Limit(LimitArguments),
-    /// Pause a flow: it neither reads nor writes.
-    Pause(Changed),
+    /// Pause a flow, so that it neither reads nor writes. With an end, it resumes automatically.
+    Pause {
+        #[command(flatten)]
+        of: Changed,
+        /// Resume after this time, such as 2h. The alerts about lag stay quiet until then.
+        #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
+        duration: Option<Duration>,
+        /// Resume at this time, such as 2026-01-31T08:00:00Z.
+        #[arg(long, value_name = "TIME", value_parser = time, conflicts_with = "duration")]
+        until: Option<i64>,
+    },
     /// Resume a paused flow.
     Resume(Changed),
     /// Restart a flow, which resumes where it stopped.
@@ -85,7 +98,19 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
             of.apply(daemon, output, request, &settings, Effect::Settled)
         }
         Action::Limit(arguments) => limit::run(daemon, output, arguments),
-        Action::Pause(of) => of.tell(daemon, output, "pause", Effect::Paused),
+        Action::Pause { of, duration, until } => {
+            let duration = duration.map(|duration| ("duration_ms", duration.as_millis().to_string()));
+            let end = duration.or_else(|| until.map(|until| ("until_ms", until.to_string())));
+            let path = ["v1", "flows", &of.flow, "pause"];
+            let query = end.iter().map(|(name, value)| (*name, value.as_str())).collect();
+            of.apply(
+                daemon,
+                output,
+                Request { method: "POST", query, ..Request::get(&path) },
+                &json!({}),
+                Effect::Paused,
+            )
+        }
         Action::Resume(of) => {
             // Scripts that were written for earlier versions have no terminal, and are only warned.
             if warn_if_inactive(daemon, &of.flow) && !of.change.is_dry() && std::io::stdin().is_terminal() {

@@ -45,8 +45,8 @@ pub(super) fn run(
         let request = Request { method: "POST", ..Request::get(&path) };
         return arguments.of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled);
     }
-    let path = ["v1", "flows", flow];
-    let request = Request { method: "PATCH", ..Request::get(&path) };
+    let path = ["v1", "flows", flow, "limit"];
+    let request = Request { method: "POST", ..Request::get(&path) };
     arguments.of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled)
 }
 

@@ -5,9 +5,9 @@ use serde_json::Value;
 
 use super::filter::PartitionFilter;
 use super::topics;
-use crate::Failure;
-use crate::command::daemon::{DaemonArguments, WatchArguments, flow, show};
-use crate::command::kafka::{Columns, Output};
+use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
+use crate::command::kafka::{Columns, Output, printable};
+use crate::{Cause, Failure};
 
 #[derive(clap::Args)]
 pub(super) struct FlowArgument {
@@ -26,14 +26,21 @@ pub(super) enum Action {
         watch: WatchArguments,
     },
     /// Show the partitions of a flow and their states.
+    #[command(visible_alias = "status")]
     Describe {
         #[command(flatten)]
         of: FlowArgument,
         #[command(flatten)]
         filter: PartitionFilter,
     },
-    /// Show the topics of a flow, also those that are not copied, with the reason.
-    Topics(FlowArgument),
+    /// Show the topics of a flow, including those that are not copied, with the reason.
+    Topics {
+        #[command(flatten)]
+        of: FlowArgument,
+        /// Only topics in this state, such as copied or orphaned.
+        #[arg(long)]
+        state: Option<String>,
+    },
     /// Show the lag of each partition.
     Lag {
         #[command(flatten)]
@@ -141,9 +148,11 @@ impl Action {
     fn watch(&self) -> &WatchArguments {
         match self {
             Self::List { watch } => watch,
-            Self::Describe { of, .. } | Self::Lag { of, .. } | Self::Group { of, .. } => &of.watch,
-            Self::Topics(of)
-            | Self::Losses(of)
+            Self::Describe { of, .. }
+            | Self::Lag { of, .. }
+            | Self::Group { of, .. }
+            | Self::Topics { of, .. } => &of.watch,
+            Self::Losses(of)
             | Self::Groups(of)
             | Self::Acls(of)
             | Self::Configs(of)
@@ -160,7 +169,13 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
     let (answer, rows, columns) = match action {
         Action::List { .. } => (daemon.read(&["v1", "flows"])?, "flows", &FLOW_COLUMNS),
         Action::Describe { of, filter } => (filter.read(daemon, &of.flow)?, "partitions", &PARTITION_COLUMNS),
-        Action::Topics(of) => (topics::merged(read(of, "topics")?), "topics", &TOPIC_COLUMNS),
+        Action::Topics { of, state: None } => (topics::merged(read(of, "topics")?), "topics", &TOPIC_COLUMNS),
+        Action::Topics { of, state: Some(state) } => {
+            let path = ["v1", "flows", &of.flow, "topics"];
+            let answer =
+                daemon.call(&Request { query: vec![("state", state.as_str())], ..Request::get(&path) })?;
+            (topics::merged(answer.body), "topics", &TOPIC_COLUMNS)
+        }
         Action::Lag { of, filter } => (filter.read(daemon, &of.flow)?, "partitions", &LAG_COLUMNS),
         Action::Losses(of) => (read(of, "ledger")?, "ledger", &LOSS_COLUMNS),
         Action::Groups(of) => (read(of, "groups")?, "groups", &GROUP_COLUMNS),
@@ -185,7 +200,18 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
         crate::output::tell(&format!("{}: {reason}", answer["sync"]["state"].as_str().unwrap_or_default()));
     }
     if let Some(error) = answer["error"].as_str() {
+        // An empty list would say that there are no groups, which is not known.
+        if !output.is_whole() && answer[rows].as_array().is_some_and(Vec::is_empty) {
+            return Err(Failure::known(Cause::NotReady, error.to_owned()));
+        }
         crate::output::tell(error);
+    }
+    if let Action::Losses(of) = action
+        && tell_pending_losses(&read(of, "partitions")?)
+        && matches!(output, Output::Table | Output::Wide)
+        && answer[rows].as_array().is_some_and(Vec::is_empty)
+    {
+        return Ok(());
     }
     let answer = if matches!(action, Action::List { .. }) && output == Output::Table {
         with_next_steps(answer)
@@ -212,4 +238,21 @@ fn with_next_steps(mut answer: Value) -> Value {
         }
     }
     answer
+}
+
+/// Names the partitions that have stopped at a loss, which is recorded only once somebody accepts it. Returns whether there are any.
+fn tell_pending_losses(answer: &Value) -> bool {
+    const STOPPED_AT_LOSS: [&str; 5] = ["retention_gap", "recreated", "truncated", "diverged", "refused"];
+    let partitions = answer["partitions"].as_array().into_iter().flatten();
+    let stopped: Vec<&Value> =
+        partitions.filter(|one| STOPPED_AT_LOSS.iter().any(|state| one["state"] == *state)).collect();
+    for partition in &stopped {
+        let [topic, state, detail] = ["topic", "state", "detail"]
+            .map(|field| printable(partition[field].as_str().unwrap_or_default()));
+        crate::output::tell(&format!(
+            "pending loss: {topic}:{} has stopped as {state}: {detail}",
+            partition["partition"]
+        ));
+    }
+    !stopped.is_empty()
 }

@@ -4,6 +4,7 @@ use clap::Subcommand;
 use serde_json::{Map, Value, json};
 
 use super::effect::{missing_partition, wait_topic};
+use super::remote_topics::Deletion;
 use crate::command::daemon::{
     ChangeArguments, DaemonArguments, Request, WaitArguments, flow, rows_of, show, show_change,
 };
@@ -36,6 +37,31 @@ struct Partitions {
 
 #[derive(Subcommand)]
 enum Action {
+    /// Start copying a topic, without changing which other topics are copied.
+    Add(Topic),
+    /// Stop copying a topic. Its remote topic stays, and `add` continues the copy where it stopped.
+    Remove(Topic),
+    /// Delete the remote topic with all its records, and copy the topic again from its beginning.
+    Recopy {
+        #[command(flatten)]
+        of: Topic,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Delete the remote topics of topics that the source no longer has.
+    Prune {
+        /// Flow id, such as east--west; east->west is the same.
+        #[arg(value_parser = flow)]
+        flow: String,
+        /// Names that the topics had at the source. Default: all topics in the state `orphaned`.
+        topics: Vec<String>,
+        #[command(flatten)]
+        change: ChangeArguments,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Pause a topic of a flow; other topics continue.
     Pause {
         #[command(flatten)]
@@ -54,7 +80,7 @@ enum Action {
         #[command(flatten)]
         wait: WaitArguments,
     },
-    /// Copy a topic from another offset: earlier records are skipped, later ones copied again.
+    /// Continue the copy at another offset. Moving forward skips records, and moving back copies records a second time.
     Reset {
         #[command(flatten)]
         of: Topic,
@@ -109,6 +135,18 @@ const MOVED: Columns = Columns {
 
 pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
+        Action::Add(of) | Action::Remove(of) => {
+            let verb = if matches!(arguments.action, Action::Add(_)) { "add" } else { "remove" };
+            let change = of.call(daemon, verb, &json!({}), false)?;
+            show_change(output, &change, std::slice::from_ref(&change))
+        }
+        Action::Recopy { of, yes } => {
+            let deletion = Deletion { daemon, flow: &of.flow, change: &of.change, yes: *yes };
+            deletion.recopy(output, &of.topic)
+        }
+        Action::Prune { flow, topics, change, yes } => {
+            Deletion { daemon, flow, change, yes: *yes }.prune(output, topics)
+        }
         Action::Pause { of, only, wait } => {
             let change = of.call(daemon, "pause", &Value::Object(only.body()), false)?;
             show_change(output, &change, std::slice::from_ref(&change))?;

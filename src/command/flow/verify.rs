@@ -7,10 +7,13 @@ use serde_json::{Map, Value, json};
 use super::limit::rate;
 use crate::command::daemon::{DaemonArguments, Request, flow, show};
 use crate::command::kafka::{Columns, Output, time};
+use crate::progress::Progress;
 use crate::{Cause, Failure, output};
 
 /// Between looks with `--wait`.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// Without `--wait`, how long the command waits to learn whether each `--topic` matches.
+const MATCHED_WITHIN: Duration = Duration::from_secs(10);
 /// Stands for the newest verification.
 const NEWEST: &str = "newest";
 
@@ -23,7 +26,7 @@ pub(super) struct VerifyArguments {
     scope: ScopeArguments,
     #[command(flatten)]
     other: Other,
-    /// Wait until it is done. The exit code is 3 if records differ, or if less was compared than was asked for.
+    /// Wait until it is done, and show the progress. The exit code is 3 if records differ, or if less was compared than was asked for.
     #[arg(long)]
     wait: bool,
     /// With --wait: time limit, after which the exit code is 7. The verification continues. Default: none.
@@ -135,11 +138,51 @@ pub(super) fn run(
         let id = begun["id"].as_str().unwrap_or_default();
         return result(output, &arguments.wait_for(daemon, id)?);
     }
+    if !arguments.scope.topic.is_empty() {
+        wait_for_matches(daemon, flow, begun["id"].as_str().unwrap_or_default())?;
+    }
     let listed = json!({ "verifications": [begun] });
     match output.is_whole() {
         true => show(output, &listed["verifications"][0], "", &VERIFICATION_COLUMNS),
         false => show(output, &listed, "verifications", &VERIFICATION_COLUMNS),
     }
+}
+
+/// A verification resolves its topics just after it has begun.
+fn wait_for_matches(daemon: &DaemonArguments, flow: &str, id: &str) -> Result<(), Failure> {
+    let begun = Instant::now();
+    loop {
+        let answer = details(daemon, flow, id)?;
+        check_matches(&answer)?;
+        if answer["partitions"] != 0 || answer["state"] != "running" || begun.elapsed() >= MATCHED_WITHIN {
+            return Ok(());
+        }
+        std::thread::sleep(INTERVAL / 10);
+    }
+}
+
+fn check_matches(answer: &Value) -> Result<(), Failure> {
+    let unmatched: Vec<&str> =
+        answer["unmatched_topics"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    if unmatched.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::known(
+        Cause::NotFound,
+        format!("--topic {} matches no topic that the flow copies", unmatched.join(", ")),
+    ))
+}
+
+/// The mean of the partitions' fractions, because the size of a partition is unknown until its comparison begins.
+fn fraction_done(answer: &Value) -> f64 {
+    let number = |value: &Value| value.as_f64().unwrap_or_default();
+    let partitions = answer["by_partition"].as_array().into_iter().flatten();
+    let begun = partitions.map(|one| {
+        (number(&one["source_records"]), number(&one["end"]["source"]) - number(&one["next"]["source"]))
+    });
+    let partly: f64 =
+        begun.filter(|(_, left)| *left > 0.0).map(|(compared, left)| compared / (compared + left)).sum();
+    (number(&answer["partitions_done"]) + partly) / number(&answer["partitions"])
 }
 
 fn change(daemon: &DaemonArguments, path: &[&str]) -> Result<Value, Failure> {
@@ -175,13 +218,18 @@ fn result(output: Output, answer: &Value) -> Result<(), Failure> {
             output::tell(&format!("{name} was not compared completely: {reason}"));
         }
     }
-    for pattern in texts(&answer["unmatched_topics"]) {
-        output::tell(&format!("--topic {pattern} matches no topic that the flow copies"));
-    }
     let summary = summary(answer);
     if answer["state"] == "failed" {
         let error = answer["error"].as_str().unwrap_or_default();
         return Err(Failure::Failed(anyhow::Error::msg(format!("{summary}; it can't continue: {error}"))));
+    }
+    if let Err(unmatched) = check_matches(answer) {
+        // Differences matter more to a script than a misspelled name.
+        if answer["differences"] == 0 {
+            output::tell(&summary);
+            return Err(unmatched);
+        }
+        output::tell(&unmatched.message());
     }
     if answer["differences"] != 0 || answer["is_complete"] == false {
         return Err(Failure::known(Cause::NotReady, summary));
@@ -214,7 +262,7 @@ fn summary(answer: &Value) -> String {
 
 impl VerifyArguments {
     fn wait_for(&self, daemon: &DaemonArguments, id: &str) -> Result<Value, Failure> {
-        let begun = Instant::now();
+        let (begun, mut progress) = (Instant::now(), Progress::new());
         loop {
             let answer = match details(daemon, &self.flow, id) {
                 // A daemon that starts again continues it.
@@ -229,6 +277,12 @@ impl VerifyArguments {
                 let done = format!("{} of {} partitions", answer["partitions_done"], answer["partitions"]);
                 let message = format!("verification {id} is not done after {limit}: {done}; it continues");
                 return Err(Failure::known(Cause::TimedOut, message));
+            }
+            if !answer.is_null() {
+                progress.show(
+                    fraction_done(&answer),
+                    &format!("{} records compared, {} differ", answer["records"], answer["differences"]),
+                );
             }
             std::thread::sleep(INTERVAL);
         }

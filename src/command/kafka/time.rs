@@ -2,11 +2,14 @@
 
 use std::time::UNIX_EPOCH;
 
+use strait_replicator::configuration::Start;
+
 /// Milliseconds since 1970 of a time such as 2026-01-31T08:00:00Z.
 pub(in crate::command) fn time(text: &str) -> Result<i64, String> {
-    let time = humantime::parse_rfc3339_weak(text).map_err(|error| error.to_string())?;
-    let since = time.duration_since(UNIX_EPOCH).map_err(|error| error.to_string())?;
-    i64::try_from(since.as_millis()).map_err(|error| error.to_string())
+    match Start::try_from(text.to_owned()) {
+        Ok(Start::Timestamp(millis)) => Ok(millis),
+        _ => Err("expected a time such as 2026-01-31T08:00:00Z or 2026-01-31T13:30:00+05:30".to_owned()),
+    }
 }
 
 /// The time as it was written, if it is one.

@@ -18,7 +18,7 @@ pub(super) struct CreateArguments {
     #[arg(long, default_value_t = -1, hide_default_value = true)]
     replication_factor: i16,
     /// A topic config; can be repeated.
-    #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
+    #[arg(long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = pair)]
     config: Vec<(String, String)>,
     /// Only show what would be done.
     #[arg(long)]
@@ -43,7 +43,8 @@ pub(super) struct AlterArguments {
     /// New total number of partitions.
     #[arg(long)]
     partitions: Option<i32>,
-    #[arg(long, value_name = "KEY=VALUE", value_parser = pair)]
+    /// A topic config to set; can be repeated.
+    #[arg(long, visible_alias = "config", value_name = "KEY=VALUE", value_parser = pair)]
     set: Vec<(String, String)>,
     /// Reset this config to the broker's default; can be repeated.
     #[arg(long, value_name = "KEY")]

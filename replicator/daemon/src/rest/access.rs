@@ -6,6 +6,10 @@ use strait_http::{Need, Role};
 /// What a route asks of its caller, by its path as it is in the router.
 pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
     let path = path.unwrap_or_default();
+    // The log can name hosts, principals and files that no other route shows.
+    if path == "/v1/log" {
+        return Need { role: Role::Admin, is_open_without_tokens: false };
+    }
     if method == Method::GET {
         return Need { role: Role::Viewer, is_open_without_tokens: true };
     }
@@ -24,8 +28,9 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
             | "/v1/flows/{flow}/verifications/{verification}/resume"
             | "/v1/workers/{worker}/drain",
         ) => Need { role: Role::Operator, is_open_without_tokens: true },
+        (_, "/v1/config:reset") => Need { role: Role::Admin, is_open_without_tokens: false },
         // How a flow or a topic runs.
-        (&Method::POST, _) if ["pause", "resume", "restart", "reset", "skip"].contains(&action) => {
+        (&Method::POST, _) if ["pause", "resume", "restart", "limit", "reset", "skip"].contains(&action) => {
             Need { role: Role::Operator, is_open_without_tokens: false }
         }
         // At which side clients work.
@@ -35,6 +40,7 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
         {
             Need { role: Role::Operator, is_open_without_tokens: false }
         }
+        (&Method::PUT, "/v1/log-level") => Need { role: Role::Operator, is_open_without_tokens: false },
         // The same in Kafka Connect's way.
         (
             &Method::PUT,
@@ -67,6 +73,11 @@ mod tests {
             ("POST /v1/flows/{flow}/operation/abort", Role::Operator, false),
             ("PUT /connectors/{name}/stop", Role::Operator, false),
             ("POST /connectors/{name}/restart", Role::Operator, false),
+            ("POST /v1/flows/{flow}/limit", Role::Operator, false),
+            ("PUT /v1/log-level", Role::Operator, false),
+            ("GET /v1/log", Role::Admin, false),
+            ("POST /v1/config:reset", Role::Admin, false),
+            ("POST /v1/flows/{flow}/topics/{topic}/recopy", Role::Admin, false),
             ("POST /v1/flows", Role::Admin, false),
             ("PATCH /v1/flows/{flow}", Role::Admin, false),
             ("DELETE /v1/flows/{flow}", Role::Admin, false),

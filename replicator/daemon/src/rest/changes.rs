@@ -6,7 +6,7 @@ use axum::http::request::Parts;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
-use strait_http::{Caller, Problem};
+use strait_http::{AuditedChanges, Caller, Problem};
 use strait_replicator_operations::control::{Author, Change, Control, ControlError, Edit, How};
 use utoipa::IntoParams;
 
@@ -35,7 +35,8 @@ impl<S: Send + Sync> FromRequestParts<S> for Asked {
         let Extension(Caller { name, .. }) = caller.map_err(IntoResponse::into_response)?;
         let tag = parts.headers.get(header::IF_MATCH).and_then(|tag| tag.to_str().ok());
         let tag = tag.filter(|tag| *tag != "*").map(str::to_owned);
-        Ok(Self(How { author: Author { name, reason }, dry_run, tag }))
+        let audit = parts.extensions.get::<AuditedChanges>().cloned().unwrap_or_default();
+        Ok(Self(How { author: Author { name, reason }, dry_run, tag, is_external: true, audit }))
     }
 }
 
@@ -68,7 +69,11 @@ pub(super) fn unchanged(error: &ControlError) -> Problem {
         ControlError::Outdated(_) => {
             (StatusCode::PRECONDITION_FAILED, "flow-changed", "The flow was changed meanwhile")
         }
-        ControlError::Target { .. } | ControlError::Source { .. } => {
+        ControlError::Conflict(_) => {
+            (StatusCode::CONFLICT, "not-possible-now", "The change is not possible now")
+        }
+        ControlError::NoTopic(_) => (StatusCode::NOT_FOUND, "topic-not-found", "No such topic"),
+        ControlError::Target { .. } | ControlError::Source { .. } | ControlError::Unfinished(_) => {
             (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed")
         }
     };

@@ -42,7 +42,7 @@ struct Clusters {
     clusters: Vec<ClusterStatus>,
 }
 
-/// Lists the clusters that flows use
+/// Lists the clusters of the configuration
 #[utoipa::path(
     get, path = "/v1/clusters", tag = "daemon",
     responses((status = 200, description = "Clusters, as they answered last.", body = Clusters))

@@ -1,20 +1,20 @@
 //! The configuration as it is, with where each value comes from, and read again from its file.
 
 use axum::Json;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, State};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use strait_http::Problem;
+use strait_http::{AuditedChanges, Problem};
 use strait_replicator_flow::configuration::Key;
-use strait_replicator_operations::control::{Change, Control, DesiredFlow, tag_of};
+use strait_replicator_operations::control::{Control, DesiredFlow, Reloaded, tag_of, values_outside_flows};
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
-use super::changes::{ChangeQuery, unchanged};
+use super::changes::{Asked, ChangeQuery, unchanged};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -22,7 +22,6 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
         .routes(routes!(get_flow_configuration))
         .routes(routes!(reload_configuration))
         .routes(routes!(plan_configuration))
-        .routes(routes!(list_audit_log))
 }
 
 /// Where a value comes from.
@@ -87,31 +86,8 @@ struct Settings {
     responses((status = 200, description = "All keys.", body = Settings))
 )]
 async fn get_configuration(State(control): State<Control>) -> Json<Settings> {
-    let configuration = control.configuration();
-    let mut values = Vec::new();
-    let mut add = |table: &str, of_table: Vec<(&'static Key, Value)>| {
-        values.extend(of_table.into_iter().map(|(key, value)| {
-            let name = key.name();
-            let path = if table.is_empty() { name.to_owned() } else { format!("{table}.{name}") };
-            Setting::of(path, key, value)
-        }));
-    };
-    add("", configuration.values());
-    add("http", configuration.http.values());
-    if let Some(tls) = &configuration.http.tls {
-        add("http.tls", tls.values());
-    }
-    add("metrics", configuration.metrics.values());
-    add("limits", configuration.limits.values());
-    for (alias, cluster) in &configuration.clusters {
-        add(&format!("clusters.{alias}"), cluster.values());
-        if let Some(tls) = &cluster.tls {
-            add(&format!("clusters.{alias}.tls"), tls.values());
-        }
-        if let Some(sasl) = &cluster.sasl {
-            add(&format!("clusters.{alias}.sasl"), sasl.values());
-        }
-    }
+    let values = values_outside_flows(&control.configuration()).into_iter();
+    let mut values: Vec<Setting> = values.map(|(path, key, value)| Setting::of(path, key, value)).collect();
     for (index, flow) in control.flows().values().enumerate() {
         values.extend(of_flow(flow, |key| format!("flows[{index}].{key}")));
     }
@@ -146,19 +122,6 @@ async fn get_flow_configuration(
     Ok((tag, Json(FlowSettings { flow, origin, values })).into_response())
 }
 
-/// What another configuration changes.
-#[derive(Debug, Serialize, ToSchema)]
-struct Reloaded {
-    changes: Vec<Change>,
-    /// Keys that changed and only count after a restart of the process.
-    after_restart: Vec<&'static str>,
-}
-
-async fn reloaded(control: &Control, text: Option<String>, dry_run: bool) -> Result<Json<Reloaded>, Problem> {
-    let (changes, after_restart) = control.reload(text, dry_run).await.map_err(|error| unchanged(&error))?;
-    Ok(Json(Reloaded { changes, after_restart }))
-}
-
 /// Reads the configuration file again
 ///
 /// Only what differs is applied. SIGHUP does the same.
@@ -171,9 +134,9 @@ async fn reloaded(control: &Control, text: Option<String>, dry_run: bool) -> Res
 )]
 async fn reload_configuration(
     State(control): State<Control>,
-    Query(asked): Query<ChangeQuery>,
+    Asked(how): Asked,
 ) -> Result<Json<Reloaded>, Problem> {
-    reloaded(&control, None, asked.dry_run).await
+    control.reload(None, how.dry_run, &how.audit).await.map(Json).map_err(|error| unchanged(&error))
 }
 
 /// A configuration that is only looked at.
@@ -185,6 +148,8 @@ struct Planned {
 }
 
 /// Shows what a configuration would change
+///
+/// For a text in the body, the daemon does not connect to clusters that differ from those it runs with.
 #[utoipa::path(
     post, path = "/v1/config:plan", tag = "settings", security(("token" = ["admin"])), request_body = Planned,
     responses(
@@ -196,24 +161,9 @@ async fn plan_configuration(
     State(control): State<Control>,
     Json(planned): Json<Planned>,
 ) -> Result<Json<Reloaded>, Problem> {
-    reloaded(&control, planned.toml, true).await
-}
-
-/// Calls that may have changed something.
-#[derive(Debug, Serialize, ToSchema)]
-struct AuditLog {
-    /// The newest last.
-    #[schema(value_type = Vec<Object>)]
-    entries: Vec<Value>,
-}
-
-/// Shows who changed what, when, from where and why
-#[utoipa::path(
-    get, path = "/v1/audit", tag = "daemon",
-    responses((status = 200, description = "The last 800 changes, and 200 refused calls and dry runs, of all workers.", body = AuditLog))
-)]
-async fn list_audit_log(
-    State(audit): State<strait_replicator_operations::control::AuditLog>,
-) -> Json<AuditLog> {
-    Json(AuditLog { entries: audit.entries() })
+    control
+        .reload(planned.toml, true, &AuditedChanges::default())
+        .await
+        .map(Json)
+        .map_err(|error| unchanged(&error))
 }

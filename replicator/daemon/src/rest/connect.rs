@@ -6,7 +6,7 @@ mod entities;
 
 use std::sync::Arc;
 
-use axum::extract::{Extension, Path, Query, Request, State};
+use axum::extract::{Path, Query, Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
@@ -15,11 +15,11 @@ use axum::{Json, Router};
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
-use strait_http::{Caller, Problem};
+use strait_http::Problem;
 use strait_replicator_flow::status::DaemonStatus;
-use strait_replicator_operations::control::{Author, Control, Edit, How};
+use strait_replicator_operations::control::{Control, Edit, How};
 
-use super::changes::unchanged;
+use super::changes::{Asked, unchanged};
 use super::flow_changes::paused;
 use super::unexpected_body;
 use entities::{Connector, Kind};
@@ -33,7 +33,7 @@ pub(super) enum Action {
 }
 
 /// Does something to the flow of this id, for this caller.
-type Act = Arc<dyn Fn(String, Action, Caller) -> BoxFuture<'static, Result<(), Problem>> + Send + Sync>;
+type Act = Arc<dyn Fn(String, Action, How) -> BoxFuture<'static, Result<(), Problem>> + Send + Sync>;
 
 /// What the routes answer from.
 #[derive(Clone)]
@@ -46,17 +46,18 @@ pub(crate) struct Connect {
 
 /// Lets connectors be controlled as flows are.
 pub(crate) fn connect_by(control: Control, status: DaemonStatus, address: String) -> Connect {
-    let act: Act = Arc::new(move |flow, action, caller| {
+    let act: Act = Arc::new(move |flow, action, mut how| {
         let control = control.clone();
         Box::pin(async move {
-            let reason = "by the REST interface of Kafka Connect".to_owned();
-            let how = How { author: Author { name: caller.name, reason }, dry_run: false, tag: None };
-            let edit = match action {
-                Action::Pause => paused(true),
-                Action::Resume => paused(false),
-                Action::Restart => Edit::Restart,
+            if how.author.reason.is_empty() {
+                "by the REST interface of Kafka Connect".clone_into(&mut how.author.reason);
+            }
+            let done = match action {
+                Action::Pause => control.pause(&flow, None, &how).await,
+                Action::Resume => control.edit(&flow, paused(false), &how).await,
+                Action::Restart => control.edit(&flow, Edit::Restart, &how).await,
             };
-            control.edit(&flow, edit, &how).await.map(drop).map_err(|error| unchanged(&error))
+            done.map(drop).map_err(|error| unchanged(&error))
         })
     });
     Connect { status, address, act }
@@ -70,6 +71,7 @@ pub(super) fn routes(connect: Connect) -> Router {
         .route("/connectors/{name}/config", get(get_config))
         .route("/connectors/{name}/status", get(get_status))
         .route("/connectors/{name}/topics", get(get_topics))
+        .route("/connectors/{name}/offsets", get(get_offsets))
         .route("/connectors/{name}/tasks", get(get_tasks))
         .route("/connectors/{name}/tasks/{task}/status", get(get_task_status))
         .route("/connectors/{name}/tasks/{task}/restart", post(restart_task))
@@ -205,6 +207,22 @@ async fn get_topics(
     Ok(Json(json!({ name: { "topics": topics } })))
 }
 
+/// The positions as MirrorMaker 2's source offsets (KIP-875), which name the last record that was copied.
+async fn get_offsets(
+    State(connect): State<Connect>,
+    Path(name): Path<String>,
+) -> Result<Json<Value>, ConnectError> {
+    let connector = find(&connect, &name)?;
+    let flow = connect.status.flow(&connector.flow).filter(|_| connector.kind == Kind::Source);
+    let partitions = flow.iter().flat_map(|flow| flow.partitions.iter().map(|one| (&flow.source, one)));
+    let offsets = partitions.filter_map(|(cluster, one)| {
+        let last = one.position.filter(|position| *position > 0)? - 1;
+        let partition = json!({ "cluster": cluster, "topic": one.topic, "partition": one.partition });
+        Some(json!({ "partition": partition, "offset": { "offset": last } }))
+    });
+    Ok(Json(json!({ "offsets": Vec::from_iter(offsets) })))
+}
+
 async fn get_tasks(
     State(connect): State<Connect>,
     Path(name): Path<String>,
@@ -238,7 +256,7 @@ async fn list_plugins() -> Json<Value> {
 
 /// Does it by the flow's main connector alone: who pauses its checkpoints does not mean to stop the copy.
 async fn act(
-    (connect, caller): (&Connect, Caller),
+    (connect, caller): (&Connect, How),
     connector: &Connector,
     action: Action,
 ) -> Result<(), ConnectError> {
@@ -261,7 +279,7 @@ async fn act(
 async fn pause(
     State(connect): State<Connect>,
     Path(name): Path<String>,
-    Extension(caller): Extension<Caller>,
+    Asked(caller): Asked,
 ) -> Result<StatusCode, ConnectError> {
     act((&connect, caller), &find(&connect, &name)?, Action::Pause).await?;
     Ok(StatusCode::ACCEPTED)
@@ -270,7 +288,7 @@ async fn pause(
 async fn resume(
     State(connect): State<Connect>,
     Path(name): Path<String>,
-    Extension(caller): Extension<Caller>,
+    Asked(caller): Asked,
 ) -> Result<StatusCode, ConnectError> {
     act((&connect, caller), &find(&connect, &name)?, Action::Resume).await?;
     Ok(StatusCode::ACCEPTED)
@@ -290,7 +308,7 @@ async fn restart(
     State(connect): State<Connect>,
     Path(name): Path<String>,
     Query(how): Query<Restarted>,
-    Extension(caller): Extension<Caller>,
+    Asked(caller): Asked,
 ) -> Result<Response, ConnectError> {
     let connector = find(&connect, &name)?;
     if !how.only_failed || connector.is_failed() {
@@ -305,7 +323,7 @@ async fn restart(
 async fn restart_task(
     State(connect): State<Connect>,
     Path((name, task)): Path<(String, String)>,
-    Extension(caller): Extension<Caller>,
+    Asked(caller): Asked,
 ) -> Result<StatusCode, ConnectError> {
     let connector = find(&connect, &name)?;
     task_status(&connector, &task)?;

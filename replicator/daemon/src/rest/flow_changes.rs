@@ -1,23 +1,29 @@
 //! Flows created, changed and deleted while others run.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use strait_http::Problem;
-use strait_replicator_flow::configuration::{Flow, Key, Kind, Secret};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::{Flow, Key, Kind, RateLimitHours, Secret};
 use strait_replicator_operations::control::{Change, Control, Edit};
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Sources;
-use super::changes::{Asked, ChangeQuery, edit, not_allowed};
+use super::changes::{Asked, ChangeQuery, edit, not_allowed, unchanged};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
         .routes(routes!(create_flow))
         .routes(routes!(change_flow, delete_flow))
+        .routes(routes!(limit_flow))
         .routes(routes!(pause_flow))
         .routes(routes!(resume_flow))
         .routes(routes!(restart_flow))
@@ -121,11 +127,87 @@ async fn delete_flow(
     edit(&control, &flow, Edit::Delete, asked).await
 }
 
-/// Pauses a flow
+/// The rate limits of a flow, in bytes per second; 0 is no limit. A missing field stays as it is.
+#[derive(Debug, Deserialize, Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct FlowLimit {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rate_limit_bytes: Option<u64>,
+    /// Other limits for hours of the day in UTC, such as `08:00-18:00`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rate_limit_hours: Option<BTreeMap<String, u64>>,
+}
+
+/// Limits how fast a flow reads
 #[utoipa::path(
-    post, path = "/v1/flows/{flow}/pause", tag = "flows", params(ChangeQuery), security(("token" = ["operator"])),
+    post, path = "/v1/flows/{flow}/limit", tag = "flows", params(ChangeQuery), security(("token" = ["operator"])),
+    request_body = FlowLimit,
     responses(
         (status = 200, description = "What changed.", body = Change),
+        (status = 502, description = "The target can't store the change."),
+    )
+)]
+async fn limit_flow(
+    State(control): State<Control>,
+    Path(flow): Path<String>,
+    asked: Asked,
+    Json(limit): Json<FlowLimit>,
+) -> Result<Json<Change>, Problem> {
+    let Ok(Value::Object(settings)) = serde_json::to_value(&limit) else {
+        return Err(not_allowed("body", "an object"));
+    };
+    let mut change = edit(&control, &flow, Edit::Change(settings), asked).await?;
+    let has_hours =
+        control.flow(&flow).is_some_and(|desired| desired.flow.rate_limit_hours != RateLimitHours::default());
+    if has_hours && limit.rate_limit_hours.is_none() {
+        let warning = format!(
+            "the limits in rate_limit_hours still apply during their hours; `strait flow limit {flow} --all-hours` removes them"
+        );
+        change.warnings.push(warning);
+    }
+    Ok(change)
+}
+
+/// When a pause ends.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct PauseQuery {
+    /// Resumes the flow after this time, of at most 30 days.
+    duration_ms: Option<i64>,
+    /// Resumes the flow at this time, in milliseconds since 1970.
+    until_ms: Option<i64>,
+}
+
+impl PauseQuery {
+    /// A longer pause would keep the alerts quiet while the source's retention removes records.
+    const LONGEST_MS: i64 = 30 * 24 * 3_600 * 1_000;
+
+    fn end_ms(&self) -> Result<Option<i64>, Problem> {
+        let now_ms = unix_ms();
+        let (key, duration_ms) = match (self.duration_ms, self.until_ms) {
+            (None, None) => return Ok(None),
+            (Some(_), Some(_)) => {
+                return Err(not_allowed("until_ms", "either this or duration_ms, not both"));
+            }
+            (Some(duration_ms), None) => ("duration_ms", duration_ms),
+            (None, Some(until_ms)) => ("until_ms", until_ms.saturating_sub(now_ms)),
+        };
+        match (1..=Self::LONGEST_MS).contains(&duration_ms) {
+            true => Ok(Some(now_ms + duration_ms)),
+            false => Err(not_allowed(key, "an end of the pause within the next 30 days")),
+        }
+    }
+}
+
+/// Pauses a flow
+///
+/// A pause with an end resumes the flow automatically, and the shipped alerts about its lag stay quiet until then. If the target is
+/// unreachable, this daemon pauses the flow, stores the pause later, and says so in `warnings`.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/pause", tag = "flows", params(ChangeQuery, PauseQuery), security(("token" = ["operator"])),
+    responses(
+        (status = 200, description = "What changed.", body = Change),
+        (status = 409, description = "The flow is already paused without an end, or the file wins."),
         (status = 412, description = "The flow was changed meanwhile."),
         (status = 502, description = "The target can't store the change."),
     )
@@ -133,9 +215,10 @@ async fn delete_flow(
 async fn pause_flow(
     State(control): State<Control>,
     Path(flow): Path<String>,
-    asked: Asked,
+    Query(end): Query<PauseQuery>,
+    Asked(how): Asked,
 ) -> Result<Json<Change>, Problem> {
-    edit(&control, &flow, paused(true), asked).await
+    control.pause(&flow, end.end_ms()?, &how).await.map(Json).map_err(|error| unchanged(&error))
 }
 
 /// Resumes a flow

@@ -75,6 +75,7 @@ fn document(described: utoipa::openapi::OpenApi) -> Value {
     });
     document["tags"] =
         TAGS.iter().map(|(name, description)| json!({ "name": name, "description": description })).collect();
+    super::schemas::add(&mut document);
     let components = &mut document["components"];
     components["schemas"]["Problem"] = problem();
     // utoipa does not collect schemas that only parameters use.

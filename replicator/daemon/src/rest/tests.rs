@@ -45,7 +45,7 @@ impl Served {
             Connect { status: status.clone(), address: "127.0.0.1:8080".to_owned(), act: Arc::new(act) };
         let (flows, access) = (FlowRegistry::default(), Access::without_tokens("127.0.0.1"));
         let (registry, instance) = (flows.clone(), String::new());
-        let common = Common { instance, registry, status: status.clone(), store: None };
+        let common = Common { instance, registry, status: status.clone(), store: None, file_wins: false };
         let configuration = serde_json::from_value(json!({})).expect("a configuration");
         let control = Control::new(configuration, common, None);
         let failover = Failover::new(&FailoverContext {
@@ -66,6 +66,7 @@ impl Served {
             operations: Operations::default(),
             started_at_ms: 5,
             connect: Some(connect),
+            log: super::Log::new(None),
         };
         let server = Server::bind("127.0.0.1:0").await.expect("a port");
         let address = server.address();
@@ -137,7 +138,11 @@ async fn a_flow_is_controlled_as_connectors() {
     assert_eq!(connector["info"]["config"]["topics"], "orders,payments");
     let (_, topics) = served.ask(&format!("GET /connectors/{name}/topics")).await;
     assert_eq!(topics["east->west.MirrorSourceConnector"]["topics"], json!(["east.orders", "east.payments"]));
+    let (_, offsets) = served.ask(&format!("GET /connectors/{name}/offsets")).await;
+    let partition = json!({ "cluster": "east", "topic": "payments", "partition": 1 });
+    assert_eq!(offsets["offsets"][0], json!({ "partition": partition, "offset": { "offset": 0 } }));
     for (line, status) in [
+        (format!("DELETE /connectors/{name}/offsets"), 405),
         (format!("PUT /connectors/{name}/pause"), 202),
         (format!("PUT /connectors/{name}/resume"), 202),
         (format!("PUT /connectors/{name}/stop"), 202),

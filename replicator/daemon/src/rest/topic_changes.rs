@@ -1,4 +1,4 @@
-//! Topics and partitions paused, limited, reset, and rid of records that can't be copied.
+//! Topics and partitions added, removed, paused, limited, reset, and rid of records that can't be copied.
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -18,6 +18,8 @@ use super::{Sources, find};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
+        .routes(routes!(add_topic))
+        .routes(routes!(remove_topic))
         .routes(routes!(pause_topic))
         .routes(routes!(resume_topic))
         .routes(routes!(limit_topic))
@@ -71,6 +73,44 @@ fn non_empty(partitions: Option<&[i32]>) -> Result<Option<&[i32]>, Problem> {
         Some([]) => Err(not_allowed("partitions = []", "at least one partition; omit the field to mean all")),
         _ => Ok(partitions),
     }
+}
+
+/// Adds a topic to a flow
+///
+/// Changes `topics` or `topics_exclude` for this topic alone.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/topics/{topic}/add", tag = "topics", params(ChangeQuery),
+    security(("token" = ["admin"])),
+    responses(
+        (status = 200, description = "What changed.", body = Change),
+        (status = 502, description = "A cluster did not answer."),
+    )
+)]
+async fn add_topic(
+    State(control): State<Control>,
+    Path((flow, topic)): Path<(String, String)>,
+    Asked(how): Asked,
+) -> Result<Json<Change>, Problem> {
+    control.select_topic(&flow, topic, true, &how).await.map(Json).map_err(|error| unchanged(&error))
+}
+
+/// Removes a topic from a flow
+///
+/// Changes `topics` or `topics_exclude` for this topic alone. The remote topic and the positions stay.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/topics/{topic}/remove", tag = "topics", params(ChangeQuery),
+    security(("token" = ["admin"])),
+    responses(
+        (status = 200, description = "What changed.", body = Change),
+        (status = 502, description = "A cluster did not answer."),
+    )
+)]
+async fn remove_topic(
+    State(control): State<Control>,
+    Path((flow, topic)): Path<(String, String)>,
+    Asked(how): Asked,
+) -> Result<Json<Change>, Problem> {
+    control.select_topic(&flow, topic, false, &how).await.map(Json).map_err(|error| unchanged(&error))
 }
 
 /// Pauses a topic
@@ -129,7 +169,7 @@ struct TopicLimit {
 /// The limit is stored in the flow's `topic_settings`. The flow's own limit applies too.
 #[utoipa::path(
     post, path = "/v1/flows/{flow}/topics/{topic}/limit", tag = "topics", params(ChangeQuery),
-    security(("token" = ["admin"])),
+    security(("token" = ["operator"])),
     request_body = TopicLimit,
     responses(
         (status = 200, description = "What changed.", body = Change),

@@ -8,6 +8,8 @@ mod keys;
 mod of_topic;
 // Limits for hours of the day.
 mod rate_limit;
+// One topic added or removed.
+mod single_topic;
 // Where a partition begins.
 mod start;
 // Settings of some topics.

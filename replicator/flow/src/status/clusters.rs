@@ -81,6 +81,11 @@ impl DaemonStatus {
         self.clusters().entry(alias.to_owned()).or_default().addresses = addresses.into();
     }
 
+    /// Forgets the clusters that a reload has removed.
+    pub(crate) fn retain_clusters(&self, is_configured: impl Fn(&str) -> bool) {
+        self.clusters().retain(|alias, _| is_configured(alias));
+    }
+
     /// The cluster answered, or did not, and then what follows for its flows.
     pub fn set_cluster(&self, alias: &str, answered: Result<(), (StateName, String)>) {
         let now_ms = crate::clock::unix_ms();
@@ -117,7 +122,7 @@ impl DaemonStatus {
         asked.map(|(alias, cluster)| (alias.clone(), cluster.failure.is_none())).collect()
     }
 
-    /// All clusters that flows use.
+    /// All clusters of the configuration.
     pub fn cluster_statuses(&self) -> Vec<ClusterStatus> {
         let clusters = self.clusters();
         let shown = clusters.iter().map(|(alias, cluster)| ClusterStatus {

@@ -57,6 +57,11 @@ impl AuditLog {
             .collect()
     }
 
+    /// Whether a call may have changed something. One that failed with 5xx may have.
+    pub fn is_change(path: &str, dry_run: bool, status: u16) -> bool {
+        !(dry_run || (400..500).contains(&status) || QUERIES.iter().any(|end| path.ends_with(end)))
+    }
+
     /// Changes with each call to this daemon.
     pub(super) fn calls(&self) -> watch::Receiver<u64> {
         self.calls.count()
@@ -123,10 +128,8 @@ impl Known {
     }
 }
 
-/// A call that failed with 5xx may still have changed something.
 fn kind_of(call: &AuditEntry) -> &'static str {
-    let is_query = QUERIES.iter().any(|end| call.path.ends_with(end));
-    if is_query || call.dry_run || (400..500).contains(&call.status) { OTHER } else { CHANGE }
+    if AuditLog::is_change(&call.path, call.dry_run, call.status) { CHANGE } else { OTHER }
 }
 
 /// The entries of several logs that are within the limits, each once.
@@ -160,6 +163,7 @@ mod tests {
             reason: None,
             status,
             dry_run: false,
+            changes: Vec::new(),
         };
         let mut known = Known::default();
         known.add(instance, &Vec::from_iter((0..).zip(times.map(call))));

@@ -128,7 +128,12 @@ pub(super) fn desired_flow(baseline: &Flow, is_of_file: bool, settings: &Setting
     Some(found)
 }
 
-fn existence(settings: &Settings) -> Option<Existence> {
+/// Whether a record overrides a key of the flow, unlike documents, requests and the like.
+pub(super) fn is_override(name: &str) -> bool {
+    !name.contains('/') && name != EXISTENCE && name != RESTART
+}
+
+pub(super) fn existence(settings: &Settings) -> Option<Existence> {
     serde_json::from_str(&settings.get(EXISTENCE)?.value).ok()
 }
 

@@ -5,17 +5,22 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_failover::way_back::is_moved_pattern;
+use strait_http::AuditedChanges;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem, Start, problem};
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tracing::info;
 
 use super::desired::{
-    Asked, DesiredFlow, EXISTENCE, Existence, RESTART, Settings, desired, desired_flow, request_name,
+    Asked, DesiredFlow, EXISTENCE, Existence, RESTART, Settings, desired_flow, is_override, request_name,
 };
 use super::documents::outlives_flow;
+use super::drift::with_override;
+use super::effective::PAUSED;
+use super::pause_end::{PAUSE_END, PauseEnd, changed_end, pause_end};
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError, PartitionChange, plan};
 
@@ -36,6 +41,10 @@ pub struct How {
     pub dry_run: bool,
     /// The tag that the flow's settings must still have.
     pub tag: Option<String>,
+    /// A caller of REST asks for it, not a step of a failover. If the file wins, such a change must not override it.
+    pub is_external: bool,
+    /// Receives the changed values for the audit log.
+    pub audit: AuditedChanges,
 }
 
 /// What is to be done to a flow.
@@ -55,6 +64,24 @@ pub enum Edit {
     LimitTopic {
         topic: String,
         bytes: u64,
+    },
+    /// Adds one topic to those that are copied, or removes it.
+    SelectTopic {
+        topic: String,
+        is_copied: bool,
+    },
+    /// Pauses the flow, until a time in milliseconds since 1970 or until somebody resumes it.
+    Pause {
+        until_ms: Option<i64>,
+    },
+    /// Removes this end of a pause, unless somebody has changed it since. Without `resumes` the flow stays paused.
+    EndPause {
+        end: PauseEnd,
+        resumes: bool,
+    },
+    /// Removes all that this target stores in place of the file: changed keys, a creation or a deletion.
+    Reset {
+        target: String,
     },
 }
 
@@ -80,7 +107,7 @@ struct Records {
 }
 
 impl Author {
-    fn setting(&self, value: &impl serde::Serialize) -> Setting {
+    pub(super) fn setting(&self, value: &impl serde::Serialize) -> Setting {
         Setting {
             value: serde_json::to_string(value).unwrap_or_default(),
             changed_by: self.name.clone(),
@@ -129,7 +156,7 @@ impl Control {
         let kept = self.kept(&target).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?;
         let failed = |source| ControlError::Target { alias: target.clone(), source };
         let mut kept = kept.lock().await;
-        self.take_in(&target, kept.read().await.map_err(failed)?);
+        self.read_target(&target, &mut kept).await.map_err(failed)?;
         let (configuration, settings, before) = self.as_it_is(&target, id);
         let before = before.map(|desired| desired.flow);
         if let (Some(wanted), Some(flow)) = (&how.tag, &before)
@@ -137,8 +164,7 @@ impl Control {
         {
             return Err(ControlError::Outdated(tag_of(flow)));
         }
-        let records = records(id, &edit, &settings, before.as_ref(), &how.author)?;
-        let after = after(&configuration, id, settings, &records)?;
+        let (records, after) = self.prepare((&target, id), edit.clone(), before.clone(), how).await?;
         if let (Some(before), Some(after)) = (&before, &after) {
             check(before, after)?;
         }
@@ -146,6 +172,11 @@ impl Control {
         if matches!(edit, Edit::Restart) {
             change.kind = ChangeKind::Restarted;
         }
+        let ends = changed_end(pause_end(&settings), pause_end(&records.applied_to(settings)));
+        if ends.is_some() && change.kind == ChangeKind::Unchanged {
+            change.kind = ChangeKind::Changed;
+        }
+        change.settings.extend(ends);
         self.add_topics(&configuration, &mut change, (before.as_ref(), after.as_ref())).await;
         if how.dry_run || change.kind == ChangeKind::Unchanged && records.is_empty() {
             return Ok(change);
@@ -154,9 +185,58 @@ impl Control {
         info!(flow = id, kind = ?change.kind, by = name, reason, "flow is changed");
         let written = kept.write(id, records.written, records.removed).await;
         self.take_in(&target, written.map_err(failed)?);
+        change.report(&how.audit);
         // An error means that nobody follows changes.
         let _ = self.0.changed.send(change.clone());
         Ok(change)
+    }
+
+    /// The records of an edit, and the flow that results. This compiles patterns, so it does not run on the caller's thread.
+    async fn prepare(
+        &self,
+        (target, id): (&str, &str),
+        edit: Edit,
+        before: Option<Flow>,
+        how: &How,
+    ) -> Result<(Records, Option<Flow>), ControlError> {
+        let (configuration, settings, _) = self.as_it_is(target, id);
+        let (in_force, is_locked) = {
+            let known = self.known();
+            let mut changes = known.in_force(&configuration, known.overrides());
+            let in_force = changes.get_mut(target).and_then(|flows| flows.remove(id));
+            (in_force.unwrap_or_default(), known.file_wins && how.is_external)
+        };
+        let (id, author) = (id.to_owned(), how.author.clone());
+        let prepared = spawn_blocking(move || {
+            let mut records = records(&id, &edit, &settings, before.as_ref(), &author)?;
+            let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
+            records.tidy(of_file, &settings);
+            if is_locked && records.overrides_file(of_file.is_some(), &edit) {
+                return Err(ControlError::Conflict(
+                    "this daemon runs with --file-wins, so flows can be changed only in its configuration file: edit the file and run `strait config reload`".to_owned(),
+                ));
+            }
+            let after = after(&configuration, &id, in_force, &records)?;
+            Ok((records, after))
+        });
+        prepared.await.map_err(|error| ControlError::Configuration(error.to_string()))?
+    }
+
+    /// Adds a topic to a flow or removes it. A misspelled name would change nothing, so the source must have the topic, unless
+    /// `topics` names it.
+    pub async fn select_topic(
+        &self,
+        id: &str,
+        topic: String,
+        is_copied: bool,
+        how: &How,
+    ) -> Result<Change, ControlError> {
+        let flow = self.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow;
+        if !flow.topics.iter().any(|pattern| pattern.replace(r"\.", ".") == topic) {
+            let source = self.source(&self.configuration(), id, &flow.source).await?;
+            existing_partitions(&source, &topic, None).await?;
+        }
+        self.edit(id, Edit::SelectTopic { topic, is_copied }, how).await
     }
 
     /// Limits the rate of a topic. A misspelled name would limit nothing, so the source must have the topic.
@@ -227,7 +307,7 @@ impl Control {
         let changes = ranges
             .iter()
             .map(|(partition, asked)| change_of((topic, *partition), position(*partition), *asked));
-        let changes = changes.collect();
+        let changes: Vec<PartitionChange> = changes.collect();
         if how.dry_run {
             return Ok(changes);
         }
@@ -238,6 +318,10 @@ impl Control {
         let written = kept.lock().await.write(id, written.collect(), Vec::new()).await;
         let failed = |source| ControlError::Target { alias: flow.target.clone(), source };
         self.take_in(&flow.target, written.map_err(failed)?);
+        for PartitionChange { partition, from_offset, to_offset, .. } in &changes {
+            let key = format!("position of {topic}:{partition}");
+            how.audit.add(Some(id), &key, &(*from_offset).into(), &(*to_offset).into());
+        }
         let Author { name, reason } = &how.author;
         info!(
             flow = id,
@@ -264,7 +348,9 @@ impl Control {
             && let Ok(source) = self.source(configuration, &change.flow, &flow.source).await
             && let Ok(Ok(metadata)) = timeout(SOURCE_LIMIT, source.refresh(None)).await
         {
-            change.topics = Some(plan::topics(&metadata, before, after));
+            let (before, after) = (before.cloned(), after.cloned());
+            change.topics =
+                spawn_blocking(move || plan::topics(&metadata, before.as_ref(), after.as_ref())).await.ok();
         }
     }
 
@@ -279,6 +365,7 @@ impl Control {
                 let known: Vec<&str> = configuration.clusters.keys().map(String::as_str).collect();
                 Err(wrong("target", target, &format!("a cluster of the configuration: {}", known.join(", "))))
             }
+            Edit::Reset { target } => Ok(target.clone()),
             _ => Ok(self.flow(id).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?.flow.target),
         }
     }
@@ -287,18 +374,20 @@ impl Control {
     fn as_it_is(&self, target: &str, id: &str) -> (Configuration, Settings, Option<DesiredFlow>) {
         let known = self.known();
         let settings = known.changes.get(target).and_then(|of_target| of_target.get(id)).cloned();
-        let flow = desired(&known.configuration, &known.changes).remove(id);
+        let flow = known.desired().remove(id);
         (known.configuration.clone(), settings.unwrap_or_default(), flow)
     }
 
     /// A connection to a flow's source: that of the flow, if it runs here.
-    async fn source(
+    pub(super) async fn source(
         &self,
         configuration: &Configuration,
         id: &str,
         alias: &str,
     ) -> Result<Cluster, ControlError> {
-        if let Some(handle) = self.registry().get(id) {
+        let is_unchanged =
+            self.known().configuration.clusters.get(alias) == configuration.clusters.get(alias);
+        if let Some(handle) = self.registry().get(id).filter(|_| is_unchanged) {
             return Ok(handle.source);
         }
         let failed = |reason: String| ControlError::Source { alias: alias.to_owned(), reason };
@@ -314,6 +403,36 @@ impl Control {
 impl Records {
     fn is_empty(&self) -> bool {
         self.written.is_empty() && self.removed.is_empty()
+    }
+
+    fn applied_to(&self, mut settings: Settings) -> Settings {
+        settings.extend(self.written.iter().cloned());
+        settings.retain(|name, _| !self.removed.contains(name));
+        settings
+    }
+
+    /// A change back to the file's value removes the override, which would hide later edits of the file. Any other change of
+    /// `paused` than a timed pause cancels the end of a pause.
+    fn tidy(&mut self, of_file: Option<&Flow>, stored: &Settings) {
+        let is_written = |wanted: &str| self.written.iter().any(|(name, _)| name == wanted);
+        if (is_written(PAUSED) || self.removed.iter().any(|name| name == PAUSED)) && !is_written(PAUSE_END) {
+            self.removed.push(PAUSE_END.to_owned());
+        }
+        let is_of_file = |(name, setting): &mut (String, Setting)| {
+            of_file.is_some_and(|flow| {
+                is_override(name) && with_override(flow, name, setting).as_ref() == Some(flow)
+            })
+        };
+        self.removed.extend(self.written.extract_if(.., is_of_file).map(|(name, _)| name));
+        self.removed.retain(|name| stored.contains_key(name));
+    }
+
+    fn overrides_file(&self, is_of_file: bool, edit: &Edit) -> bool {
+        match edit {
+            Edit::Create(_) => true,
+            Edit::Delete => is_of_file,
+            _ => self.written.iter().any(|(name, _)| is_override(name)),
+        }
     }
 }
 
@@ -371,7 +490,31 @@ fn records(
             records.removed = settings.keys().filter(is_left).cloned().collect();
             Ok(records)
         }
+        (Edit::Reset { .. }, _) => {
+            let removed = settings.keys().filter(|name| is_override(name) || *name == EXISTENCE);
+            Ok(Records { written: Vec::new(), removed: removed.cloned().collect() })
+        }
         (_, None) => Err(ControlError::NoFlow(id.to_owned())),
+        (Edit::Pause { until_ms }, Some(before)) => pause(before, settings, *until_ms, author),
+        (Edit::EndPause { end, .. }, Some(_)) if pause_end(settings) != Some(*end) => Ok(Records::default()),
+        (Edit::EndPause { resumes, .. }, Some(_)) => {
+            let written = resumes.then(|| (PAUSED.to_owned(), author.setting(&false)));
+            Ok(Records { written: Vec::from_iter(written), removed: vec![PAUSE_END.to_owned()] })
+        }
+        (Edit::SelectTopic { topic, is_copied }, Some(before)) => {
+            let after = before
+                .with_topic(topic, *is_copied)
+                .map_err(|problem| ControlError::Settings(vec![problem]))?;
+            let lists = [
+                ("topics", &before.topics, &after.topics),
+                ("topics_exclude", &before.topics_exclude, &after.topics_exclude),
+            ];
+            let changed = lists.into_iter().filter(|(_, old, new)| old != new);
+            Ok(Records {
+                written: changed.map(|(key, _, new)| (key.to_owned(), author.setting(new))).collect(),
+                removed: Vec::new(),
+            })
+        }
         (Edit::Change(table), Some(_)) => Ok(of_settings(table)),
         (Edit::Delete, Some(_)) => {
             let written = vec![(EXISTENCE.to_owned(), author.setting(&Existence::Deleted))];
@@ -394,6 +537,30 @@ fn records(
             Ok(Records { written: Vec::from_iter(written), removed: Vec::new() })
         }
     }
+}
+
+/// The records of a pause. A flow that is paused without an end gets none, because it may be paused for a failover.
+fn pause(
+    before: &Flow,
+    settings: &Settings,
+    until_ms: Option<i64>,
+    author: &Author,
+) -> Result<Records, ControlError> {
+    let mut written = vec![(PAUSED.to_owned(), author.setting(&true))];
+    if let Some(until_ms) = until_ms {
+        let since_ms = match (before.paused, pause_end(settings)) {
+            (false, _) => unix_ms(),
+            (true, Some(end)) => end.since_ms,
+            (true, None) => {
+                let id = before.id();
+                return Err(ControlError::Conflict(format!(
+                    "flow {id} is already paused without an end, and a timed pause would resume it; resume it first if you want that"
+                )));
+            }
+        };
+        written.push((PAUSE_END.to_owned(), author.setting(&PauseEnd { since_ms, until_ms })));
+    }
+    Ok(Records { written, removed: Vec::new() })
 }
 
 /// The record of which topics are paused, with others added or removed.
@@ -429,11 +596,10 @@ fn is_part_of_any(name: &str, topics: &[String]) -> bool {
 fn after(
     configuration: &Configuration,
     id: &str,
-    mut settings: Settings,
+    settings: Settings,
     records: &Records,
 ) -> Result<Option<Flow>, ControlError> {
-    settings.extend(records.written.iter().cloned());
-    settings.retain(|name, _| !records.removed.contains(name));
+    let settings = records.applied_to(settings);
     let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
     let existence = settings.get(EXISTENCE).and_then(|setting| serde_json::from_str(&setting.value).ok());
     let baseline = match (of_file, existence) {
@@ -484,7 +650,7 @@ async fn existing_partitions(
 }
 
 /// The offsets at which partitions are to resume.
-async fn offsets(
+pub(super) async fn offsets(
     source: &Cluster,
     flow: &Flow,
     (topic, partitions): (&str, &[i32]),

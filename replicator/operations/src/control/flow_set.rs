@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_replicator_core::shares::Shard;
-use strait_replicator_flow::configuration::{Cluster, Configuration};
+use strait_replicator_flow::configuration::{Cluster, Configuration, Limits};
 use strait_replicator_flow::flow::{
     FlowRegistry, FlowSettings, Listings, OwnerLiveness, Renewals, ShardContext, Unreadable,
 };
@@ -23,6 +23,8 @@ pub struct Common {
     pub registry: FlowRegistry,
     pub status: DaemonStatus,
     pub store: Option<Store>,
+    /// The configuration file takes precedence over changes by REST.
+    pub file_wins: bool,
 }
 
 /// A flow that is there.
@@ -30,6 +32,7 @@ struct Entry {
     settings: watch::Sender<FlowSettings>,
     /// With others it is another flow for those who run it.
     clusters: (Cluster, Cluster),
+    limits: Limits,
     parts: Parts,
 }
 
@@ -80,6 +83,7 @@ impl FlowSet {
             let shards: BTreeSet<Shard> = configuration.parts(flow).into_iter().collect();
             if let Some(entry) = self.flows.get(id)
                 && entry.clusters == clusters
+                && entry.limits == configuration.limits
                 && entry.parts.keys().eq(shards.iter())
             {
                 entry.settings.send_if_modified(|known| {
@@ -146,7 +150,7 @@ impl FlowSet {
             (shard, context)
         });
         let parts = parts.collect();
-        Entry { settings, clusters, parts }
+        Entry { settings, clusters, limits: configuration.limits.clone(), parts }
     }
 
     fn target(&mut self, alias: &str) -> &mut Target {

@@ -7,14 +7,28 @@ mod audit;
 mod desired;
 // What is kept beside settings.
 mod documents;
+// Where the stored changes differ from the file.
+mod drift;
 // Changes that a person makes.
 mod edit;
+// Which stored changes are in force.
+mod effective;
+// Differences of two configurations outside their flows.
+mod file_changes;
 // Flows with their shards, by target.
 mod flow_set;
+// The changes of each cluster as they were last read, in the cache.
+mod last_changes;
+// Pauses with an end, and pauses that the target can't store yet.
+mod pause;
+// When a pause ends.
+mod pause_end;
 // What a change does.
 mod plan;
 // The configuration read again.
 mod reload;
+// Remote topics that are deleted, to copy them again or for good.
+mod remote_topics;
 // Running all shards of a target.
 mod run_all;
 // Changes in the state topic.
@@ -35,12 +49,16 @@ use tracing::warn;
 
 pub use audit::AuditLog;
 pub use desired::DesiredFlow;
-use desired::{SettingsOfFlows, desired};
+use desired::SettingsOfFlows;
+pub use drift::{Drift, Override, OverrideKind};
 pub use edit::{Author, Edit, How, PartitionEdit, ResetTo, tag_of};
+pub use file_changes::{ChangedKey, Effect, values_outside_flows};
 use flow_set::FlowSet;
 pub use flow_set::{Common, Parts};
+pub use pause_end::PauseEnd;
 pub use plan::{Change, PartitionChange};
-pub use reload::Reload;
+pub use reload::{Reload, Reloaded};
+pub use remote_topics::DeletedTopic;
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 
@@ -68,6 +86,14 @@ pub enum ControlError {
     Configuration(String),
     #[error("the flow was changed meanwhile: its settings have the tag {0}")]
     Outdated(String),
+    /// The request is valid, but not in the present state.
+    #[error("{0}")]
+    Conflict(String),
+    #[error("{0}")]
+    NoTopic(String),
+    /// A change of several steps has stopped before its end.
+    #[error("{0}")]
+    Unfinished(String),
     #[error("target {alias}: {source}")]
     Target { alias: String, source: SettingsError },
     #[error("source {alias}: {reason}")]
@@ -101,14 +127,27 @@ struct Known {
     configuration: Configuration,
     /// What targets keep, as it was read last.
     changes: BTreeMap<String, SettingsOfFlows>,
+    /// From the cache, for targets that have not been read since the start.
+    last_changes: BTreeMap<String, SettingsOfFlows>,
+    /// Pauses that are in force here although their targets have not stored them yet.
+    unstored_pauses: BTreeMap<String, SettingsOfFlows>,
+    /// The file takes precedence over changes by REST.
+    file_wins: bool,
     flows: FlowSet,
     said: BTreeMap<String, String>,
 }
 
 impl Control {
     pub fn new(configuration: Configuration, common: Common, reload: Option<Reload>) -> Self {
-        let flows = FlowSet::new(common);
-        let known = Known { configuration, changes: BTreeMap::new(), flows, said: BTreeMap::new() };
+        let known = Known {
+            last_changes: last_changes::load(common.store.as_ref(), &configuration),
+            configuration,
+            changes: BTreeMap::new(),
+            unstored_pauses: BTreeMap::new(),
+            file_wins: common.file_wins,
+            flows: FlowSet::new(common),
+            said: BTreeMap::new(),
+        };
         let control = Self(Arc::new(Inner {
             known: Mutex::new(known),
             kept: Mutex::default(),
@@ -154,14 +193,12 @@ impl Control {
 
     /// A flow as it is to run.
     pub fn flow(&self, id: &str) -> Option<DesiredFlow> {
-        let known = self.known();
-        desired(&known.configuration, &known.changes).remove(id)
+        self.known().desired().remove(id)
     }
 
     /// All flows as they are to run.
     pub fn flows(&self) -> BTreeMap<String, DesiredFlow> {
-        let known = self.known();
-        desired(&known.configuration, &known.changes)
+        self.known().desired()
     }
 
     fn status(&self) -> DaemonStatus {
@@ -174,7 +211,7 @@ impl Control {
 
     /// Makes all flows what file and changes say.
     fn apply(&self, known: &mut Known) {
-        let flows = desired(&known.configuration, &known.changes);
+        let flows = known.desired();
         for (id, flow) in &flows {
             let problems = told(&flow.problems);
             if known.said.insert(id.clone(), problems.clone()).unwrap_or_default() != problems
@@ -188,8 +225,12 @@ impl Control {
         }
         let Known { configuration, changes, flows: set, .. } = known;
         set.become_like(configuration, &flows, |target| changes.contains_key(target));
+        for (id, desired) in &flows {
+            let until_ms = known.pause_end(&desired.flow).map(|end| end.until_ms);
+            known.flows.common.status.update(id, |shown| shown.paused_until_ms = until_ms);
+        }
         let flows = flows.into_values().map(|desired| desired.flow).collect();
-        let monitored = Arc::new(Monitored { clusters: configuration.clusters.clone(), flows });
+        let monitored = Arc::new(Monitored { clusters: known.configuration.clusters.clone(), flows });
         self.0.monitored.send_if_modified(|known| {
             let is_changed = **known != *monitored;
             *known = monitored;
@@ -201,8 +242,12 @@ impl Control {
     fn take_in(&self, alias: &str, settings: SettingsOfFlows) {
         let mut known = self.known();
         if known.changes.get(alias) != Some(&settings) {
-            known.changes.insert(alias.to_owned(), settings);
+            last_changes::save(&known, alias, &settings);
+            let is_first_read = known.changes.insert(alias.to_owned(), settings).is_none();
             self.apply(&mut known);
+            if is_first_read {
+                known.log_overrides(Some(alias));
+            }
         }
     }
 
@@ -270,15 +315,20 @@ impl Control {
         kept: &mut KeptSettings,
         last_failure: &mut LastFailure,
     ) -> bool {
-        let Err(error) = kept.read().await.map(|settings| self.take_in(alias, settings)) else {
+        let Err(error) = self.read_target(alias, kept).await else {
             last_failure.end();
             return true;
         };
-        self.known().flows.set_unreadable(alias, &error.unreadable());
-        if self.is_target(alias)
+        let unreadable = error.unreadable();
+        self.known().flows.set_unreadable(alias, &unreadable);
+        // A cluster that is only a source need not let Strait see a state topic.
+        if (self.is_target(alias) || !unreadable.is_unauthorized)
             && let Some(error) = last_failure.news(&error)
         {
-            warn!(target = alias, error, "changes of flows can't be read, retrying");
+            warn!(
+                cluster = alias,
+                error, "failed to read the changes and the flows that are stored on this cluster, retrying"
+            );
         }
         false
     }

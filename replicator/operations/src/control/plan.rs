@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 use strait_client::Metadata;
+use strait_http::AuditedChanges;
 use strait_replicator_flow::configuration::Flow;
 use utoipa::ToSchema;
 
@@ -60,8 +61,11 @@ pub struct Change {
     pub kind: ChangeKind,
     pub(crate) applied: Applied,
     pub settings: Vec<ChangedSetting>,
-    /// Null where the source can't be asked.
+    /// Null if the source was not asked or did not answer.
     pub topics: Option<Topics>,
+    /// Consequences that the settings do not show.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// What a request does to a partition.
@@ -108,6 +112,14 @@ impl Change {
             applied: if needs_restart { Applied::FlowRestart } else { Applied::AtOnce },
             settings: settings.collect(),
             topics: None,
+            warnings: Vec::new(),
+        }
+    }
+
+    /// Adds each changed setting to the audit entry of the request.
+    pub(super) fn report(&self, audit: &AuditedChanges) {
+        for ChangedSetting { key, from, to } in &self.settings {
+            audit.add(Some(&self.flow), key, from, to);
         }
     }
 }

@@ -71,6 +71,11 @@ impl KeptSettings {
         &self.cluster
     }
 
+    /// The cluster's own id, once it has answered.
+    pub(super) fn cluster_id(&self) -> Option<String> {
+        self.connected.as_ref()?.cluster_id()
+    }
+
     /// Whether the state topic was there at the last read.
     pub(super) fn has_topic(&self) -> bool {
         self.topic.is_some()
@@ -123,7 +128,7 @@ impl KeptSettings {
         self.read().await
     }
 
-    async fn connect(&mut self) -> Result<Cluster, ClientError> {
+    pub(super) async fn connect(&mut self) -> Result<Cluster, ClientError> {
         let connected = match self.connected.take() {
             Some(connected) => connected,
             None => Cluster::connect(self.cluster.client_config()).await?,

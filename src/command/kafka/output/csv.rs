@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::cell;
+use super::{cell, escaped};
 
 /// What a spreadsheet takes for the begin of a formula.
 const FORMULA: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
@@ -22,7 +22,7 @@ fn field(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::Number(_) | Value::Bool(_) => cell(value),
-        other => without_formula(cell(other)),
+        other => escaped(&without_formula(cell(other))),
     }
 }
 
@@ -54,6 +54,7 @@ mod tests {
             (json!("@SUM(A1)"), "'@SUM(A1)"),
             (json!(["=HYPERLINK(1)"]), "'=HYPERLINK(1)"),
             (json!("-inf"), "'-inf"),
+            (json!("a\u{1b}[2J\u{202e}"), "a\\u{1b}[2J\\u{202e}"),
         ] {
             let written = text(&["a", "b"], &[vec![value, json!(null)]]).expect("written");
             assert_eq!(written, format!("a,b\n{expected},\n"));

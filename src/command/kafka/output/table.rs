@@ -6,7 +6,7 @@ use comfy_table::{CellAlignment, ColumnConstraint, ContentArrangement, Table, Wi
 use serde_json::Value;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
-use super::{NOTHING, cell};
+use super::{NOTHING, cell, printable};
 
 /// Letters in a line where there is no terminal.
 const NARROW: u16 = 80;
@@ -97,16 +97,6 @@ fn text_of(all: &[&str], row: &[Value], index: usize) -> String {
             .filter(|text| !text.is_empty())
             .unwrap_or_else(|| NOTHING.to_owned()),
     }
-}
-
-/// Names and reasons come from others: nothing in them controls the terminal.
-fn printable(text: &str) -> String {
-    let letter = |letter: char| match letter {
-        '\n' | '\t' => " ".to_owned(),
-        letter if letter.is_control() => letter.escape_default().to_string(),
-        letter => letter.to_string(),
-    };
-    text.chars().map(letter).collect()
 }
 
 /// The widths of columns in a line: the widest texts are cut first, and the last one is wrapped instead.

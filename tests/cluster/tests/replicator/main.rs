@@ -2,6 +2,7 @@
 
 mod applications;
 mod bench;
+mod check;
 mod clients;
 mod content;
 mod control;
@@ -19,6 +20,7 @@ mod memory;
 mod mirror_maker;
 mod offsets;
 mod old_data;
+mod operating;
 mod peers;
 mod readiness;
 mod refused;

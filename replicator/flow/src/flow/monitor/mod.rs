@@ -65,9 +65,9 @@ pub async fn monitor(mut parts: MonitorContext, mut shutdown: watch::Receiver<bo
 
 /// Watches these clusters and flows, forever.
 async fn watch_all(parts: &MonitorContext, monitored: &Monitored) {
-    let used =
-        |alias: &String| monitored.flows.iter().any(|flow| [&flow.source, &flow.target].contains(&alias));
-    let clusters = monitored.clusters.iter().filter(|(alias, _)| used(alias));
+    // A cluster without a known flow is watched too, because its state topic may hold flows that were created by REST.
+    parts.status.retain_clusters(|alias| monitored.clusters.contains_key(alias));
+    let clusters = monitored.clusters.iter();
     let clusters: BTreeMap<&str, WatchedCluster> =
         clusters.map(|(alias, cluster)| (alias.as_str(), WatchedCluster::new(cluster))).collect();
     let watching = join_all(clusters.iter().map(|(alias, cluster)| cluster.watch(alias, &parts.status)));
@@ -88,6 +88,10 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
     loop {
         tokio::time::sleep(INTERVAL).await;
         looks = if status.has_partitions(&id) { 0 } else { looks + 1 };
+        if looks == 0 {
+            // A later pause must not show the positions from before the flow ran.
+            status.set_stored_partitions(&id, None);
+        }
         if looks >= LOOKS_BEFORE_STORED && (flow.paused || !parts.is_shared) {
             status.set_stored_partitions(&id, stored.partitions(source, target).await);
         }

@@ -1,0 +1,326 @@
+//! Deletes remote topics: to copy a topic again from its beginning, or because the source no longer has it.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use serde_json::{Value, json};
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic};
+use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::configuration::{Delivery, Flow, OnLoss, Start};
+use strait_replicator_flow::status::{FlowStatus, TopicState};
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+use utoipa::ToSchema;
+
+use super::desired::{Asked, RESTART, request_name};
+use super::edit::offsets;
+use super::{Control, ControlError, Edit, How, ResetTo};
+
+/// For each step of a recopy.
+const STEP_LIMIT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Other workers read a pause within a second, and then finish their batches in flight.
+const WORKERS_PAUSE_WITHIN: Duration = Duration::from_secs(5);
+
+/// A remote topic that is deleted with all its records.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct DeletedTopic {
+    pub dry_run: bool,
+    pub topic: String,
+    pub remote_topic: String,
+    pub partitions: usize,
+    /// The offsets in the remote topic, which is at least its number of records.
+    pub remote_offsets: i64,
+    /// The offsets in the source's topic, which a recopy copies. 0 for a topic that is pruned.
+    pub source_offsets: i64,
+}
+
+/// A flow with its status and its clusters.
+struct Sides {
+    flow: Flow,
+    status: FlowStatus,
+    source: Cluster,
+    target: Cluster,
+}
+
+impl Control {
+    /// Deletes the remote topic of a topic that the source no longer has.
+    pub async fn prune(&self, id: &str, topic: &str, how: &How) -> Result<DeletedTopic, ControlError> {
+        let sides = self.sides(id).await?;
+        let orphan = sides
+            .status
+            .not_copied
+            .iter()
+            .find(|one| one.topic == topic && one.state == TopicState::Orphaned);
+        let missing = || {
+            ControlError::NoTopic(format!(
+                "flow {id} has no orphaned topic `{topic}`; `strait flow topics {id} --state orphaned` lists them"
+            ))
+        };
+        let remote = &orphan.ok_or_else(missing)?.remote_topic;
+        // A topic that Strait may not describe is missing from the source's list too, but it has an error when asked for by name.
+        if let Some(found) =
+            describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?
+        {
+            let reason = if found.error.is_ok() {
+                "it exists again".to_owned()
+            } else {
+                format!("the source answers {}", found.error)
+            };
+            return Err(ControlError::Conflict(format!("{topic} is not known to be deleted: {reason}")));
+        }
+        let planned = self.plan_deletion(&sides, (topic, remote), how).await?;
+        if !how.dry_run {
+            delete(&sides, &planned, how).await?;
+        }
+        Ok(planned)
+    }
+
+    /// Deletes a remote topic and copies the topic again from its beginning. The topic is paused meanwhile, so that the new copy
+    /// has each record once whatever `on_truncated` says.
+    pub async fn recopy(&self, id: &str, topic: &str, how: &How) -> Result<DeletedTopic, ControlError> {
+        let sides = self.sides(id).await?;
+        let remote = self.remote_to_recopy(&sides, topic)?;
+        let source_topic =
+            describe(&sides.source, topic).await.map_err(|reason| sides.source_failed(reason))?;
+        let source_topic = source_topic.filter(|found| found.error.is_ok());
+        let source_topic = source_topic
+            .ok_or_else(|| ControlError::NoTopic(format!("the source no longer has the topic `{topic}`")))?;
+        let source_offsets =
+            span(&sides.source, &source_topic).await.map_err(|reason| sides.source_failed(reason))?;
+        let planned =
+            DeletedTopic { source_offsets, ..self.plan_deletion(&sides, (topic, &remote), how).await? };
+        if how.dry_run {
+            return Ok(planned);
+        }
+        // These pauses are steps of the recopy, not changes of the configuration.
+        let step = How { author: how.author.clone(), ..How::default() };
+        let was_paused = sides.flow.paused_topics.iter().any(|name| name == topic);
+        let set_paused =
+            |is_paused| self.edit(id, Edit::PauseTopics { names: vec![topic.to_owned()], is_paused }, &step);
+        set_paused(true).await?;
+        let deleted = async {
+            self.wait_until_paused(id, topic).await?;
+            delete(&sides, &planned, how).await
+        };
+        let deleted = deleted.await;
+        if deleted.is_ok() {
+            self.start_over(&sides, &source_topic, &remote, how).await.map_err(|error| {
+                ControlError::Unfinished(format!(
+                    "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow topic resume {id} {topic}`"
+                ))
+            })?;
+        }
+        if !was_paused {
+            set_paused(false).await?;
+        }
+        deleted.map(|()| planned)
+    }
+
+    async fn sides(&self, id: &str) -> Result<Sides, ControlError> {
+        let no_flow = || ControlError::NoFlow(id.to_owned());
+        let (flow, status) =
+            (self.flow(id).ok_or_else(no_flow)?.flow, self.status().flow(id).ok_or_else(no_flow)?);
+        let source = self.source(&self.configuration(), id, &flow.source).await?;
+        let target = self.kept(&flow.target).ok_or_else(no_flow)?.lock().await.connect().await;
+        let target = target
+            .map_err(|error| ControlError::Target { alias: flow.target.clone(), source: error.into() })?;
+        Ok(Sides { flow, status, source, target })
+    }
+
+    fn remote_to_recopy(
+        &self,
+        Sides { flow, status, .. }: &Sides,
+        topic: &str,
+    ) -> Result<String, ControlError> {
+        let id = flow.id();
+        let conflict =
+            |reason: &str| Err(ControlError::Conflict(format!("{topic} can't be recopied: {reason}")));
+        if flow.paused || status.state == StateName::Standby {
+            return conflict(&format!("flow {id} is {} on this daemon", status.state));
+        }
+        let Some(partition) = status.partitions.iter().find(|one| one.topic == topic) else {
+            return Err(ControlError::NoTopic(format!(
+                "flow {id} does not copy a topic `{topic}` on this daemon"
+            )));
+        };
+        if flow.delivery == Delivery::AtLeastOnce && flow.on_truncated == OnLoss::Stop {
+            return conflict(
+                "with `delivery = \"at_least_once\"` the flow needs `on_truncated = \"continue\"` to write to an emptied topic",
+            );
+        }
+        if self.known().file_wins && !flow.paused_topics.iter().any(|name| name == topic) {
+            return conflict(
+                "with --file-wins Strait can't pause it; add it to `paused_topics` in the file until the recopy has begun",
+            );
+        }
+        if flow.paused_topics.iter().any(|name| name.rsplit_once(':').is_some_and(|(of, _)| of == topic)) {
+            return conflict("some of its partitions are paused; resume them first");
+        }
+        if self.flow(&flow.reversed().id()).is_some() && partition.remote_topic == topic {
+            return conflict(
+                "it has the same name on both clusters and a flow runs in each direction, so the target may hold records that the source does not have",
+            );
+        }
+        Ok(partition.remote_topic.clone())
+    }
+
+    async fn plan_deletion(
+        &self,
+        sides: &Sides,
+        (topic, remote): (&str, &str),
+        how: &How,
+    ) -> Result<DeletedTopic, ControlError> {
+        let others = self
+            .status()
+            .flows()
+            .into_iter()
+            .filter(|other| other.id != sides.status.id && other.target == sides.flow.target);
+        for other in others {
+            if other.partitions.iter().any(|one| one.remote_topic == remote) {
+                return Err(ControlError::Conflict(format!(
+                    "{remote} also holds the records of flow {}, so it is not deleted",
+                    other.id
+                )));
+            }
+        }
+        let found = describe(&sides.target, remote).await.map_err(|reason| sides.target_failed(&reason))?;
+        let found =
+            found.ok_or_else(|| ControlError::NoTopic(format!("the target has no topic `{remote}`")))?;
+        Ok(DeletedTopic {
+            dry_run: how.dry_run,
+            topic: topic.to_owned(),
+            remote_topic: remote.to_owned(),
+            partitions: found.partitions.len(),
+            remote_offsets: span(&sides.target, &found)
+                .await
+                .map_err(|reason| sides.target_failed(&reason))?,
+            source_offsets: 0,
+        })
+    }
+
+    async fn wait_until_paused(&self, id: &str, topic: &str) -> Result<(), ControlError> {
+        if !self.configuration().worker_group.is_empty() {
+            sleep(WORKERS_PAUSE_WITHIN).await;
+        }
+        let moving =
+            [StateName::Running, StateName::Throttled, StateName::Waiting, StateName::BlockedByTransaction];
+        let deadline = Instant::now() + STEP_LIMIT;
+        while self.status().flow(id).is_some_and(|flow| {
+            flow.partitions.iter().any(|one| one.topic == topic && moving.contains(&one.state))
+        }) {
+            wait(deadline, "the topic was not paused").await?;
+        }
+        Ok(())
+    }
+
+    /// Moves all partitions to the beginning of the source, once the flow has created the remote topic again.
+    async fn start_over(
+        &self,
+        sides: &Sides,
+        topic: &Topic,
+        remote: &str,
+        how: &How,
+    ) -> Result<(), ControlError> {
+        let (flow, id) = (&sides.flow, sides.flow.id());
+        let deadline = Instant::now() + STEP_LIMIT;
+        while !is_recreated(&sides.target, remote, topic.partitions.len()).await {
+            wait(deadline, "the flow did not create an empty remote topic").await?;
+        }
+        let numbers: Vec<i32> = topic.partitions.keys().copied().collect();
+        let begins =
+            offsets(&sides.source, flow, (&topic.name, &numbers), ResetTo::Start(Start::Earliest)).await?;
+        let request = |(partition, offset)| {
+            (request_name(&topic.name, partition), how.author.setting(&Asked::Reset { offset }))
+        };
+        let mut records: Vec<_> = begins.into_iter().map(request).collect();
+        // Only after a restart does each partition read the target's end again, instead of continuing its old sequences.
+        records.push((RESTART.to_owned(), how.author.setting(&true)));
+        let kept = self.kept(&flow.target).ok_or_else(|| ControlError::NoFlow(id.clone()))?;
+        let written = kept.lock().await.write(&id, records, Vec::new()).await;
+        self.take_in(
+            &flow.target,
+            written.map_err(|source| ControlError::Target { alias: flow.target.clone(), source })?,
+        );
+        let deadline = Instant::now() + STEP_LIMIT;
+        while self.flow(&id).is_some_and(|flow| flow.requests.keys().any(|name| name.topic == topic.name)) {
+            wait(deadline, "the partitions were not reset").await?;
+        }
+        Ok(())
+    }
+}
+
+impl Sides {
+    fn source_failed(&self, reason: String) -> ControlError {
+        ControlError::Source { alias: self.flow.source.clone(), reason }
+    }
+
+    fn target_failed(&self, reason: &str) -> ControlError {
+        ControlError::Unfinished(format!("target {}: {reason}", self.flow.target))
+    }
+}
+
+async fn wait(deadline: Instant, failure: &str) -> Result<(), ControlError> {
+    if Instant::now() >= deadline {
+        return Err(ControlError::Unfinished(format!("{failure} within {STEP_LIMIT:?}")));
+    }
+    sleep(POLL_INTERVAL).await;
+    Ok(())
+}
+
+async fn delete(sides: &Sides, planned: &DeletedTopic, how: &How) -> Result<(), ControlError> {
+    let (id, remote) = (sides.flow.id(), &planned.remote_topic);
+    let failed = |error: String| sides.target_failed(&format!("failed to delete {remote}: {error}"));
+    let results = sides
+        .target
+        .delete_topics(std::slice::from_ref(remote))
+        .await
+        .map_err(|error| failed(error.to_string()))?;
+    results.into_iter().try_for_each(|(_, result)| result).map_err(|error| failed(error.to_string()))?;
+    warn!(
+        flow = id,
+        topic = remote,
+        by = how.author.name,
+        reason = how.author.reason,
+        "remote topic is deleted"
+    );
+    how.audit.add(
+        Some(&id),
+        &format!("remote topic {remote}"),
+        &json!({ "offsets": planned.remote_offsets }),
+        &Value::Null,
+    );
+    Ok(())
+}
+
+async fn describe(cluster: &Cluster, topic: &str) -> Result<Option<Topic>, String> {
+    let metadata = cluster.refresh(Some(&[topic.to_owned()])).await.map_err(|error| error.to_string())?;
+    Ok(metadata.topics.get(topic).cloned())
+}
+
+/// The sum of a topic's first or last offsets.
+async fn offset_sum(cluster: &Cluster, topic: &Topic, at: ListOffsetsAt) -> Result<i64, String> {
+    if !topic.error.is_ok() {
+        return Err(format!("{}: {}", topic.name, topic.error));
+    }
+    let partitions: Vec<(String, i32)> =
+        topic.partitions.keys().map(|partition| (topic.name.clone(), *partition)).collect();
+    let listed = cluster
+        .list_offsets(&partitions, at, IsolationLevel::ReadUncommitted)
+        .await
+        .map_err(|error| error.to_string())?;
+    listed
+        .into_iter()
+        .map(|(_, found)| found.map(|found| found.offset).map_err(|error| error.to_string()))
+        .sum()
+}
+
+async fn span(cluster: &Cluster, topic: &Topic) -> Result<i64, String> {
+    let begin = offset_sum(cluster, topic, ListOffsetsAt::Earliest).await?;
+    Ok(offset_sum(cluster, topic, ListOffsetsAt::Latest).await? - begin)
+}
+
+async fn is_recreated(target: &Cluster, remote: &str, partitions: usize) -> bool {
+    let Ok(Some(topic)) = describe(target, remote).await else { return false };
+    topic.partitions.len() >= partitions && offset_sum(target, &topic, ListOffsetsAt::Latest).await == Ok(0)
+}

@@ -1,0 +1,90 @@
+//! `strait config drift` and `strait config reset`: the changes by REST that override the configuration file.
+
+use serde_json::{Value, json};
+use strait_replicator::drift::Drift;
+
+use crate::command::daemon::{
+    self, ChangeArguments, DaemonArguments, Request, change_rows, flow, show_change,
+};
+use crate::command::kafka::{Columns, Output};
+use crate::{Cause, Failure, output};
+
+#[derive(clap::Args)]
+pub(super) struct DriftArguments {
+    /// End with exit code 8 if there is any override.
+    #[arg(long)]
+    check: bool,
+    #[command(flatten)]
+    daemon: DaemonArguments,
+    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    #[arg(short, long, value_enum, default_value_t = Output::Table)]
+    output: Output,
+}
+
+#[derive(clap::Args)]
+pub(super) struct ResetArguments {
+    /// Only this flow, such as east--west. Default: all flows.
+    #[arg(value_parser = flow)]
+    flow: Option<String>,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    change: ChangeArguments,
+    #[command(flatten)]
+    daemon: DaemonArguments,
+    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    #[arg(short, long, value_enum, default_value_t = Output::Table)]
+    output: Output,
+}
+
+const COLUMNS: Columns = Columns {
+    all: &["flow", "kind", "key", "file_value", "value", "by", "at_ms", "reason", "undo"],
+    table: &["flow", "kind", "key", "by", "file_value", "value"],
+};
+
+/// Reads the drift, and warns if it may be incomplete.
+pub(super) fn read(daemon: &DaemonArguments) -> Result<Drift, Failure> {
+    let answer = daemon.call(&Request::get(&["v1", "config", "drift"]))?.body;
+    let drift: Drift = serde_json::from_value(answer).map_err(|error| Failure::Failed(error.into()))?;
+    for alias in &drift.unread_clusters {
+        output::tell(&format!(
+            "warning: the replicator has not been able to read cluster {alias}, which may store further overrides"
+        ));
+    }
+    Ok(drift)
+}
+
+pub(super) fn show(arguments: &DriftArguments) -> Result<(), Failure> {
+    let drift = read(&arguments.daemon)?;
+    daemon::show(arguments.output, &json!(drift), "overrides", &COLUMNS)?;
+    if drift.overrides.is_empty() {
+        return Ok(());
+    }
+    output::tell(
+        "To keep these changes, write them into the file with `strait config export FILE`. To drop them, run `strait config reset`.",
+    );
+    match arguments.check {
+        true => {
+            Err(Failure::known(Cause::Differs, "changes by REST override the configuration file".to_owned()))
+        }
+        false => Ok(()),
+    }
+}
+
+pub(super) fn reset(arguments: &ResetArguments) -> Result<(), Failure> {
+    let body = json!({ "flow": arguments.flow });
+    let call = |is_dry| {
+        let request = Request { method: "POST", body: Some(&body), ..Request::get(&["v1", "config:reset"]) };
+        arguments.change.call(&arguments.daemon, request, is_dry)
+    };
+    let changes = |answer: &Value| answer["changes"].as_array().cloned().unwrap_or_default();
+    arguments.change.confirmed(arguments.yes, "return these flows to the configuration file", &|| {
+        Ok(change_rows(&changes(&call(true)?)))
+    })?;
+    let answer = call(false)?;
+    if changes(&answer).is_empty() {
+        output::tell("no overrides");
+    }
+    show_change(arguments.output, &answer, &changes(&answer))
+}

@@ -1,0 +1,134 @@
+//! `strait flow wait`: follows an initial copy, or a flow that catches up, to its end.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+use crate::command::daemon::{DaemonArguments, Request, flow};
+use crate::progress::Progress;
+use crate::{Cause, Failure, output};
+
+const INTERVAL: Duration = Duration::from_millis(500);
+/// A partition in any other state does not move until somebody acts.
+const MOVING: [&str; 6] =
+    ["running", "throttled", "waiting", "blocked_by_transaction", "unreachable", "standby"];
+
+#[derive(clap::Args)]
+#[command(after_help = "The exit code is 3 if a partition that is behind is paused or stopped.")]
+pub(super) struct Arguments {
+    /// Flow id, such as east--west; east->west is the same.
+    #[arg(value_parser = flow)]
+    flow: String,
+    /// Time limit, after which the exit code is 7. Default: none.
+    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
+    timeout: Option<Duration>,
+}
+
+/// The offsets that each partition has to cover. They are fixed when a partition is first seen, so the wait ends although producers
+/// keep writing.
+#[derive(Default)]
+struct Goals(BTreeMap<(String, i64), (i64, i64)>);
+
+/// How far the partitions are from their goals.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Distance {
+    total: i64,
+    left: i64,
+    unmeasured: usize,
+    /// A partition that is behind and does not move.
+    stopped: Option<String>,
+}
+
+impl Goals {
+    fn measure(&mut self, partitions: &[Value], since_ms: i64) -> Distance {
+        let mut distance = Distance { unmeasured: usize::from(partitions.is_empty()), ..Distance::default() };
+        for partition in partitions {
+            let (topic, number) = (
+                partition["topic"].as_str().unwrap_or_default(),
+                partition["partition"].as_i64().unwrap_or_default(),
+            );
+            // An end that was measured before the wait began may lack the newest records.
+            let is_fresh = partition["lag_measured_at_ms"].as_i64() > Some(since_ms);
+            let known =
+                partition["position"].as_i64().zip(partition["source_end"].as_i64()).filter(|_| is_fresh);
+            let left = known.map(|(position, end)| {
+                let (begin, goal) = *self.0.entry((topic.to_owned(), number)).or_insert((position, end));
+                let left = (goal.min(end) - position).max(0);
+                distance.total += (goal - begin).max(left);
+                left
+            });
+            distance.left += left.unwrap_or_default();
+            distance.unmeasured += usize::from(left.is_none());
+            let state = partition["state"].as_str().unwrap_or("unknown");
+            if (left > Some(0) || partition["position"].is_null()) && !MOVING.contains(&state) {
+                distance.stopped = Some(format!("{topic}:{number} is {state}"));
+            }
+        }
+        distance
+    }
+}
+
+pub(super) fn run(daemon: &DaemonArguments, Arguments { flow, timeout }: &Arguments) -> Result<(), Failure> {
+    let read = || -> Result<Vec<Value>, Failure> {
+        let answer = daemon.call(&Request::get(&["v1", "flows", flow, "partitions"]))?.body;
+        Ok(answer["partitions"].as_array().cloned().unwrap_or_default())
+    };
+    // By the daemon's clock, which may differ from this machine's.
+    let since_ms = read()?
+        .iter()
+        .filter_map(|partition| partition["lag_measured_at_ms"].as_i64())
+        .max()
+        .map_or(0, |at_ms| at_ms + 10);
+    let (begun, mut goals, mut progress) = (Instant::now(), Goals::default(), Progress::new());
+    loop {
+        std::thread::sleep(INTERVAL);
+        let partitions = match read() {
+            Err(failure) if failure.cause() == Some(Cause::Unreachable) => Vec::new(),
+            other => other?,
+        };
+        let Distance { total, left, unmeasured, stopped } = goals.measure(&partitions, since_ms);
+        if let Some(stopped) = stopped {
+            return Err(Failure::known(Cause::NotReady, format!("{flow} can't catch up, because {stopped}")));
+        }
+        if left == 0 && unmeasured == 0 {
+            drop(progress);
+            output::tell(&format!("{flow} has caught up; partitions: {}", partitions.len()));
+            return Ok(());
+        }
+        let detail = match unmeasured {
+            0 => format!("{left} records to copy"),
+            _ if partitions.is_empty() => "the flow has no partitions yet".to_owned(),
+            _ => format!("at least {left} records to copy; partitions not measured yet: {unmeasured}"),
+        };
+        if let Some(limit) = timeout.filter(|limit| begun.elapsed() >= *limit) {
+            return Err(Failure::known(
+                Cause::TimedOut,
+                format!("{flow} has not caught up after {}: {detail}", humantime::format_duration(limit)),
+            ));
+        }
+        progress.show((total - left) as f64 / total as f64, &detail);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_goal_is_the_end_that_was_first_seen() {
+        let mut goals = Goals::default();
+        let mut at = |position: Option<i64>, end: i64, state: &str, at_ms: i64| {
+            let partition = json!({ "topic": "t", "partition": 0, "position": position, "source_end": end, "state": state, "lag_measured_at_ms": at_ms });
+            let Distance { total, left, unmeasured, stopped } = goals.measure(&[partition], 5);
+            (total, left, unmeasured, stopped.is_some())
+        };
+        assert_eq!(at(None, 100, "waiting", 9), (0, 0, 1, false));
+        assert_eq!(at(Some(20), 20, "running", 5), (0, 0, 1, false));
+        assert_eq!(at(Some(20), 100, "running", 9), (80, 80, 0, false));
+        assert_eq!(at(Some(60), 150, "refused", 9), (80, 40, 0, true));
+        assert_eq!(at(Some(120), 200, "paused", 9), (80, 0, 0, false));
+    }
+}

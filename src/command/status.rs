@@ -1,0 +1,159 @@
+//! `strait status`: the clusters and flows of a running replicator on one screen, and everything that needs attention.
+
+use serde_json::{Value, json};
+
+use super::daemon::{DaemonArguments, Request, WatchArguments, rows_of};
+use super::kafka::{Columns, Output, preview, print, print_answer, printable};
+use crate::{Cause, Failure, output};
+
+#[derive(clap::Args)]
+pub(crate) struct Arguments {
+    /// End with exit code 3 if anything needs attention.
+    #[arg(long, conflicts_with = "watch")]
+    check: bool,
+    #[command(flatten)]
+    watch: WatchArguments,
+    /// `json` and `yaml` print everything; `wide`, `jsonl` and `csv` print the flows with all columns.
+    #[arg(short, long, value_enum, default_value_t = Output::Table)]
+    output: Output,
+    #[command(flatten)]
+    daemon: DaemonArguments,
+}
+
+const CLUSTERS: Columns = Columns::few(&["cluster", "state", "brokers", "bootstrap"]);
+const FLOWS: Columns = Columns {
+    all: &[
+        "flow",
+        "state",
+        "partitions",
+        "records_per_second",
+        "lag_records",
+        "lag_seconds",
+        "clients_at",
+        "can_fail_over",
+        "paused_until_at_ms",
+    ],
+    table: &["flow", "state", "lag_records", "lag_seconds", "clients_at", "can_fail_over"],
+};
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    arguments.watch.run(&|| {
+        let status = collect(&arguments.daemon)?;
+        match arguments.output {
+            Output::Json | Output::Yaml => print_answer(arguments.output, &status)?,
+            Output::Table => output::print(&text(&status))?,
+            other => print(other, &FLOWS, rows_of(&status, "flows", &FLOWS))?,
+        }
+        match arguments.check && list(&status["attention"]).next().is_some() {
+            true => Err(Failure::known(Cause::NotReady, "something needs attention".to_owned())),
+            false => Ok(()),
+        }
+    })
+}
+
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+fn word<'a>(value: &'a Value, field: &str) -> &'a str {
+    value[field].as_str().unwrap_or("unknown")
+}
+
+fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
+    let get = |path: &[&str]| daemon.call(&Request::get(path)).map(|answer| answer.body);
+    let (version, clusters, flows) = (get(&["version"])?, get(&["v1", "clusters"])?, get(&["v1", "flows"])?);
+    let (readiness, drift) = (get(&["v1", "readiness"])?, get(&["v1", "config", "drift"])?);
+    let (mut attention, mut notes) = (Vec::new(), Vec::new());
+    let clusters: Vec<Value> =
+        list(&clusters["clusters"]).map(|cluster| of_cluster(cluster, &mut attention)).collect();
+    let mut rows = Vec::new();
+    for flow in list(&flows["flows"]) {
+        let id = word(flow, "id");
+        let active = get(&["v1", "flows", id, "active"]).unwrap_or_default();
+        let ready = list(&readiness["flows"]).find(|one| one["flow"] == id);
+        let until_ms = flow["paused_until_ms"].as_u64();
+        attention.extend(problem_of(flow, ready));
+        if flow["state"] == "paused" {
+            let end = until_ms.map(|ms| {
+                humantime::format_rfc3339_seconds(
+                    std::time::UNIX_EPOCH + std::time::Duration::from_millis(ms),
+                )
+            });
+            notes.push(end.map_or(format!("{id} is paused without an end."), |end| {
+                format!("{id} is paused until {end}.")
+            }));
+        }
+        rows.push(json!({
+            "flow": id, "state": flow["state"], "partitions": flow["partition_count"], "records_per_second": flow["records_per_second"],
+            "lag_records": flow["lag_records"], "lag_seconds": flow["lag_seconds"], "clients_at": word(&active, "cluster"),
+            "can_fail_over": ready.map_or("unknown", |ready| if ready["is_ready"] == true { "yes" } else { "no" }),
+            "paused_until_at_ms": until_ms,
+        }));
+    }
+    let overrides = list(&drift["overrides"]).count();
+    if overrides > 0 {
+        notes.push(format!(
+            "Changes by REST that are not in the configuration file: {overrides}. See `strait config drift`."
+        ));
+    }
+    Ok(
+        json!({ "version": version["version"], "started_at_ms": version["started_at_ms"], "clusters": clusters, "flows": rows, "attention": attention, "notes": notes }),
+    )
+}
+
+fn of_cluster(cluster: &Value, attention: &mut Vec<String>) -> Value {
+    let state = match cluster["reached"].as_bool() {
+        Some(true) => "up",
+        Some(false) => {
+            attention.push(format!("Cluster {} is down: {}", word(cluster, "alias"), word(cluster, "error")));
+            "down"
+        }
+        None => "unknown",
+    };
+    let brokers = (state == "up").then(|| list(&cluster["brokers"]).count());
+    json!({ "cluster": cluster["alias"], "state": state, "brokers": brokers, "bootstrap": cluster["addresses"] })
+}
+
+/// The most important problem of a flow, with the command that shows more.
+fn problem_of(flow: &Value, readiness: Option<&Value>) -> Option<String> {
+    const WITHOUT_PROBLEM: [&str; 7] =
+        ["running", "throttled", "waiting", "standby", "paused", "failed_over", "blocked_by_transaction"];
+    let (id, state) = (word(flow, "id"), word(flow, "state"));
+    if let Some(error) = flow["last_error"].as_str() {
+        return Some(format!("{id} is {state}: {error}. See `strait flow describe {id}`."));
+    }
+    if !WITHOUT_PROBLEM.contains(&state) {
+        return Some(format!("{id} is {state}. See `strait flow describe {id}`."));
+    }
+    let checks = list(&readiness.filter(|_| !["paused", "failed_over"].contains(&state))?["checks"]);
+    let failed: Vec<&str> =
+        checks.filter(|check| check["level"] == "failure").map(|check| word(check, "check")).collect();
+    (!failed.is_empty()).then(|| {
+        format!(
+            "{id} can't fail over; failed checks: {}. See `strait flow readiness {id}`.",
+            failed.join(", ")
+        )
+    })
+}
+
+fn text(status: &Value) -> String {
+    let lines = |field: &str, indent: &str| -> Vec<String> {
+        list(&status[field])
+            .map(|line| format!("{indent}{}\n", printable(line.as_str().unwrap_or_default())))
+            .collect()
+    };
+    let attention = match lines("attention", "  - ").concat() {
+        problems if problems.is_empty() => "Nothing needs attention.\n".to_owned(),
+        problems => format!("Needs attention:\n{problems}"),
+    };
+    let started = std::time::UNIX_EPOCH
+        + std::time::Duration::from_millis(status["started_at_ms"].as_u64().unwrap_or_default());
+    format!(
+        "Strait {}, running since {}\n\n{}\n{}\n{attention}{}",
+        printable(word(status, "version")),
+        humantime::format_rfc3339_seconds(started),
+        preview(&CLUSTERS, &rows_of(status, "clusters", &CLUSTERS)),
+        preview(&FLOWS, &rows_of(status, "flows", &FLOWS)),
+        lines("notes", "").concat(),
+    )
+}
