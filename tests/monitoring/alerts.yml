@@ -131,6 +131,66 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+  - name: a timed pause is quiet until it is overdue
+    interval: 1m
+    input_series:
+      - series: 'strait_replication_rpo_seconds{instance="a:8080", job="strait", flow="timed", topic="orders"}'
+        values: 0+60x120
+      - series: 'strait_replication_rpo_seconds{instance="a:8080", job="strait", flow="open-ended", topic="orders"}'
+        values: 0+60x120
+      - series: 'strait_flow_rpo_target_seconds{instance="a:8080", job="strait", flow="timed"}'
+        values: 60x120
+      - series: 'strait_flow_rpo_target_seconds{instance="a:8080", job="strait", flow="open-ended"}'
+        values: 60x120
+      - series: 'strait_flow_lag_records{instance="a:8080", job="strait", flow="timed"}'
+        values: 0+100x120
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="timed", state="paused"}'
+        values: 1x120
+      - series: 'strait_flow_pause_end_timestamp_seconds{instance="a:8080", job="strait", flow="timed"}'
+        values: 3600x120
+    promql_expr_test:
+      - expr: 'count by (flow) (ALERTS{flow!=""})'
+        eval_time: 69m
+        exp_samples:
+          - labels: '{flow="open-ended"}'
+            value: 1
+      - expr: 'count by (alertname) (ALERTS{flow="timed", alertstate="firing"})'
+        eval_time: 75m
+        exp_samples:
+          - labels: '{alertname="StraitRpoBreached"}'
+            value: 1
+  - name: a flow is counted once
+    interval: 1m
+    input_series:
+      - series: 'strait_flow_lag_records{instance="a:8080", job="strait", flow="paused"}'
+        values: 870x10
+      - series: 'strait_flow_lag_records{instance="b:8080", job="strait", flow="paused"}'
+        values: 870x10
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="paused", state="paused"}'
+        values: 1x10
+      - series: 'strait_flow_state{instance="b:8080", job="strait", flow="paused", state="paused"}'
+        values: 1x10
+      - series: 'strait_flow_lag_records{instance="a:8080", job="strait", flow="two-workers"}'
+        values: 600-60x10
+      - series: 'strait_flow_lag_records{instance="b:8080", job="strait", flow="two-workers"}'
+        values: 600-60x10
+      - series: 'strait_flow_lag_records{instance="c:8080", job="strait", flow="two-workers"}'
+        values: 5000x10
+      - series: 'strait_flow_state{instance="c:8080", job="strait", flow="two-workers", state="standby"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: 'sum by (flow) (flow:strait_flow_lag_records:sum)'
+        eval_time: 5m
+        exp_samples:
+          - labels: '{flow="paused"}'
+            value: 870
+          - labels: '{flow="two-workers"}'
+            value: 600
+      - expr: 'round(flow:strait_time_to_drain_seconds:estimate)'
+        eval_time: 5m
+        exp_samples:
+          - labels: '{flow="two-workers"}'
+            value: 300
   - name: StraitFailoverNotReady
     interval: 1m
     input_series:

@@ -5,14 +5,18 @@ groups:
     rules:
       - record: flow:strait_replication_rpo_seconds:max
         expr: max by (flow) (strait_replication_rpo_seconds unless on (instance, flow) strait_flow_state{state="standby"})
+      # Workers each report their own shards, but every daemon reports the whole of a paused flow.
       - record: flow:strait_flow_lag_records:sum
-        expr: sum by (flow) (strait_flow_lag_records unless on (instance, flow) strait_flow_state{state="standby"})
+        expr: sum by (flow) (strait_flow_lag_records unless on (instance, flow) strait_flow_state{state=~"standby|fenced|paused"}) or max by (flow) (strait_flow_lag_records and on (instance, flow) strait_flow_state{state="paused"})
+      # Exists during a timed pause, and for up to 10 minutes after it, in which the flow can catch up.
+      - record: flow:strait_flow_planned_pause:present
+        expr: max by (flow) (max_over_time(strait_flow_pause_end_timestamp_seconds[10m])) > time() - 600
       - record: flow:strait_flow_records:rate5m
         expr: sum by (flow) (rate(strait_flow_records_total[5m]))
       - record: flow:strait_flow_bytes:rate5m
         expr: sum by (flow) (rate(strait_flow_bytes_total[5m]))
       - record: flow:strait_time_to_drain_seconds:estimate
-        expr: flow:strait_flow_lag_records:sum / clamp_min(-deriv(flow:strait_flow_lag_records:sum[10m]), 0.001)
+        expr: flow:strait_flow_lag_records:sum == 0 or flow:strait_flow_lag_records:sum / (-deriv(flow:strait_flow_lag_records:sum[10m]) > 0)
       # These two let StraitFlowMissing tell whether a flow was paused when it was last seen.
       - record: flow:strait_flow_seen_timestamp_seconds:max
         expr: max by (flow) (timestamp(strait_flow_state))
@@ -70,13 +74,13 @@ groups:
           runbook_url: docs/runbooks/alerts.md#straitclusterdown
           dashboard_url: '/d/strait'
       - alert: StraitRpoBreached
-        expr: flow:strait_replication_rpo_seconds:max > on (flow) max by (flow) (strait_flow_rpo_target_seconds)
+        expr: (flow:strait_replication_rpo_seconds:max > on (flow) max by (flow) (strait_flow_rpo_target_seconds)) unless on (flow) flow:strait_flow_planned_pause:present
         for: 2m
         labels:
           severity: critical
         annotations:
           summary: '{{ $labels.flow }} is further behind than allowed'
-          description: 'If the source were lost, the last {{ $value | humanizeDuration }} of records would be too. rpo_target_ms allows less.'
+          description: 'If the source failed now, the last {{ $value | humanizeDuration }} of records would be lost, which is more than rpo_target_ms allows.'
           runbook_url: docs/runbooks/alerts.md#straitrpobreached
           dashboard_url: '/d/strait'
       - alert: StraitFailoverNotReady
@@ -139,7 +143,7 @@ groups:
           runbook_url: docs/runbooks/alerts.md#straittopicnotcopied
           dashboard_url: '/d/strait'
       - alert: StraitBacklogGrowing
-        expr: flow:strait_flow_lag_records:sum > 0 and deriv(flow:strait_flow_lag_records:sum[15m]) > 0
+        expr: (flow:strait_flow_lag_records:sum > 0 and deriv(flow:strait_flow_lag_records:sum[15m]) > 0) unless on (flow) flow:strait_flow_planned_pause:present
         for: 30m
         labels:
           severity: warning
