@@ -22,16 +22,21 @@
     </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
-      <artifactId>connect-mirror</artifactId>
-      <version>${peer.version}</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.kafka</groupId>
       <artifactId>connect-runtime</artifactId>
       <version>${peer.version}</version>
     </dependency>
   </dependencies>
   <profiles>
+    <profile>
+      <id>mirror-maker</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>connect-mirror</artifactId>
+          <version>${peer.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
     <!-- Before 4.0 Kafka brings its own log binding. -->
     <profile>
       <id>log4j2</id>
