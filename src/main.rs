@@ -25,6 +25,8 @@ mod log;
 mod progress;
 // Java properties files.
 mod properties;
+// The config providers that Kafka's files declare.
+mod providers;
 // Values that stand elsewhere.
 mod references;
 // References that would reveal a secret.

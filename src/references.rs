@@ -17,13 +17,6 @@ pub(crate) enum Provider {
     Folder,
 }
 
-/// Kafka's classes that read them (KIP-297, KIP-421).
-pub(crate) const PROVIDER_CLASSES: [(&str, Provider); 3] = [
-    ("org.apache.kafka.common.config.provider.EnvVarConfigProvider", Provider::Environment),
-    ("org.apache.kafka.common.config.provider.FileConfigProvider", Provider::File),
-    ("org.apache.kafka.common.config.provider.DirectoryConfigProvider", Provider::Folder),
-];
-
 /// A reference without a value.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ReferenceError {

@@ -2,8 +2,6 @@
 
 // Options of the OpenTelemetry export.
 mod otlp;
-// Kafka's keys, from its file or its variables, and values that stand elsewhere.
-mod providers;
 mod server_properties;
 
 use std::path::PathBuf;

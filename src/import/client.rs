@@ -11,9 +11,8 @@ use crate::{Failure, keys, load, output, properties};
 use super::cluster;
 use super::names;
 use super::plan::Purpose;
-use super::providers::Providers;
 use super::report::Report;
-use super::settings::{Reader, Setting, Settings};
+use super::settings::{Reader, Setting, Settings, declared_providers};
 
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// What is about the connection and not about records.
@@ -56,7 +55,7 @@ pub(crate) fn client(path: Option<&Path>, bootstrap: Option<&str>) -> Result<Cli
         output::tell(&format!("{}: not used by Strait: {}", shown.display(), unused.join(", ")));
     }
     let mut report = Report::default();
-    let providers = Providers::declared(&all, &mut report);
+    let providers = declared_providers(&all, &mut report);
     let mut reader = Reader { settings: &all, providers: &providers, report: &mut report };
     let value = cluster::translate(&mut reader, "client", Purpose::Run);
     let is_connection = |key: &String| CONNECTION.iter().any(|prefix| key.starts_with(prefix));

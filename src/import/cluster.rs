@@ -1,7 +1,5 @@
 //! From a client's keys to those of a cluster.
 
-// `sasl.jaas.config` taken apart.
-mod jaas;
 // Who Strait is.
 mod sasl;
 // Passwords, and where they stand.

@@ -2,9 +2,10 @@
 
 use serde_json::{Map, Value};
 
+use crate::providers::Providers;
+
 use super::names;
 use super::plan::{FlowSettings, Plan, is_repeated, judge, judge_client, judge_connector, judge_unknown};
-use super::providers::Providers;
 use super::report::{MISSING, Report};
 use super::settings::{Reader, Setting, Settings, take_over};
 

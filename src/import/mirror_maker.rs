@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::properties::Entry;
+use crate::providers::Providers;
 
 use super::names;
 use super::plan::{FlowSettings, Plan, is_repeated, judge, judge_client, judge_connector, judge_unknown};
-use super::providers::Providers;
 use super::report::{MISSING, Report};
-use super::settings::{Reader, Setting, Settings, of_file};
+use super::settings::{Reader, Setting, Settings, declared_providers, of_file};
 
 const NOT_ENABLED: &str = "the flow is not enabled";
 const NOT_USED: &str = "no flow that runs here uses the cluster";
@@ -23,7 +23,7 @@ const OWN_HTTP: &str = "the HTTP server is set by http.listen";
 /// The plan of a file; with `targets` only of flows to one of these.
 pub(super) fn plan(entries: Vec<Entry>, targets: &[String], report: &mut Report) -> Plan {
     let all = of_file(entries, report);
-    let providers = Providers::declared(&all, report);
+    let providers = declared_providers(&all, report);
     let mut reader = Reader { settings: &all, providers: &providers, report };
     let aliases = reader.list("clusters").unwrap_or_default();
     if aliases.is_empty() {

@@ -12,7 +12,6 @@ mod flow;
 mod names;
 mod patterns;
 mod plan;
-mod providers;
 mod report;
 mod settings;
 

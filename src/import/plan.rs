@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::names::Effect;
-use super::providers::Providers;
 use super::report::Report;
 use super::settings::{Reader, Setting, Settings};
 use super::{cluster, flow, names};
 use crate::keys;
+use crate::providers::Providers;
 
 /// Clusters and flows by MirrorMaker 2's keys.
 #[derive(Debug, Default)]

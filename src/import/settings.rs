@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use crate::properties::{self, Entry};
+use crate::providers::{self, Providers};
 
 use super::patterns::patterns;
-use super::providers::Providers;
 use super::report::{MISSING, Report};
 
 /// A value with the key under which it stands in the file.
@@ -27,6 +27,21 @@ pub(super) fn of_file(entries: Vec<Entry>, report: &mut Report) -> Settings {
     }
     let setting = |Entry { key, value, .. }: Entry| (key.clone(), Setting { key, value });
     entries.into_iter().map(setting).collect()
+}
+
+/// Returns the providers that `config.providers` names. Their limits are only noted, because Strait's files have none.
+pub(super) fn declared_providers(all: &Settings, report: &mut Report) -> Providers {
+    let value = |key: &str| {
+        all.get(key).filter(|_| !providers::is_parameter(key)).map(|setting| setting.value.as_str())
+    };
+    let (declared, errors) = Providers::declared(value);
+    for error in errors {
+        report.refuse(&error.key, value(&error.key).unwrap_or(MISSING), error.reason);
+    }
+    for key in all.keys().filter(|key| providers::is_parameter(key)) {
+        report.note(key, "what a provider may read is not limited");
+    }
+    declared
 }
 
 /// Adds the settings of a connector that works beside another; those of the other win.

@@ -5,9 +5,10 @@ mod cluster;
 
 use serde_json::{Map, Value};
 
+use crate::providers::Providers;
+
 use super::connector::{given, setting};
 use super::plan::{FlowSettings, Plan, judge_connector};
-use super::providers::Providers;
 use super::report::{MISSING, Report};
 use super::settings::{Setting, Settings, take_over};
 

@@ -59,8 +59,9 @@ pub use producer::{
     partition_for_key,
 };
 pub use security::{
-    ClientIdentity, Identity, SaltedPassword, SaslConfig, ScramHash, Secret, SecretSource, Security,
-    SecurityError, Store, TlsConfig, Trust, is_sasl_extension, system_trust, trusted_from_pem,
+    ClientIdentity, Identity, JaasError, LoginModule, SaltedPassword, SaslConfig, ScramHash, Secret,
+    SecretSource, Security, SecurityError, Store, TlsConfig, Trust, is_sasl_extension, parse_jaas,
+    system_trust, trusted_from_pem,
 };
 pub use settings::{Chosen, SettingError};
 pub use strait_wire::batch::Header;

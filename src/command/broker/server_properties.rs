@@ -5,9 +5,9 @@ use std::path::Path;
 
 use strait_broker::Settings;
 
-use super::providers::{self, Providers};
 use crate::properties::{self, Entry};
-use crate::{Failure, keys, load};
+use crate::providers::{self, Providers};
+use crate::{Failure, keys, load, references};
 
 /// Where Kafka has its records.
 const DATA_KEYS: [&str; 2] = ["log.dirs", "log.dir"];
@@ -53,11 +53,10 @@ struct Taking<'a> {
 
 /// Gives what is wrong, all of it.
 fn take(entries: Vec<Entry>, settings: &mut Settings, listens_by_option: bool) -> Result<(), String> {
-    let mut wrong = Vec::new();
-    let providers = Providers::declared(&entries).unwrap_or_else(|error| {
-        wrong.push(format!("\n  {error}"));
-        Providers::default()
-    });
+    let last =
+        |key: &str| entries.iter().rev().find(|entry| entry.key == key).map(|entry| entry.value.as_str());
+    let (providers, errors) = Providers::declared(last);
+    let mut wrong: Vec<String> = errors.iter().map(|error| format!("\n  {error}")).collect();
     let mut taking = Taking { settings, providers, listens_by_option, unused: Vec::new() };
     for entry in entries {
         if let Err(error) = taking.take(&entry) {
@@ -84,14 +83,19 @@ impl Taking<'_> {
         if providers::is_of_provider(key) {
             return Ok(());
         }
-        if self.providers.leaves(value) {
+        // As in Kafka, a file without providers has no references.
+        let is_literal = self.providers.is_empty();
+        if is_literal && references::first(value).is_some() {
             tracing::warn!(
                 line,
                 key,
                 "a value with ${{...}} is used literally: config.providers has no provider for it"
             );
         }
-        let value = self.providers.resolved(value).map_err(|error| format!("{key}: {error}"))?;
+        let value = match is_literal {
+            true => value.clone(),
+            false => self.providers.resolved(value).map_err(|error| format!("{key}: {error}"))?,
+        };
         if self.settings.set(key, &value).map_err(|error| error.to_string())? {
             return Ok(());
         }

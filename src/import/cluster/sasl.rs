@@ -1,13 +1,12 @@
 //! Who Strait is: a mechanism and what it needs.
 
 use serde_json::{Map, Value};
-use strait_client::is_sasl_extension;
+use strait_client::{LoginModule, is_sasl_extension, parse_jaas};
 
 use crate::references;
 
 use super::super::plan::Purpose;
 use super::super::settings::Reader;
-use super::jaas::{self, Login};
 use super::secret;
 
 const MODULES: &str = "org.apache.kafka.common.security.";
@@ -51,7 +50,7 @@ pub(super) fn translate(reader: &mut Reader<'_>, alias: &str, purpose: Purpose) 
     };
     sasl.insert("mechanism".to_owned(), mechanism.as_str().into());
     if let Some((login, is_foreign)) = login(reader) {
-        let module = login.module.strip_prefix(MODULES).unwrap_or_default();
+        let module = login.class.strip_prefix(MODULES).unwrap_or_default();
         if !modules.contains(&module) {
             let allowed = modules.iter().map(|module| format!("{MODULES}{module}"));
             let allowed = allowed.collect::<Vec<_>>().join(" or ");
@@ -69,7 +68,7 @@ pub(super) fn translate(reader: &mut Reader<'_>, alias: &str, purpose: Purpose) 
 }
 
 /// The login, and whether all of it came from a provider.
-fn login(reader: &mut Reader<'_>) -> Option<(Login, bool)> {
+fn login(reader: &mut Reader<'_>) -> Option<(LoginModule, bool)> {
     let Some(setting) = reader.raw(JAAS) else {
         reader.refuse(JAAS, "a login must be given");
         return None;
@@ -77,18 +76,18 @@ fn login(reader: &mut Reader<'_>) -> Option<(Login, bool)> {
     let raw = setting.value.trim();
     let is_foreign = references::first(raw).is_some_and(|reference| reference.at == 0);
     let text = if is_foreign { reader.text(JAAS)? } else { raw.to_owned() };
-    match jaas::parse(&text) {
-        Ok(login) => Some((login, is_foreign)),
-        Err(error) => {
-            reader.refuse(JAAS, error.to_string());
-            None
-        }
-    }
+    let reason = match parse_jaas(&text).as_deref() {
+        Ok([login]) => return Some((login.clone(), is_foreign)),
+        Ok(modules) => format!("a client needs exactly one login module, but it has {}", modules.len()),
+        Err(error) => error.to_string(),
+    };
+    reader.refuse(JAAS, reason);
+    None
 }
 
 fn user(
     reader: &mut Reader<'_>,
-    login: &Login,
+    login: &LoginModule,
     sasl: &mut Map<String, Value>,
     (alias, purpose): (&str, Purpose),
     is_foreign: bool,
@@ -119,7 +118,7 @@ fn user(
 }
 
 /// What is sent beside the token.
-fn extensions(reader: &mut Reader<'_>, login: &Login, sasl: &mut Map<String, Value>) {
+fn extensions(reader: &mut Reader<'_>, login: &LoginModule, sasl: &mut Map<String, Value>) {
     let mut extensions = Map::new();
     for (option, value) in &login.options {
         let Some(name) = EXTENSIONS.iter().find_map(|prefix| option.strip_prefix(prefix)) else {

@@ -2,9 +2,9 @@
 
 use serde_json::{Map, Value};
 
+use crate::providers::Providers;
 use crate::references::{self, Provider, Reference};
 
-use super::super::providers::Providers;
 use super::super::settings::Reader;
 
 const STANDS_OPEN: &str = "the secret is in plain text in the file, and in what is written from it";

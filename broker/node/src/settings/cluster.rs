@@ -19,7 +19,8 @@ use super::definition::{TextKey, TypedKey};
 use super::listener_keys::{SASL_JAAS_CONFIG, SSL_KEYSTORE_KEY, SSL_TRUSTSTORE_CERTIFICATES};
 use super::listeners::{Protocol, endpoint, parts};
 use super::replica_keys::{RACK_AWARE_SELECTOR, REPLICA_FETCH_WAIT_MAX_MS, REPLICA_SELECTOR_CLASS};
-use super::{IdentitySource, SettingError, Settings, TrustSource, jaas};
+use super::sasl::jaas_options;
+use super::{IdentitySource, SettingError, Settings, TrustSource};
 
 impl Settings {
     /// Whether a broker can join a cluster with these settings.
@@ -176,7 +177,7 @@ impl Settings {
             mechanism.ok_or_else(|| self.refused(key, "must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"))?;
         let wrong = |what: &str| self.refused(SASL_JAAS_CONFIG, &format!("listener {listener}: {what}"));
         let text = self.text_of_mechanism(listener, mechanism, SASL_JAAS_CONFIG).unwrap_or_default();
-        let mut options = jaas::all_options(text).map_err(|error| wrong(&error.to_string()))?;
+        let mut options = jaas_options(text).map_err(|error| wrong(&error.to_string()))?;
         let login = options.remove("username").zip(options.remove("password"));
         let (username, password) = login.ok_or_else(|| wrong("needs this broker's username and password"))?;
         let password = SecretSource::Value(Secret::new(password));

@@ -12,8 +12,6 @@ mod cluster;
 pub(crate) mod cluster_keys;
 // Keys of Kafka without effect.
 mod unused_keys;
-// Login modules of Java.
-mod jaas;
 // Tokens.
 mod bearer;
 // Certificates.

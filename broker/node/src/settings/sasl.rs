@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use strait_broker_core::sasl::Mechanism;
+use strait_client::{JaasError, parse_jaas};
 
 use super::bearer::BearerSettings;
 use super::broker_keys::CONNECTION_FAILED_AUTHENTICATION_DELAY_MS;
@@ -13,7 +14,7 @@ use super::listener_keys::{
     CONNECTIONS_MAX_REAUTH_MS, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SASL_SERVER_MAX_RECEIVE_SIZE,
     of_listener,
 };
-use super::{SettingError, Settings, jaas};
+use super::{SettingError, Settings};
 
 /// SASL at one listener.
 #[derive(Clone)]
@@ -80,10 +81,13 @@ impl Settings {
             return Ok(BTreeMap::new());
         };
         let hidden = "[hidden]".to_owned();
-        jaas::users(text).map_err(|error| {
+        let options = jaas_options(text).map_err(|error| {
             let allowed = format!("listener {listener}: {error}");
             SettingError { key: SASL_JAAS_CONFIG.name().to_owned(), value: hidden, allowed }
-        })
+        })?;
+        let user =
+            |(key, password): (String, String)| Some((key.strip_prefix("user_")?.to_owned(), password));
+        Ok(options.into_iter().filter_map(user).collect())
     }
 
     /// The value of a mechanism at a listener: of both, of the listener, of the mechanism, of the broker.
@@ -99,6 +103,11 @@ impl Settings {
             .or_else(|| self.given_by_name(&of_mechanism))
             .or_else(|| self.given(key))
     }
+}
+
+/// The options of all login modules in a value of `sasl.jaas.config`.
+pub(super) fn jaas_options(text: &str) -> Result<BTreeMap<String, String>, JaasError> {
+    Ok(parse_jaas(text)?.into_iter().flat_map(|module| module.options).collect())
 }
 
 #[cfg(test)]

@@ -13,10 +13,13 @@ mod tls;
 // SASL settings, and the messages of SCRAM.
 mod sasl;
 mod scram;
+// The syntax of `sasl.jaas.config`.
+mod jaas;
 
 use std::io;
 use std::path::{Path, PathBuf};
 
+pub use jaas::{JaasError, LoginModule, parse_jaas};
 pub use key_store::{ClientIdentity, Identity, Store, trusted_from_pem};
 pub use sasl::{SaslConfig, is_sasl_extension};
 pub use scram::{SaltedPassword, ScramHash};
