@@ -8,14 +8,11 @@ use strait_broker_core::producer_state::VerificationGuard;
 use strait_broker_core::transactions::ProducerIdentity;
 use strait_wire::batch::Stamp;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::txn_offset_commit::{
-    TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
-    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
-};
+use strait_wire::message::txn_offset_commit::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use super::add_offsets_to_txn::group_partition;
 use super::init_producer_id::may_write_in_transaction;
-use super::offsets_of;
+use super::offsets_of::{Refusals, refuse_all};
 use crate::request::RequestContext;
 use crate::settings::broker_keys;
 use crate::state::cluster::Verification;
@@ -43,40 +40,15 @@ pub(crate) async fn handle(
     if let Err(error) = allowed {
         return refused(&request, error);
     }
-    let refusals = take_refused(context, &mut request.topics);
+    let refusals = Refusals::take(context, &mut request.topics);
     let mut response = match request.topics.is_empty() {
         true => TxnOffsetCommitResponse::default(),
         false => commit(context, &request)
             .await
             .unwrap_or_else(|error| refused(&request, client_error(context.version, error))),
     };
-    offsets_of::add_refused(&mut response.topics, refusals, |topic| {
-        (topic.name.as_str(), &mut topic.partitions)
-    });
+    refusals.add_to(&mut response.topics);
     response
-}
-
-/// Takes the partitions out that do not exist, or that the client may not read.
-fn take_refused(
-    context: &RequestContext,
-    topics: &mut Vec<TxnOffsetCommitRequestTopic>,
-) -> Vec<TxnOffsetCommitResponseTopic> {
-    offsets_of::take_refused(
-        context,
-        topics,
-        |topic| (topic.name.as_str(), &mut topic.partitions),
-        |asked| asked.partition_index,
-        |name, partitions, error| {
-            let partitions = partitions
-                .into_iter()
-                .map(|partition_index| TxnOffsetCommitResponsePartition {
-                    partition_index,
-                    error_code: error.0,
-                })
-                .collect();
-            TxnOffsetCommitResponseTopic { name, partitions }
-        },
-    )
 }
 
 async fn commit(
@@ -150,16 +122,5 @@ fn client_error(version: i16, error: ErrorCode) -> ErrorCode {
 }
 
 fn refused(request: &TxnOffsetCommitRequest, error: ErrorCode) -> TxnOffsetCommitResponse {
-    let topics = request.topics.iter().map(|topic| TxnOffsetCommitResponseTopic {
-        name: topic.name.clone(),
-        partitions: topic
-            .partitions
-            .iter()
-            .map(|asked| TxnOffsetCommitResponsePartition {
-                partition_index: asked.partition_index,
-                error_code: error.0,
-            })
-            .collect(),
-    });
-    TxnOffsetCommitResponse { throttle_time_ms: 0, topics: topics.collect() }
+    TxnOffsetCommitResponse { throttle_time_ms: 0, topics: refuse_all(&request.topics, error) }
 }
