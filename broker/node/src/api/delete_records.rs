@@ -1,5 +1,8 @@
 //! DeleteRecords (21), versions 0 to 2. In a cluster the response waits until all live replicas have deleted the records.
 
+use std::sync::Arc;
+
+use futures_util::future::join_all;
 use strait_broker_core::acl::{Operation, ResourceType};
 use strait_broker_log::{CleanupPolicy, LogError};
 use strait_wire::error_code::ErrorCode;
@@ -46,25 +49,27 @@ pub(crate) async fn handle(context: &RequestContext, request: DeleteRecordsReque
     if let Err(error) = blocking(|| context.node.controller.checkpoint_log_starts()) {
         tracing::error!(%error, "log start offsets not stored: deleted records may reappear");
     }
-    for topic in &mut topics {
-        wait_for_followers(context, topic, deadline).await;
+    // All partitions wait at once, so that each keeps its outcome if its leader changes while another is still waiting.
+    let mut waits = Vec::new();
+    for DeleteRecordsTopicResult { name, partitions } in &mut topics {
+        for result in partitions.iter_mut().filter(|result| result.error_code == 0) {
+            if let Some(partition) = context.node.topics.partition(name, result.partition_index) {
+                waits.push(wait_for_followers(partition, result, deadline));
+            }
+        }
     }
+    join_all(waits).await;
     DeleteRecordsResponse { throttle_time_ms: 0, topics }
 }
 
 async fn wait_for_followers(
-    context: &RequestContext,
-    topic: &mut DeleteRecordsTopicResult,
+    partition: Arc<Partition>,
+    result: &mut DeleteRecordsPartitionResult,
     deadline: Instant,
 ) {
-    for result in topic.partitions.iter_mut().filter(|result| result.error_code == 0) {
-        let Some(partition) = context.node.topics.partition(&topic.name, result.partition_index) else {
-            continue;
-        };
-        match partition.low_watermark_reached(result.low_watermark, deadline).await {
-            Ok(low_watermark) => result.low_watermark = low_watermark,
-            Err(error) => (result.low_watermark, result.error_code) = (-1, error.0),
-        }
+    match partition.low_watermark_reached(result.low_watermark, deadline).await {
+        Ok(low_watermark) => result.low_watermark = low_watermark,
+        Err(error) => (result.low_watermark, result.error_code) = (-1, error.0),
     }
 }
 

@@ -54,15 +54,14 @@ async fn write_topic(
     };
     let appended: Vec<_> = topic.partition_indexes.iter().map(|index| (*index, append(index))).collect();
     let deadline = Instant::now() + node.settings.millis(cluster_keys::REQUEST_TIMEOUT_MS);
-    let mut partitions = Vec::with_capacity(appended.len());
-    for (partition_index, appended) in appended {
+    let partitions = appended.into_iter().map(|(partition_index, appended)| async move {
         let error = match appended {
             Ok((partition, end)) => {
                 partition.replicated(end, deadline).await.err().unwrap_or(ErrorCode::NONE)
             }
             Err(error) => error,
         };
-        partitions.push(WritableTxnMarkerPartitionResult { partition_index, error_code: error.0 });
-    }
-    WritableTxnMarkerTopicResult { name: topic.name.clone(), partitions }
+        WritableTxnMarkerPartitionResult { partition_index, error_code: error.0 }
+    });
+    WritableTxnMarkerTopicResult { name: topic.name.clone(), partitions: join_all(partitions).await }
 }

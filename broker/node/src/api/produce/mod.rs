@@ -1,6 +1,5 @@
 //! Produce (0), versions 3 to 13. Acknowledgements follow the append, with `acks=all` in a cluster the ISR.
-//! Requests that came one
-//! after the other are answered together, so that what they have for a partition is one write.
+//! A single node answers consecutive requests together, so that their batches for a partition are one write.
 
 // Appending what there is for one partition.
 mod append;

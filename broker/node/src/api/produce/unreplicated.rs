@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::produce::{LeaderIdAndEpoch, NodeEndpoint, TopicProduceResponse};
 use tokio::time::Instant;
@@ -23,13 +24,18 @@ impl Unreplicated {
         self.0.push((slot, Arc::clone(partition), end));
     }
 
-    /// Waits for all, and puts an error into the response where records were not replicated.
-    pub(super) async fn settle(self, responses: &mut [TopicProduceResponse], deadline: Instant) {
-        for (slot, partition, end) in self.0 {
-            let answer = &mut responses[slot.topic].partition_responses[slot.partition];
-            if answer.error_code == 0
-                && let Err(error) = partition.replicated(end, deadline).await
-            {
+    /// Waits for all partitions at once, and puts an error into the response where records were not replicated. Each outcome is
+    /// fixed when it occurs: a batch stays acknowledged if its leader changes while another partition is still waiting.
+    pub(super) async fn settle(mut self, responses: &mut [TopicProduceResponse], deadline: Instant) {
+        self.0.retain(|(slot, ..)| responses[slot.topic].partition_responses[slot.partition].error_code == 0);
+        if self.0.is_empty() {
+            return;
+        }
+        let outcomes =
+            join_all(self.0.iter().map(|(_, partition, end)| partition.replicated(*end, deadline))).await;
+        for ((slot, ..), outcome) in self.0.iter().zip(outcomes) {
+            if let Err(error) = outcome {
+                let answer = &mut responses[slot.topic].partition_responses[slot.partition];
                 *answer = super::failed(answer.index, error);
             }
         }

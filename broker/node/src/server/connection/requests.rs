@@ -1,5 +1,9 @@
-//! From frames to responses. A client that does not wait for responses has several Produce requests here at once: they are
-//! answered together, since one long write costs the file system less than its parts.
+//! From frames to responses. A client that does not wait for responses has several Produce requests here at once. A single node
+//! answers them together, since one long write costs the file system less than its parts.
+//!
+//! In a cluster each request is answered before the next one is handled, as Kafka mutes a connection (`Processor`). A leader
+//! change then leaves at most one batch for each connection and partition in doubt. With five, the new leader would forget the
+//! first when the producer sends a sixth, and would refuse its retries with `OUT_OF_ORDER_SEQUENCE_NUMBER` until they expire.
 
 use std::io;
 use std::sync::{Arc, OnceLock};
@@ -52,7 +56,9 @@ impl Connection {
         let (key, mut left) = (first.key, MOST_BYTES.saturating_sub(first.context.request_bytes));
         let mut together = RequestBatch { requests: vec![first], malformed: None };
         let quotas = [QuotaKind::ProducerByteRate, QuotaKind::RequestPercentage];
-        let is_alone = key != ApiKey::PRODUCE || quotas.iter().any(|kind| self.node.quotas.has(*kind));
+        let is_alone = key != ApiKey::PRODUCE
+            || self.node.cluster.is_some()
+            || quotas.iter().any(|kind| self.node.quotas.has(*kind));
         // A stream that fails here fails again at the next frame, and what came before is answered.
         while !is_alone
             && together.requests.len() < MOST_REQUESTS
