@@ -17,6 +17,8 @@ pub mod control_batch;
 pub mod internal_record;
 // Deadlines by name.
 mod timers;
+// The wall clock and the monotonic clock.
+pub mod clocks;
 // Responses of coordinators, with what is to be written for them.
 mod outcome;
 // What groups committed.

@@ -50,6 +50,50 @@ pub enum LifecycleError {
     Replaced(i32),
 }
 
+/// Why clients should not be sent to a broker.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NotReady {
+    #[error("the broker has not registered with the controllers yet")]
+    Unregistered,
+    #[error("the controllers have fenced the broker")]
+    Fenced,
+    #[error("the broker is shutting down")]
+    ShuttingDown,
+    #[error("no controller has answered a heartbeat for {} s, so the broker may be fenced", .silence_ms / 1_000)]
+    Unconfirmed { silence_ms: i64 },
+}
+
+/// What a broker knows about its standing in the cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct Standing {
+    pub state: BrokerState,
+    /// Whether the metadata lists the broker as unfenced. It can be newer or older than `state`.
+    pub is_listed: bool,
+    /// The time since the broker sent the last heartbeat that a controller accepted.
+    pub silence_ms: i64,
+    pub session_timeout_ms: i64,
+}
+
+impl Standing {
+    /// Checks whether the broker is a working member. A broker that is cut off from the controllers is never told that they
+    /// have fenced it, so it is not ready once its session must have ended.
+    ///
+    /// # Errors
+    /// The reason why it is not.
+    pub fn check_ready(self) -> Result<(), NotReady> {
+        match self.state {
+            BrokerState::Unregistered => Err(NotReady::Unregistered),
+            BrokerState::ShutDown => Err(NotReady::ShuttingDown),
+            BrokerState::Fenced => Err(NotReady::Fenced),
+            BrokerState::Running if !self.is_listed => Err(NotReady::Fenced),
+            BrokerState::Running if self.silence_ms > self.session_timeout_ms => {
+                Err(NotReady::Unconfirmed { silence_ms: self.silence_ms })
+            }
+            BrokerState::Running => Ok(()),
+        }
+    }
+}
+
 /// One process's registration.
 #[derive(Clone, Debug)]
 pub struct Lifecycle {
@@ -199,6 +243,26 @@ mod tests {
         assert_eq!(after(duplicate, 60_000).unwrap_err(), LifecycleError::DuplicateId(7));
         assert!(matches!(after(ErrorCode::UNSUPPORTED_VERSION, 0), Err(LifecycleError::Refused(_))));
         assert!(matches!(after(ErrorCode::REQUEST_TIMED_OUT, 60_000), Err(LifecycleError::TimedOut(_))));
+    }
+
+    #[test]
+    fn only_an_unfenced_broker_with_a_live_session_is_ready() {
+        let running = Standing {
+            state: BrokerState::Running,
+            is_listed: true,
+            silence_ms: 9_000,
+            session_timeout_ms: 9_000,
+        };
+        for (standing, expected) in [
+            (running, Ok(())),
+            (Standing { state: BrokerState::Unregistered, ..running }, Err(NotReady::Unregistered)),
+            (Standing { state: BrokerState::Fenced, ..running }, Err(NotReady::Fenced)),
+            (Standing { state: BrokerState::ShutDown, ..running }, Err(NotReady::ShuttingDown)),
+            (Standing { is_listed: false, ..running }, Err(NotReady::Fenced)),
+            (Standing { silence_ms: 9_001, ..running }, Err(NotReady::Unconfirmed { silence_ms: 9_001 })),
+        ] {
+            assert_eq!(standing.check_ready(), expected, "{standing:?}");
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use super::cluster::Cluster;
 use super::consumer::ConsumerGroup;
 use super::effects::Effects;
 use super::settings::GroupSettings;
+use crate::clocks::Clocks;
 use crate::group_offsets::GroupOffsets;
 use crate::timers::Timers;
 
@@ -74,7 +75,12 @@ impl Groups {
         &self.offsets
     }
 
-    /// When [`Self::expire`] has something to do next, in milliseconds.
+    /// Relates the wall clock, whose time all other methods take, to the monotonic clock. Call it before each of them.
+    pub fn set_clocks(&mut self, now: Clocks) {
+        self.timers.set_clocks(now);
+    }
+
+    /// When [`Self::expire`] has something to do next, on the monotonic clock.
     pub fn next_deadline(&self) -> Option<i64> {
         self.timers.next_deadline()
     }

@@ -16,12 +16,14 @@ pub struct Transactions {
     /// The leader epoch of the partition, in each marker: it fences older coordinators.
     pub(super) coordinator_epoch: i32,
     pub(super) by_id: BTreeMap<String, Transaction>,
+    /// By how much the wall clock was ahead of the monotonic one after it was last set.
+    pub(super) clock_offset_ms: Option<i64>,
 }
 
 impl Transactions {
     /// A shard without transactions.
     pub fn new(settings: TransactionSettings, coordinator_epoch: i32) -> Self {
-        Self { settings, coordinator_epoch, by_id: BTreeMap::new() }
+        Self { settings, coordinator_epoch, by_id: BTreeMap::new(), clock_offset_ms: None }
     }
 
     /// Applies a record of the log.

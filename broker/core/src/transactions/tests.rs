@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use strait_wire::error_code::ErrorCode;
 
 use super::*;
+use crate::clocks::Clocks;
 use crate::internal_record::TransactionRecord;
 use crate::topic_partition::TopicPartition;
 
@@ -362,4 +363,20 @@ fn transactions_are_described_and_listed() {
     assert_eq!(matching(&ID[1..]), 0, "the whole id has to match");
     assert!(TransactionFilter::pattern("a)(b").is_err() && TransactionFilter::pattern("(").is_err());
     assert_eq!(Transactions::unknown_states(&["Ongoing".to_owned(), "x".to_owned()]), ["x"]);
+}
+
+#[test]
+fn setting_the_wall_clock_neither_shortens_nor_extends_a_timeout() {
+    for step_ms in [-3_600_000, 3_600_000] {
+        let mut shard = Shard::new();
+        shard.now_ms = 5_000_000;
+        shard.transactions.set_clocks(Clocks { wall_ms: shard.now_ms, monotonic_ms: 0 });
+        let producer = shard.init(None).expect("a producer");
+        assert_eq!(shard.add(producer, &[0], TransactionVersion::V2), ErrorCode::NONE);
+        for (monotonic_ms, aborts) in [(i64::from(TIMEOUT), 0), (i64::from(TIMEOUT) + 1, 1)] {
+            let wall_ms = shard.now_ms + monotonic_ms + step_ms;
+            shard.transactions.set_clocks(Clocks { wall_ms, monotonic_ms });
+            assert_eq!(shard.transactions.abort_timed_out(wall_ms).markers.len(), aborts, "{step_ms}");
+        }
+    }
 }

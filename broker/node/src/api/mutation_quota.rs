@@ -6,7 +6,7 @@ use strait_broker_core::quota::{Mutation, QuotaKind};
 
 use crate::request::RequestContext;
 use crate::state::controller::ChangeError;
-use crate::system::clock::now_ms;
+use crate::system::clock::monotonic_ms;
 
 /// The quota of one request.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ impl<'a> MutationQuota<'a> {
         if !quotas.has(QuotaKind::ControllerMutationRate) {
             return Ok(());
         }
-        let (client, now_ms) = (self.context.quota_client(), now_ms());
+        let (client, now_ms) = (self.context.quota_client(), monotonic_ms());
         let outcome = quotas.usage().mutate(client, partitions as f64, self.is_strict, now_ms);
         let (throttle_ms, allowed) = match outcome {
             Mutation::Made { throttle_ms } => (throttle_ms, Ok(())),
@@ -45,6 +45,6 @@ impl<'a> MutationQuota<'a> {
     /// For how long the client is throttled from now on.
     pub(crate) fn throttle_ms(&self) -> i32 {
         let until_ms = *self.until_ms.lock().unwrap_or_else(PoisonError::into_inner);
-        i32::try_from(until_ms.saturating_sub(now_ms()).max(0)).unwrap_or(i32::MAX)
+        i32::try_from(until_ms.saturating_sub(monotonic_ms()).max(0)).unwrap_or(i32::MAX)
     }
 }

@@ -17,6 +17,7 @@ use super::writer::GenerationWriter;
 use super::{Running, log_dir};
 use crate::process::lock::FolderLock;
 use crate::quorum::{Observer, Progress};
+use crate::system::tasks::TaskWatch;
 
 /// A generation is read into memory, so a longer log begins a new one.
 const LONGEST_LOG: usize = 256 << 20;
@@ -53,8 +54,9 @@ pub fn back_up<'a>(
         let (began, image) = (Instant::now(), observer.loader().image().clone());
         let writer = begin_generation(backup, &cluster_id, &image, schedule.keep)?;
         let stored = watch::Sender::new(stored_since(began, &writer));
+        let tasks = TaskWatch::default();
         if let Some(http) = http {
-            metrics::serve(http, stored.subscribe(), schedule.interval)?;
+            metrics::serve(http, stored.subscribe(), schedule.interval, &tasks)?;
         }
         started(&writer.path, image.offset());
         if !schedule.follows {
@@ -62,7 +64,13 @@ pub fn back_up<'a>(
         }
         let loader = MetadataLoader::new(image);
         let mut follower = Follower { backup, schedule, writer, began, pending: Vec::new(), loader, stored };
-        let outcome = follower.follow(observer, stop).await;
+        let outcome = tokio::select! {
+            outcome = follower.follow(observer, stop) => outcome,
+            failure = tasks.failed() => Err(BackupError::Http {
+                address: schedule.http.clone().unwrap_or_default(),
+                source: std::io::Error::other(failure),
+            }),
+        };
         outcome.and(follower.flush())
     })
 }

@@ -8,6 +8,7 @@ use tokio::sync::watch;
 
 use super::error::BackupError;
 use super::manifest::Manifest;
+use crate::system::tasks::TaskWatch;
 
 /// Controllers write a record every 500 ms, so a backup without news for this long beyond its interval is cut off.
 const STALE_AFTER: Duration = Duration::from_secs(30);
@@ -32,6 +33,7 @@ pub(super) fn serve(
     (server, access): (Server, Access),
     mut stored: watch::Receiver<Stored>,
     interval: Duration,
+    tasks: &TaskWatch,
 ) -> Result<(), BackupError> {
     let (registry, for_metrics, for_health) = (Registry::new(), stored.clone(), stored.clone());
     strait_http::register(&registry, move |families| collect(&for_metrics.borrow(), families))?;
@@ -42,9 +44,9 @@ pub(super) fn serve(
         _ => Ok(()),
     };
     let router = strait_http::health(|| Ok(()), ready).merge(strait_http::metrics(registry));
-    tokio::spawn(async move {
+    tokio::spawn(tasks.finite("HTTP server", async move {
         server.serve(&access, router, async move { while stored.changed().await.is_ok() {} }).await
-    });
+    }));
     Ok(())
 }
 

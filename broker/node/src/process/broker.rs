@@ -6,10 +6,10 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use strait_broker_core::metadata::{FolderOrigin, SingleNode};
 use strait_broker_log::{DiskStore, Store};
-use strait_http::Access;
 use tokio::task::JoinSet;
 
 use crate::process::data_folder::{self, DataFolderError};
+use crate::process::health::Health;
 use crate::process::housekeeping;
 use crate::process::identity::{self, IdentityError};
 use crate::process::joined::{self, JoinError, Membership};
@@ -20,6 +20,7 @@ use crate::server::listener::{ConnectionLimiter, ListenError, Listener};
 use crate::settings::Settings;
 use crate::state::controller::{Controller, LoadError};
 use crate::state::node::Node;
+use crate::system::tasks::TaskWatch;
 use crate::system::threads::blocking;
 
 /// A broker that did not start or did not stop well.
@@ -41,6 +42,7 @@ pub enum BrokerError {
     Metrics(#[from] prometheus::Error),
     #[error("the logs were not closed: {0}")]
     Close(#[from] strait_broker_log::LogError),
+    /// The broker cannot join its cluster or stay in it. The failure of a background task is also reported this way.
     #[error(transparent)]
     Join(#[from] JoinError),
 }
@@ -49,7 +51,8 @@ pub enum BrokerError {
 /// runtime with several threads.
 ///
 /// # Errors
-/// A folder that is in use or damaged, an address that can't be listened on, a log that can't be closed.
+/// A folder that is in use or damaged, an address that can't be listened on, a log that can't be closed, a background task
+/// that has failed.
 pub async fn run(
     settings: Settings,
     started: impl FnOnce(&str),
@@ -72,101 +75,152 @@ pub async fn run_on(
     let listeners = settings.listeners().map_err(ListenError::from)?;
     let limiter =
         Arc::new(ConnectionLimiter::new(Arc::clone(&settings), listeners).map_err(ListenError::from)?);
-    if settings.join.is_some() {
-        return run_joined(store, settings, limiter, started, stop).await;
-    }
-    data_folder::check(store.as_ref(), &settings.data)?;
-    let _lock = FolderLock::take(&settings.data)?;
-    data_folder::restore_metadata(store.as_ref(), &settings.data)?;
-    let identity = identity::load(&settings.data, settings.node_id())?;
-    let open_files = open_files::raise_limit();
-    let controller = blocking(|| Controller::load(Arc::clone(&settings), store, open_files))?;
-    let node = Arc::new(Node::new(Arc::clone(&settings), identity.cluster_id, controller, None));
-    let listeners = Listener::open_all(&settings).await?;
-    let http = bind_http(&settings).await?;
-    let mut stop = std::pin::pin!(stop);
-    // From here on a stop closes the logs. A start that ended earlier left
-    // the folder as it was.
-    tokio::select! {
-        biased;
-        () = &mut stop => return Ok(()),
-        () = std::future::ready(()) => {}
-    }
-    blocking(|| node.controller.begin_changes())?;
-    blocking(|| node.follow_coordinated_topics());
-    announce(&node, &listening(&listeners), started);
-    let mut services = services(&node);
-    let mut acceptors = accept(listeners, &node, &limiter);
-    let served = tokio::select! {
-        served = serve_http(http, &node, &limiter) => served,
-        Err(error) = metrics::export(&node, &limiter) => Err(error.into()),
-        () = stop => Ok(()),
+    let origin = match settings.join {
+        Some(_) => {
+            tracing::warn!("--join is experimental: keep replicas of all data on brokers of Apache Kafka");
+            Some(data_folder::check_joined(store.as_ref(), &settings.data)?)
+        }
+        None => data_folder::check(store.as_ref(), &settings.data).map(|()| None)?,
     };
-    // Those that wait for a request end at once, the others when they have answered.
-    node.stop();
-    while acceptors.join_next().await.is_some() {}
-    services.shutdown().await;
-    blocking(|| node.controller.close(SingleNode::BROKER_EPOCH))?;
-    tracing::info!("broker stopped");
-    served
+    let _lock = FolderLock::take(&settings.data)?;
+    let tasks = TaskWatch::default();
+    let health = Health::start(settings.http.as_deref(), &tasks).await;
+    let health = health
+        .map_err(|source| BrokerError::Http { address: settings.http.clone().unwrap_or_default(), source })?;
+    let process = Process { settings, limiter, tasks, health };
+    let outcome = match origin {
+        Some(origin) => process.run_joined(store, origin, started, stop).await,
+        None => process.run_alone(store, started, stop).await,
+    };
+    process.health.close().await;
+    outcome
 }
 
-/// The same as a broker of an Apache Kafka cluster.
-async fn run_joined(
-    store: Arc<dyn Store>,
+/// What exists before the data folder is opened.
+struct Process {
     settings: Arc<Settings>,
     limiter: Arc<ConnectionLimiter>,
-    started: impl FnOnce(&str),
-    stop: impl Future<Output = ()>,
-) -> Result<(), BrokerError> {
-    tracing::warn!("--join is experimental: keep replicas of all data on brokers of Apache Kafka");
-    let origin = data_folder::check_joined(store.as_ref(), &settings.data)?;
-    let _lock = FolderLock::take(&settings.data)?;
-    let mut stop = std::pin::pin!(stop);
-    let found = tokio::select! {
-        found = joined::discover(&settings, origin) => found?,
-        () = &mut stop => return Ok(()),
-    };
-    if origin == FolderOrigin::SingleNode {
-        data_folder::retire_metadata(store.as_ref(), &settings.data)?;
-    }
-    let controller =
-        blocking(|| Controller::of_cluster(Arc::clone(&settings), store, open_files::raise_limit()))?;
-    let (listeners, http) = (Listener::open_all(&settings).await?, bind_http(&settings).await?);
-    let (cluster_id, cluster) = (found.identity.cluster_id.clone(), Arc::clone(&found.cluster));
-    let node = Arc::new(Node::new(settings, cluster_id, controller, Some(cluster)));
-    let mut member = Membership::start(&node, found, &listeners)?;
-    let (loaded, unfenced) = (member.loaded(), member.unfenced());
-    let (mut tasks, mut acceptors) = (JoinSet::new(), JoinSet::new());
-    let serve = async {
+    tasks: TaskWatch,
+    health: Health,
+}
+
+impl Process {
+    async fn run_alone(
+        &self,
+        store: Arc<dyn Store>,
+        started: impl FnOnce(&str),
+        stop: impl Future<Output = ()>,
+    ) -> Result<(), BrokerError> {
+        let Self { settings, limiter, tasks, health } = self;
+        data_folder::restore_metadata(store.as_ref(), &settings.data)?;
+        let identity = identity::load(&settings.data, settings.node_id())?;
+        let open_files = open_files::raise_limit();
+        health.starting("recovering its logs");
+        let controller = blocking(|| Controller::load(Arc::clone(settings), store, open_files))?;
+        let node =
+            Arc::new(Node::new(Arc::clone(settings), identity.cluster_id, controller, None, tasks.clone()));
+        let listeners = Listener::open_all(settings).await?;
+        let mut stop = std::pin::pin!(stop);
+        // From here on a stop closes the logs. A start that ended earlier left the folder as it was.
         tokio::select! {
-            () = loaded => {}
-            _ = join_all(listeners.iter().map(Listener::refuse)) => {}
+            biased;
+            () = &mut stop => return Ok(()),
+            () = std::future::ready(()) => {}
         }
-        let bootstrap = listening(&listeners);
-        tasks = services(&node);
-        // Connections wait until then: a fenced broker's metadata lacks itself, and may have no broker at all.
-        unfenced.await;
-        acceptors = accept(listeners, &node, &limiter);
-        announce(&node, &bootstrap, started);
-        serve_http(http, &node, &limiter).await
-    };
-    let served = tokio::select! {
-        served = serve => served,
-        Err(error) = metrics::export(&node, &limiter) => Err(error.into()),
-        error = member.failed() => Err(error.into()),
-        () = stop => Ok(()),
-    };
-    member.controlled_shutdown().await;
-    node.stop();
-    while acceptors.join_next().await.is_some() {}
-    tasks.shutdown().await;
-    // After a failure the stop is not marked as clean, and the next start checks the logs.
-    if let Some(broker_epoch) = member.stop().await.filter(|_| served.is_ok()) {
-        blocking(|| node.controller.close(broker_epoch))?;
+        blocking(|| node.controller.begin_changes())?;
+        blocking(|| node.follow_coordinated_topics());
+        health.serving(&node, limiter)?;
+        announce(&node, &listening(&listeners), started);
+        let mut services = services(&node);
+        let mut acceptors = accept(listeners, &node, limiter);
+        let served = tokio::select! {
+            Err(error) = metrics::export(&node, limiter) => Err(error.into()),
+            failure = tasks.failed() => Err(JoinError::of_task(failure).into()),
+            () = stop => Ok(()),
+        };
+        health.stopping();
+        // Those that wait for a request end at once, the others when they have answered.
+        node.stop();
+        while acceptors.join_next().await.is_some() {}
+        services.shutdown().await;
+        let served = self.with_late_failure(served);
+        // After a failure the stop is not marked as clean, and the next start checks the logs.
+        if served.is_ok() {
+            blocking(|| node.controller.close(SingleNode::BROKER_EPOCH))?;
+        }
+        tracing::info!("broker stopped");
+        served
     }
-    tracing::info!("broker stopped");
-    served
+
+    /// Runs as a broker of an Apache Kafka cluster.
+    async fn run_joined(
+        &self,
+        store: Arc<dyn Store>,
+        origin: FolderOrigin,
+        started: impl FnOnce(&str),
+        stop: impl Future<Output = ()>,
+    ) -> Result<(), BrokerError> {
+        let Self { settings, limiter, tasks, health } = self;
+        let mut stop = std::pin::pin!(stop);
+        health.starting("fetching the metadata from the controllers");
+        let found = tokio::select! {
+            found = joined::discover(settings, origin, tasks) => found?,
+            () = &mut stop => return Ok(()),
+        };
+        if origin == FolderOrigin::SingleNode {
+            data_folder::retire_metadata(store.as_ref(), &settings.data)?;
+        }
+        let controller =
+            blocking(|| Controller::of_cluster(Arc::clone(settings), store, open_files::raise_limit()))?;
+        let listeners = Listener::open_all(settings).await?;
+        let (cluster_id, cluster) = (found.identity.cluster_id.clone(), Arc::clone(&found.cluster));
+        let node =
+            Arc::new(Node::new(Arc::clone(settings), cluster_id, controller, Some(cluster), tasks.clone()));
+        let mut member = Membership::start(&node, found, &listeners)?;
+        let (loaded, unfenced) = (member.loaded(), member.unfenced());
+        let (mut running, mut acceptors) = (JoinSet::new(), JoinSet::new());
+        let serve = async {
+            health.starting("registering with the controllers and recovering its logs");
+            tokio::select! {
+                () = loaded => {}
+                _ = join_all(listeners.iter().map(Listener::refuse)) => {}
+            }
+            let bootstrap = listening(&listeners);
+            running = services(&node);
+            health.starting("waiting for the controllers to unfence it");
+            // Connections wait until then: a fenced broker's metadata lacks itself, and may have no broker at all.
+            unfenced.await;
+            health.serving(&node, limiter)?;
+            acceptors = accept(listeners, &node, limiter);
+            announce(&node, &bootstrap, started);
+            std::future::pending::<Result<(), BrokerError>>().await
+        };
+        let served = tokio::select! {
+            served = serve => served,
+            Err(error) = metrics::export(&node, limiter) => Err(error.into()),
+            error = member.failed() => Err(error.into()),
+            () = stop => Ok(()),
+        };
+        health.stopping();
+        member.controlled_shutdown().await;
+        node.stop();
+        while acceptors.join_next().await.is_some() {}
+        running.shutdown().await;
+        let broker_epoch = member.stop().await;
+        let served = self.with_late_failure(served);
+        // After a failure the stop is not marked as clean, and the next start checks the logs.
+        if let Some(broker_epoch) = broker_epoch.filter(|_| served.is_ok()) {
+            blocking(|| node.controller.close(broker_epoch))?;
+        }
+        tracing::info!("broker stopped");
+        served
+    }
+
+    /// A task can also fail while the broker is stopping.
+    fn with_late_failure(&self, served: Result<(), BrokerError>) -> Result<(), BrokerError> {
+        served?;
+        self.tasks.failure().map_or(Ok(()), |failure| Err(JoinError::of_task(failure).into()))
+    }
 }
 
 /// Logs the addresses of the listeners, and returns the first.
@@ -187,37 +241,16 @@ fn announce(node: &Node, bootstrap: &str, started: impl FnOnce(&str)) {
 fn accept(listeners: Vec<Listener>, node: &Arc<Node>, limiter: &Arc<ConnectionLimiter>) -> JoinSet<()> {
     let mut acceptors = JoinSet::new();
     for listener in listeners {
-        acceptors.spawn(listener.serve(Arc::clone(node), Arc::clone(limiter)));
+        acceptors.spawn(node.tasks.finite("listener", listener.serve(Arc::clone(node), Arc::clone(limiter))));
     }
     acceptors
 }
 
-/// Tasks besides the connections. Each is one of its own, since housekeeping waits for the disk.
+/// Starts the timers and the periodic work.
 fn services(node: &Arc<Node>) -> JoinSet<()> {
     let mut services = JoinSet::new();
-    let kept = Arc::clone(node);
-    services.spawn(async move { kept.groups.keep_deadlines().await });
-    let kept = Arc::clone(node);
-    services.spawn(async move { housekeeping::run(&kept).await });
+    let groups = Arc::clone(&node.groups);
+    services.spawn(node.tasks.endless("group timeouts", async move { groups.keep_deadlines().await }));
+    housekeeping::start(node, &mut services);
     services
-}
-
-async fn bind_http(settings: &Settings) -> Result<Option<strait_http::Server>, BrokerError> {
-    let Some(listen) = &settings.http else { return Ok(None) };
-    let bound = strait_http::Server::bind(listen).await;
-    bound.map(Some).map_err(|source| BrokerError::Http { address: listen.clone(), source })
-}
-
-/// Serves health and metrics, until the broker stops.
-async fn serve_http(
-    server: Option<strait_http::Server>,
-    node: &Arc<Node>,
-    limiter: &Arc<ConnectionLimiter>,
-) -> Result<(), BrokerError> {
-    let Some(server) = server else { return std::future::pending().await };
-    let registry = metrics::registry(node, limiter)?;
-    let router = strait_http::health(|| Ok(()), || Ok(())).merge(strait_http::metrics(registry));
-    let access = Access::without_tokens(node.settings.http.as_deref().unwrap_or_default());
-    server.serve(&access, router, std::future::pending()).await;
-    Ok(())
 }

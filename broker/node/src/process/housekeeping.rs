@@ -1,10 +1,12 @@
-//! Periodic work: retention, compaction, flushed segments, checkpoints, old producers, offsets and
-//! transactions. All of it is one task, so that no two of them wait for the same disk.
+//! Periodic work: retention, compaction, flushes, checkpoints, and the expiry of producers, offsets and transactions. It runs in
+//! several tasks, so that a long compaction or a slow disk delays neither a flush nor a timeout.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker_log::LogError;
 use strait_wire::batch::Stamp;
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::settings::{broker_keys, replica_keys};
@@ -29,29 +31,53 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// A file to which nothing was appended for this long is closed; what reads keep in memory goes.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// Runs all jobs, until the task is aborted.
-pub(crate) async fn run(node: &Node) {
+/// Starts the tasks, which run until they are aborted. The jobs of one task never run at the same time.
+pub(crate) fn start(node: &Arc<Node>, tasks: &mut JoinSet<()>) {
     let every =
         |key| Duration::from_millis(u64::try_from(node.settings.number(key)).unwrap_or(u64::MAX).max(1));
-    let mut jobs: Vec<Due> = [
-        (retain as Job, every(broker_keys::LOG_RETENTION_CHECK_INTERVAL_MS)),
-        (clean, every(broker_keys::LOG_CLEANER_BACKOFF_MS).max(Duration::from_secs(1))),
-        (checkpoint, every(broker_keys::LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS)),
-        (checkpoint_replicas, every(replica_keys::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS).max(PAUSE)),
-        (flush_late, FLUSH_CHECK),
-        (cut_in_pauses, PAUSE),
-        (release_idle, IDLE),
-        (expire_producers, every(broker_keys::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS)),
-        (expire_offsets, every(broker_keys::OFFSETS_RETENTION_CHECK_INTERVAL_MS)),
-        (tend_coordinators, every(broker_keys::TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS)),
-    ]
-    .into_iter()
-    .map(|(job, every)| Due { job, every, next: Instant::now() + every })
-    .collect();
+    let mut spawn = |name: &'static str, jobs: Vec<(Job, Duration)>| {
+        tasks.spawn(node.tasks.endless(name, run(Arc::clone(node), jobs)));
+    };
+    // Retention must not remove the segments that a compaction is reading.
+    spawn(
+        "retention and compaction",
+        vec![
+            (retain, every(broker_keys::LOG_RETENTION_CHECK_INTERVAL_MS)),
+            (clean, every(broker_keys::LOG_CLEANER_BACKOFF_MS).max(Duration::from_secs(1))),
+        ],
+    );
+    spawn(
+        "flushes and checkpoints",
+        vec![
+            (checkpoint, every(broker_keys::LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS)),
+            (
+                checkpoint_replicas,
+                every(replica_keys::REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS).max(PAUSE),
+            ),
+            (flush_late, FLUSH_CHECK),
+            (cut_in_pauses, PAUSE),
+            (release_idle, IDLE),
+            (expire_producers, every(broker_keys::PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS)),
+        ],
+    );
+    let timeout_check = every(broker_keys::TRANSACTION_ABORT_TIMED_OUT_TRANSACTION_CLEANUP_INTERVAL_MS);
+    spawn(
+        "coordinator upkeep",
+        vec![
+            (expire_offsets, every(broker_keys::OFFSETS_RETENTION_CHECK_INTERVAL_MS)),
+            (reload_coordinators, timeout_check),
+        ],
+    );
+    spawn("transaction timeouts", vec![(expire_transactions, timeout_check)]);
+}
+
+async fn run(node: Arc<Node>, jobs: Vec<(Job, Duration)>) {
+    let mut jobs: Vec<Due> =
+        jobs.into_iter().map(|(job, every)| Due { job, every, next: Instant::now() + every }).collect();
     loop {
         let Some(due) = jobs.iter_mut().min_by_key(|due| due.next) else { return };
         tokio::time::sleep_until(due.next).await;
-        blocking(|| (due.job)(node));
+        blocking(|| (due.job)(&node));
         due.next = Instant::now() + due.every;
     }
 }
@@ -153,14 +179,17 @@ fn expire_offsets(node: &Node) {
             Outcome { response: (), effects }
         });
         if let Err(error) = expired {
-            tracing::warn!(%error, "old offsets not removed");
+            tracing::warn!(%error, "failed to remove expired offsets");
         }
     }
 }
 
-/// Also tries again to read what could not be read.
-fn tend_coordinators(node: &Node) {
+/// Follows changes of the coordinators' topics, and tries again to read the groups that could not be read.
+fn reload_coordinators(node: &Node) {
     node.follow_coordinated_topics();
     node.groups.shards().iter().for_each(|shard| shard.read_if_lost());
+}
+
+fn expire_transactions(node: &Node) {
     node.transactions.shards().iter().for_each(|shard| shard.tend());
 }

@@ -17,13 +17,14 @@ use crate::api::SERVED;
 use crate::server::listener::ConnectionLimiter;
 use crate::state::node::Node;
 
-/// The registry of a broker's metrics.
-pub(crate) fn registry(
+/// Adds the broker's metrics to a registry.
+pub(crate) fn register(
+    registry: &Registry,
     node: &Arc<Node>,
     limiter: &Arc<ConnectionLimiter>,
-) -> Result<Registry, prometheus::Error> {
-    let (registry, node, limiter) = (Registry::new(), Arc::clone(node), Arc::clone(limiter));
-    strait_http::register(&registry, move |families| {
+) -> Result<(), prometheus::Error> {
+    let (node, limiter) = (Arc::clone(node), Arc::clone(limiter));
+    strait_http::register(registry, move |families| {
         requests(&node, families);
         errors(&node, families);
         fetched(&node, families);
@@ -33,8 +34,7 @@ pub(crate) fn registry(
         if let Some(replicas) = node.replication.get() {
             replication::collect(replicas, families);
         }
-    })?;
-    Ok(registry)
+    })
 }
 
 /// Pushes metrics by OTLP until the broker stops; returns at once if that is not configured.
@@ -44,7 +44,8 @@ pub(crate) async fn export(
 ) -> Result<(), prometheus::Error> {
     let Some(exporter) = node.settings.otlp.clone() else { return Ok(()) };
     let instance = format!("{}@{}", node.settings.node_id(), node.cluster_id);
-    let registry = registry(node, limiter)?;
+    let registry = Registry::new();
+    register(&registry, node, limiter)?;
     match exporter.run(registry, "strait-broker", instance).await {}
 }
 

@@ -12,5 +12,7 @@ pub(crate) mod lock;
 pub(crate) mod open_files;
 // Periodic work.
 mod housekeeping;
+// `/livez` and `/readyz`.
+mod health;
 // `/metrics`.
 mod metrics;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use strait_broker_core::quota::{QuotaClient, QuotaKind};
 
 use super::context::RequestContext;
-use crate::system::clock::now_ms;
+use crate::system::clock::monotonic_ms;
 
 const REQUESTS: QuotaKind = QuotaKind::RequestPercentage;
 
@@ -35,14 +35,14 @@ impl RequestContext {
         if !self.has_quota(kind) {
             return 0;
         }
-        let throttle_ms = self.node.quotas.usage().record(kind, self.quota_client(), amount, now_ms());
+        let throttle_ms = self.node.quotas.usage().record(kind, self.quota_client(), amount, monotonic_ms());
         i32::try_from(throttle_ms).unwrap_or(i32::MAX)
     }
 
     /// Notes that something is not used after all.
     pub(crate) fn gave_back(&self, kind: QuotaKind, amount: usize) {
         if self.has_quota(kind) {
-            self.node.quotas.usage().note(kind, self.quota_client(), -(amount as f64), now_ms());
+            self.node.quotas.usage().note(kind, self.quota_client(), -(amount as f64), monotonic_ms());
         }
     }
 
@@ -67,7 +67,7 @@ impl RequestContext {
     pub(crate) fn note_thread_time(&self) {
         if self.has_quota(REQUESTS) {
             let percent = percent(self.thread_time.take());
-            self.node.quotas.usage().note(REQUESTS, self.quota_client(), percent, now_ms());
+            self.node.quotas.usage().note(REQUESTS, self.quota_client(), percent, monotonic_ms());
         }
     }
 

@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use strait_broker_core::internal_record::{EncodedRecord, RecordDecodeError};
-use strait_broker_core::producer_state::Append;
 use strait_broker_log::ReadLimits;
 use strait_wire::batch::{
     BatchBuilder, BatchError, ClosedBatch, Compression, DecompressionLimit, Entry, Record, Stamp,
@@ -80,11 +79,22 @@ pub(crate) fn open(batch: &ClosedBatch) -> Result<Vec<Record>, InternalReadError
     Ok(strait_wire::batch::open(batch, OPENED)?)
 }
 
-/// Writes records as one batch; none are no batch.
+/// Whether a write needs `min.insync.replicas` before it is appended. Its response waits for the ISR in both cases.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Acks {
+    /// It does not, as in Kafka's group coordinator (`CoordinatorPartitionWriter`): only that request times out, and the other
+    /// groups of the partition stay loaded.
+    One,
+    /// It does, as in Kafka's transaction coordinator.
+    All,
+}
+
+/// Writes records as one batch, if there are any.
 pub(crate) fn write(
     leadership: &Leadership,
     records: impl Iterator<Item = Result<EncodedRecord, EncodeError>>,
     stamp: Stamp,
+    acks: Acks,
 ) -> Result<(), InternalWriteError> {
     let now_ms = now_ms();
     let mut builder = BatchBuilder::new(Compression::None, now_ms);
@@ -95,8 +105,8 @@ pub(crate) fn write(
     if !builder.is_empty() {
         leadership.partition.append_in_epoch(
             &builder.finish(stamp, 0)?,
-            Append::COORDINATOR,
             leadership.epoch,
+            acks == Acks::All,
             now_ms,
         )?;
     }

@@ -21,6 +21,7 @@ use crate::state::memory::{RequestMemory, ResponseMemory};
 use crate::state::replication::Replication;
 use crate::state::topics::Topics;
 use crate::state::transactions::TransactionCoordinator;
+use crate::system::tasks::TaskWatch;
 use crate::system::threads::blocking;
 
 /// A running broker.
@@ -47,6 +48,7 @@ pub(crate) struct Node {
     pub(crate) request_memory: Arc<RequestMemory>,
     pub(crate) response_memory: Arc<ResponseMemory>,
     pub(crate) decompressors: Decompressors,
+    pub(crate) tasks: TaskWatch,
     producer_ids: Mutex<Range<i64>>,
     stopping: watch::Sender<bool>,
 }
@@ -57,6 +59,7 @@ impl Node {
         cluster_id: String,
         controller: Controller,
         cluster: Option<Arc<Cluster>>,
+        tasks: TaskWatch,
     ) -> Self {
         let groups = GroupCoordinator::new(&settings, controller.topics(), controller.group_configs());
         let groups = Arc::new(groups);
@@ -87,6 +90,7 @@ impl Node {
             errors: ErrorCounts::default(),
             fetched: FetchedBytes::default(),
             decompressors: Decompressors::default(),
+            tasks,
             producer_ids: Mutex::new(0..0),
             stopping: watch::Sender::new(false),
         }
@@ -110,10 +114,10 @@ impl Node {
     /// Removes folders of deleted partitions after a while. Those that are left at a stop are removed at the next start.
     pub(crate) fn remove_later(self: &Arc<Self>, folders: Vec<PathBuf>, delay: Duration) {
         let node = Arc::clone(self);
-        tokio::spawn(async move {
+        tokio::spawn(self.tasks.finite("removal of deleted partitions", async move {
             tokio::time::sleep(delay).await;
             blocking(|| folders.iter().for_each(|folder| node.controller.remove_folder(folder)));
-        });
+        }));
     }
 
     /// Coordinators unload partitions of their topics that are deleted or led elsewhere, and load new ones.

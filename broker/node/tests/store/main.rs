@@ -8,3 +8,6 @@ mod load;
 mod power_loss;
 // There is no room, or no flush.
 mod full_disk;
+// A store that stalls or panics, and the tests of health and background tasks that use it.
+mod background;
+mod hooked;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_broker::{BrokerError, Settings, run_on};
+use strait_broker_log::Store;
 use strait_broker_log::store::faulty::FaultyStore;
 use strait_client::ClientConfig;
 use tokio::runtime::Runtime;
@@ -26,20 +27,20 @@ pub(crate) struct Node {
 impl Node {
     /// Starts a broker whose lock and identity are in `folder` and whose logs are in `store`.
     pub(crate) fn start(store: &FaultyStore, folder: &Path, properties: &[(&str, &str)]) -> Self {
-        let listen = format!("127.0.0.1:{}", free_port());
-        let mut settings = Settings::new(folder.to_owned(), listen);
-        for (key, value) in properties {
-            assert!(settings.set(key, value).expect(key), "{key} means something");
-        }
+        Self::start_on(Arc::new(store.until_power_loss()), settings(folder, properties), || {})
+    }
+
+    /// Starts a broker on any store, and runs `meanwhile` before it waits for the end of the start.
+    pub(crate) fn start_on(store: Arc<dyn Store>, settings: Settings, meanwhile: impl FnOnce()) -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         let runtime = runtime.expect("a runtime");
         let (told, started) = oneshot::channel();
         let (stop, stopped) = oneshot::channel();
-        let store = Arc::new(store.until_power_loss());
         let task = runtime.spawn(async move {
             let started = move |address: &str| drop(told.send(address.to_owned()));
             run_on(store, settings, started, async move { drop(stopped.await) }).await
         });
+        meanwhile();
         let address = runtime.block_on(async { tokio::time::timeout(START_LIMIT, started).await });
         let address = match address.expect("started in time") {
             Ok(address) => address,
@@ -62,6 +63,12 @@ impl Node {
         self.runtime.shutdown_timeout(END_LIMIT);
     }
 
+    /// Waits until the broker stops without being asked to, and returns the reason.
+    pub(crate) fn failure(self) -> BrokerError {
+        let ended = self.runtime.block_on(async { tokio::time::timeout(START_LIMIT, self.task).await });
+        ended.expect("stopped in time").expect("no panic").expect_err("a failure")
+    }
+
     /// A good end.
     pub(crate) fn stop(self) {
         let _ = self.stop.send(());
@@ -69,7 +76,15 @@ impl Node {
     }
 }
 
-fn free_port() -> u16 {
+pub(crate) fn settings(folder: &Path, properties: &[(&str, &str)]) -> Settings {
+    let mut settings = Settings::new(folder.to_owned(), format!("127.0.0.1:{}", free_port()));
+    for (key, value) in properties {
+        assert!(settings.set(key, value).expect(key), "{key} means something");
+    }
+    settings
+}
+
+pub(crate) fn free_port() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     listener.local_addr().expect("an address").port()
 }

@@ -45,9 +45,11 @@ impl ConsumerGroup {
             return false;
         }
         let resolved_ms = self.regexes.values().map(|resolved| resolved.timestamp).max().unwrap_or(0);
+        // After the wall clock was set back, the last resolution seems to lie in the future.
+        let age_ms = work.now_ms.saturating_sub(resolved_ms).saturating_abs();
         let is_due = self.regexes_version != Some(work.cluster.topics_version())
-            && work.now_ms > resolved_ms.saturating_add(SHORTEST_REFRESH_MS)
-            || work.now_ms > resolved_ms.saturating_add(work.settings.regex_refresh_interval_ms);
+            && age_ms > SHORTEST_REFRESH_MS
+            || age_ms > work.settings.regex_refresh_interval_ms;
         let due: Vec<String> =
             wanted.into_iter().filter(|regex| is_due || !self.regexes.contains_key(regex)).collect();
         if due.is_empty() {

@@ -29,7 +29,8 @@ impl ConsumerGroup {
         }
         let interval_ms = work.cluster.consumer_times(&self.id).assignment_interval_ms;
         let next_ms = self.assigned_ms.saturating_add(interval_ms.into());
-        if self.assigned_ms != 0 && interval_ms != 0 && work.now_ms < next_ms {
+        // After the wall clock was set back, the last assignment seems to lie in the future.
+        if self.assigned_ms != 0 && (self.assigned_ms..next_ms).contains(&work.now_ms) {
             return;
         }
         for (member, partitions) in self.new_targets(work) {

@@ -18,6 +18,7 @@ use crate::settings::Settings;
 use crate::settings::cluster_keys::{INITIAL_BROKER_REGISTRATION_TIMEOUT_MS, REQUEST_TIMEOUT_MS};
 use crate::state::cluster::Cluster;
 use crate::system::random;
+use crate::system::tasks::TaskWatch;
 
 /// A cluster that the data folder belongs to from now on.
 pub(crate) struct Discovered {
@@ -31,11 +32,16 @@ pub(crate) struct Discovered {
 pub(crate) async fn discover(
     settings: &Arc<Settings>,
     origin: FolderOrigin,
+    tasks: &TaskWatch,
 ) -> Result<Discovered, JoinError> {
-    Ok(Box::pin(find(settings, origin)).await?)
+    Ok(Box::pin(find(settings, origin, tasks)).await?)
 }
 
-async fn find(settings: &Arc<Settings>, origin: FolderOrigin) -> Result<Discovered, Reason> {
+async fn find(
+    settings: &Arc<Settings>,
+    origin: FolderOrigin,
+    tasks: &TaskWatch,
+) -> Result<Discovered, Reason> {
     let (folder, node_id) = (&settings.data, settings.node_id());
     let stored = identity::read(folder, node_id)?;
     let quorum = quorum(settings)?;
@@ -56,7 +62,7 @@ async fn find(settings: &Arc<Settings>, origin: FolderOrigin) -> Result<Discover
         identity::write(folder, node_id, &identity)?;
     }
     Ok(Discovered {
-        cluster: Arc::new(Cluster::new(Arc::clone(settings), quorum, versions)),
+        cluster: Arc::new(Cluster::new(Arc::clone(settings), quorum, versions, tasks.clone())),
         identity,
         observer,
     })

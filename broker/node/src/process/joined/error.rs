@@ -12,6 +12,7 @@ use crate::quorum::{ObserverError, QuorumError};
 use crate::settings::SettingError;
 use crate::state::controller::ChangeError;
 use crate::system::random::NoRandomnessError;
+use crate::system::tasks::TaskFailure;
 
 /// A broker can't join a cluster, or can't stay in it.
 #[derive(Debug, thiserror::Error)]
@@ -21,6 +22,13 @@ pub struct JoinError(Box<Reason>);
 impl From<Reason> for JoinError {
     fn from(reason: Reason) -> Self {
         Self(Box::new(reason))
+    }
+}
+
+impl JoinError {
+    /// `BrokerError` cannot gain a variant, so this opaque type carries the failure of a task, also on a single node.
+    pub(crate) fn of_task(failure: TaskFailure) -> Self {
+        Reason::Task(failure).into()
     }
 }
 
@@ -51,6 +59,8 @@ pub(super) enum Reason {
     NoRandomness(#[from] NoRandomnessError),
     #[error("the thread for heartbeats can't be started: {0}")]
     Thread(#[from] io::Error),
+    #[error(transparent)]
+    Task(TaskFailure),
     #[error("a task that keeps the broker in its cluster has ended")]
     TaskEnded,
 }

@@ -16,6 +16,7 @@ use crate::settings::cluster_keys::{
     BROKER_HEARTBEAT_INTERVAL_MS, BROKER_SESSION_TIMEOUT_MS, INITIAL_BROKER_REGISTRATION_TIMEOUT_MS,
 };
 use crate::state::cluster::{Cluster, Registration};
+use crate::system::clock::monotonic_ms;
 
 /// First `metadata.version` with cordoned directories, 4.3-IV0.
 const CORDONS: i16 = 30;
@@ -54,12 +55,12 @@ pub(super) fn spawn(
     };
     let (mut outcome, ended) = oneshot::channel();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let work = async move {
+    let work = cluster.tasks.finite("heartbeats", async move {
         tokio::select! {
             ended = heartbeats.run(progress) => drop(outcome.send(ended)),
             () = outcome.closed() => {}
         }
-    };
+    });
     std::thread::Builder::new().name("heartbeats".to_owned()).spawn(move || runtime.block_on(work))?;
     Ok(async { Ok(ended.await.map_err(|_| Reason::TaskEnded)??) })
 }
@@ -102,8 +103,12 @@ impl Heartbeats {
             let cordoned = self.registration.log_dirs.iter().filter(|_| self.settings.is_cordoned());
             request.cordoned_log_dirs = Some(cordoned.copied().collect());
         }
+        let sent_ms = monotonic_ms();
         match self.controller.call(&request).await {
             Ok(response) => {
+                if response.error_code == 0 {
+                    self.cluster.confirm_session(sent_ms);
+                }
                 self.lifecycle.heartbeat_answered(&response).map(|()| problem(response.error_code))
             }
             Err(error) => self.failed(&error),

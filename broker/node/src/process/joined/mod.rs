@@ -41,8 +41,8 @@ pub(crate) struct Membership {
     progress: watch::Sender<Progress>,
     /// Ends with the controlled shutdown.
     heartbeats: JoinSet<Result<(), Reason>>,
-    /// Each ends only with a reason to stop the broker.
-    tasks: JoinSet<Reason>,
+    /// Each ends only with a reason to stop the broker, or with a panic.
+    tasks: JoinSet<Option<Reason>>,
 }
 
 impl Membership {
@@ -53,8 +53,10 @@ impl Membership {
     ) -> Result<Self, JoinError> {
         let Discovered { cluster, observer, identity } = found;
         let registration = registration(node, identity.directory_id, listeners)?;
-        let replication =
-            node.replication.get_or_init(|| Replication::start(&node.settings, cluster.clone())).clone();
+        let replication = node
+            .replication
+            .get_or_init(|| Replication::start(&node.settings, cluster.clone(), &node.tasks))
+            .clone();
         let progress = watch::Sender::new(Progress { applied_offset: -1, wants_shutdown: false });
         let (mut heartbeats, mut tasks) = (JoinSet::new(), JoinSet::new());
         heartbeats.spawn(heartbeats::spawn(&node.settings, &cluster, registration, progress.subscribe())?);
@@ -64,19 +66,23 @@ impl Membership {
             replication: Arc::clone(&replication),
             progress: progress.clone(),
         };
-        tasks.spawn(publisher.run(observer.subscribe()));
-        tasks.spawn(async move { observer.run().await.into() });
-        tasks.spawn(images::load_coordinators(Arc::clone(node), progress.subscribe()));
+        let watch = &node.tasks;
+        tasks.spawn(watch.with_result("metadata publisher", publisher.run(observer.subscribe())));
+        tasks.spawn(watch.with_result("metadata fetcher", async move { Reason::from(observer.run().await) }));
+        tasks.spawn(watch.with_result(
+            "coordinator loader",
+            images::load_coordinators(Arc::clone(node), progress.subscribe()),
+        ));
         let mut member = Self { node: Arc::clone(node), cluster, replication, progress, heartbeats, tasks };
         let (loaded, node, cluster) = (member.loaded(), Arc::clone(node), Arc::clone(&member.cluster));
-        member.tasks.spawn(async move {
+        member.tasks.spawn(watch.with_result("producer ids and directory assignments", async move {
             loaded.await;
             tokio::join!(
                 cluster.reserve_producer_ids(),
                 directories::assign(&node, &cluster, identity.directory_id)
             );
             std::future::pending().await
-        });
+        }));
         Ok(member)
     }
 
@@ -97,7 +103,9 @@ impl Membership {
     /// Completes when the broker can't stay in the cluster.
     pub(crate) async fn failed(&mut self) -> JoinError {
         let ended = tokio::select! {
-            Some(ended) = self.tasks.join_next() => ended.ok(),
+            biased;
+            failure = self.node.tasks.failed() => Some(Reason::Task(failure)),
+            Some(ended) = self.tasks.join_next() => ended.ok().flatten(),
             Some(ended) = self.heartbeats.join_next() => ended.ok().and_then(Result::err),
             error = self.replication.write_failed() => Some(Reason::Write(error)),
         };

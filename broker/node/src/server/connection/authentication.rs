@@ -19,7 +19,7 @@ use crate::api::dispatch::{self, Reply};
 use crate::api::read_header;
 use crate::request::Session;
 use crate::server::sasl::Sasl;
-use crate::system::clock::now_ms;
+use crate::system::clock::{monotonic_ms, now_ms};
 use crate::system::random;
 
 /// Why a client is not known at the end.
@@ -97,10 +97,9 @@ impl Connection {
 
     fn become_known(&mut self, sasl: &Sasl, authenticated: Authenticated) {
         let Authenticated { mechanism, name, expires_ms } = authenticated;
-        let now_ms = now_ms();
         let principal = format!("User:{name}");
-        let lifetime_ms = sasl.lifetime_ms(mechanism, expires_ms, now_ms);
-        let session = SaslSession::new(mechanism, name, lifetime_ms, now_ms);
+        let lifetime_ms = sasl.lifetime_ms(mechanism, expires_ms, now_ms());
+        let session = SaslSession::new(mechanism, name, lifetime_ms, monotonic_ms());
         self.sasl_session = Some(match self.sasl_session.take() {
             Some(before) => before.followed_by(session),
             None => session,

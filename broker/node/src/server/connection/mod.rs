@@ -25,7 +25,7 @@ use tokio::io::AsyncWriteExt;
 use crate::request::Session;
 use crate::server::sasl::Sasl;
 use crate::state::node::Node;
-use crate::system::clock::now_ms;
+use crate::system::clock::monotonic_ms;
 use crate::tls::{ReadHalf, WriteHalf};
 
 pub(crate) use accepted::AcceptedConnection;
@@ -135,11 +135,11 @@ impl Connection {
     fn begins_again(&mut self, header: &RequestHeader) -> bool {
         let session = self.sasl_session.as_mut();
         ApiKey(header.api_key) == ApiKey::SASL_HANDSHAKE
-            && session.is_some_and(|session| session.may_begin_again(now_ms()))
+            && session.is_some_and(|session| session.may_begin_again(monotonic_ms()))
     }
 
     fn is_expired(&self) -> bool {
-        self.sasl_session.as_ref().is_some_and(|session| session.is_expired(now_ms()))
+        self.sasl_session.as_ref().is_some_and(|session| session.is_expired(monotonic_ms()))
     }
 
     async fn again(&mut self, header: RequestHeader, body: Decoder) -> io::Result<bool> {

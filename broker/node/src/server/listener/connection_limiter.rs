@@ -9,7 +9,7 @@ use strait_broker_core::topic_config::BrokerConfigs;
 use tokio::sync::Notify;
 
 use crate::settings::{Listener, SettingError, Settings};
-use crate::system::clock::now_ms;
+use crate::system::clock::monotonic_ms;
 
 /// All connections of a broker, counted.
 #[derive(Debug)]
@@ -124,7 +124,7 @@ impl ConnectionLimiter {
     }
 
     fn try_admit(&self, listener: &str, ip: &str, ip_rate: Option<f64>) -> (Acceptance, Option<Admission>) {
-        let (mut counted, now_ms) = (self.counted(), now_ms());
+        let (mut counted, now_ms) = (self.counted(), monotonic_ms());
         self.follow(&mut counted);
         let limits = &mut counted.limits;
         match limits.acceptance(listener, now_ms) {

@@ -8,9 +8,11 @@ mod connection_limiter;
 
 use std::io;
 use std::net::SocketAddr;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use strait_broker_core::sasl::Mechanism;
 use strait_wire::message::broker_registration;
 use tokio::net::{TcpListener, TcpStream};
@@ -157,7 +159,10 @@ impl Listener {
             };
             let Some(accepted) = self.accepted(node, stream, peer) else { continue };
             connections.spawn(async move {
-                accepted.serve().await;
+                // One client must not be able to stop the broker, so a panic only ends its connection.
+                if AssertUnwindSafe(accepted.serve()).catch_unwind().await.is_err() {
+                    tracing::error!(%peer, "a request has caused a panic, and its connection was closed; please report this");
+                }
                 drop(permit);
             });
         }

@@ -15,9 +15,10 @@ mod verification;
 
 use std::collections::HashSet;
 use std::fmt;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use strait_broker_core::lifecycle::BrokerState;
+use strait_broker_core::lifecycle::{BrokerState, Standing};
 use strait_broker_core::metadata::ClusterImage;
 use strait_broker_core::replica::{BrokerStatus, Brokers};
 use strait_broker_core::topic_partition::coordinator_partition;
@@ -32,6 +33,8 @@ pub(crate) use verification::Verification;
 use crate::quorum::{ControllerConnection, Quorum};
 use crate::settings::{Settings, cluster_keys};
 use crate::state::replication::{Answer, BrokerEndpoint, ClusterAccess};
+use crate::system::clock::monotonic_ms;
+use crate::system::tasks::TaskWatch;
 use connections::ConnectionPool;
 use producer_ids::ProducerIds;
 
@@ -49,6 +52,9 @@ pub(crate) struct Cluster {
     /// Set before anything of it is put in force.
     pub(crate) images: watch::Sender<Arc<ClusterImage>>,
     pub(crate) registration: watch::Sender<Registration>,
+    /// When the last heartbeat was sent that a controller accepted, on the monotonic clock.
+    confirmed_ms: AtomicI64,
+    pub(crate) tasks: TaskWatch,
     /// What the active controller served when this broker started.
     pub(crate) controller_versions: Vec<ApiVersion>,
     forwarding: ControllerConnection,
@@ -61,11 +67,18 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn new(settings: Arc<Settings>, quorum: Quorum, controller_versions: Vec<ApiVersion>) -> Self {
+    pub(crate) fn new(
+        settings: Arc<Settings>,
+        quorum: Quorum,
+        controller_versions: Vec<ApiVersion>,
+        tasks: TaskWatch,
+    ) -> Self {
         let timeout = settings.millis(cluster_keys::REQUEST_TIMEOUT_MS);
         Self {
             images: watch::Sender::default(),
             registration: watch::Sender::new(Registration { state: BrokerState::Unregistered, epoch: -1 }),
+            confirmed_ms: AtomicI64::new(0),
+            tasks,
             forwarding: quorum.connection("forwarding", timeout),
             isr_changes: quorum.connection("alter-partition", timeout),
             for_markers: ConnectionPool::default(),
@@ -81,6 +94,24 @@ impl Cluster {
     /// The newest metadata.
     pub(crate) fn image(&self) -> Arc<ClusterImage> {
         Arc::clone(&self.images.borrow())
+    }
+
+    /// Notes that a controller has accepted the heartbeat that was sent at `sent_ms`.
+    pub(crate) fn confirm_session(&self, sent_ms: i64) {
+        self.confirmed_ms.store(sent_ms, Ordering::Release);
+    }
+
+    pub(crate) fn standing(&self) -> Standing {
+        let state = self.registration.borrow().state;
+        // The controllers have their own session timeout, which must be longer than this broker's heartbeat interval.
+        let interval_ms = self.settings.number(cluster_keys::BROKER_HEARTBEAT_INTERVAL_MS);
+        let session_ms = self.settings.number(cluster_keys::BROKER_SESSION_TIMEOUT_MS);
+        Standing {
+            state,
+            is_listed: self.status(self.settings.node_id()).is_some_and(|status| !status.is_fenced),
+            silence_ms: monotonic_ms().saturating_sub(self.confirmed_ms.load(Ordering::Acquire)),
+            session_timeout_ms: session_ms.max(interval_ms.saturating_mul(2)),
+        }
     }
 
     /// The broker that coordinates a group or a transactional id: the leader of its partition of `topic`.

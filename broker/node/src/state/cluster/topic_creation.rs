@@ -26,7 +26,7 @@ impl Cluster {
             return;
         }
         let (cluster, name) = (Arc::clone(self), topic.name.clone());
-        tokio::spawn(async move {
+        tokio::spawn(self.tasks.finite("topic creation", async move {
             let refusal =
                 cluster.request_topic(topic, sender).await.unwrap_or_else(|error| Some(error.to_string()));
             if let Some(error) = refusal {
@@ -34,7 +34,7 @@ impl Cluster {
                 tokio::time::sleep(BACKOFF).await;
             }
             cluster.topics_in_creation.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);
-        });
+        }));
     }
 
     /// Returns the controller's reason where it refuses.

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use crate::system::clock::now_ms;
+use crate::system::clock::monotonic_ms;
 
-/// The next deadline.
+/// The next deadline, on the monotonic clock.
 #[derive(Debug)]
 pub(super) struct DeadlineTimer {
     deadline_ms: AtomicI64,
@@ -27,17 +27,18 @@ impl DeadlineTimer {
             self.earlier.notify_one();
         }
     }
+
     /// Sleeps until each deadline, without end. `expire` does what is due and gives the next deadline.
-    pub(super) async fn run(&self, expire: impl Fn(i64) -> Option<i64>) {
+    pub(super) async fn run(&self, expire: impl Fn() -> Option<i64>) {
         loop {
-            let wait = self.deadline_ms.load(Ordering::Acquire).saturating_sub(now_ms());
+            let wait = self.deadline_ms.load(Ordering::Acquire).saturating_sub(monotonic_ms());
             let wait = Duration::from_millis(u64::try_from(wait).unwrap_or(0));
             // An earlier deadline ends the sleep.
             if tokio::time::timeout(wait, self.earlier.notified()).await.is_ok() {
                 continue;
             }
             self.deadline_ms.store(i64::MAX, Ordering::Release);
-            if let Some(deadline) = expire(now_ms()) {
+            if let Some(deadline) = expire() {
                 self.deadline_ms.fetch_min(deadline, Ordering::AcqRel);
             }
         }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use strait_broker_core::internal_record::GroupRecord;
 use strait_wire::batch::Stamp;
 
-use crate::state::internal_log::{self, InternalReadError};
+use crate::state::internal_log::{self, Acks, InternalReadError};
 use crate::state::leadership::Leadership;
 use crate::state::partition::Partition;
 
@@ -32,7 +32,12 @@ pub(crate) fn export_members(partition: &Arc<Partition>) -> Result<(), Box<dyn E
         Ok(())
     })?;
     for member in members.values() {
-        internal_log::write(&leadership, std::iter::once(member.encode_for_cluster()), Stamp::NONE)?;
+        internal_log::write(
+            &leadership,
+            std::iter::once(member.encode_for_cluster()),
+            Stamp::NONE,
+            Acks::One,
+        )?;
     }
     Ok(())
 }

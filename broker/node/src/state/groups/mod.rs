@@ -26,7 +26,7 @@ use crate::state::group_configs::GroupConfigs;
 use crate::state::leadership::Leadership;
 use crate::state::shards::Shards;
 use crate::state::topics::{GROUP_TOPIC, Topics};
-use crate::system::clock::now_ms;
+use crate::system::clock::monotonic_ms;
 
 pub(crate) use cluster::ClusterView;
 pub(crate) use shard::GroupShard;
@@ -79,7 +79,7 @@ impl GroupCoordinator {
 
     /// A timer that ran during the load did not see the new shards, and dropped their deadlines.
     fn shards_loaded(&self) {
-        self.timer.set(now_ms());
+        self.timer.set(monotonic_ms());
     }
 
     /// Moves groups to the partitions that coordinate them since the topic has more than before.
@@ -176,7 +176,7 @@ impl GroupCoordinator {
 
     /// Expires members and offsets of all shards at their deadlines, without end.
     pub(crate) async fn keep_deadlines(&self) {
-        let expire = |now_ms| self.shards().iter().filter_map(|shard| shard.expire(now_ms)).min();
+        let expire = || self.shards().iter().filter_map(|shard| shard.expire()).min();
         self.timer.run(expire).await;
     }
 }

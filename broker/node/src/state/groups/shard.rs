@@ -14,11 +14,11 @@ use tokio::sync::oneshot;
 use super::cluster::ClusterView;
 use super::deadline_timer::DeadlineTimer;
 use super::load;
-use crate::state::internal_log::{self, InternalWriteError};
+use crate::state::internal_log::{self, Acks, InternalWriteError};
 use crate::state::leadership::Leadership;
 use crate::state::partition::{Absent, AppendError, LogEnd};
 use crate::state::shards::{Shard, is_deleted};
-use crate::system::clock::now_ms;
+use crate::system::clock::{clocks, monotonic_ms, now_ms};
 
 /// The groups of one partition.
 #[derive(Debug)]
@@ -72,7 +72,8 @@ impl GroupShard {
         self.read(&mut state);
         if let Some(groups) = &mut state.groups {
             // Members from before have a full session timeout.
-            let effects = groups.loaded(&*self.cluster, now_ms());
+            let now_ms = read_clocks(groups);
+            let effects = groups.loaded(&*self.cluster, now_ms);
             // A failed write was logged and the shard was read again.
             let _ = self.settle(&mut state, effects, Stamp::NONE);
         }
@@ -119,7 +120,8 @@ impl GroupShard {
     ) -> Result<T, ErrorCode> {
         let mut state = self.state();
         let groups = state.groups.as_mut().ok_or(ErrorCode::NOT_COORDINATOR)?;
-        let Outcome { response, effects } = change(groups, now_ms());
+        let now_ms = read_clocks(groups);
+        let Outcome { response, effects } = change(groups, now_ms);
         self.settle(&mut state, effects, stamp)?;
         Ok(response)
     }
@@ -134,17 +136,19 @@ impl GroupShard {
         let token = Token(state.tokens);
         let (sender, receiver) = oneshot::channel();
         let groups = state.groups.as_mut().ok_or(ErrorCode::NOT_COORDINATOR)?;
-        let effects = change(groups, token, now_ms());
+        let now_ms = read_clocks(groups);
+        let effects = change(groups, token, now_ms);
         state.waiting.insert(token, sender);
         self.settle(&mut state, effects, Stamp::NONE)?;
         Ok(receiver)
     }
 
-    /// Does what is due. Returns the next deadline.
-    pub(super) fn expire(&self, now_ms: i64) -> Option<i64> {
+    /// Does what is due. Returns the next deadline on the monotonic clock.
+    pub(super) fn expire(&self) -> Option<i64> {
         let mut state = self.state();
         let groups = state.groups.as_mut()?;
-        if groups.next_deadline().is_some_and(|deadline| deadline <= now_ms) {
+        if groups.next_deadline().is_some_and(|deadline| deadline <= monotonic_ms()) {
+            let now_ms = read_clocks(groups);
             let effects = groups.expire(&*self.cluster, now_ms);
             // A failed write was logged and the shard was read again.
             let _ = self.settle(&mut state, effects, Stamp::NONE);
@@ -177,7 +181,7 @@ impl GroupShard {
         } else {
             GroupRecord::encode
         };
-        internal_log::write(&self.leadership, records.iter().map(encode), stamp)
+        internal_log::write(&self.leadership, records.iter().map(encode), stamp, Acks::One)
     }
 
     /// Ends a transaction that committed offsets here: the marker is written, then the offsets count.
@@ -191,6 +195,13 @@ impl GroupShard {
         }
         Ok(end)
     }
+}
+
+/// Passes both clocks to the groups, and returns the time of the wall clock.
+fn read_clocks(groups: &mut Groups) -> i64 {
+    let now = clocks();
+    groups.set_clocks(now);
+    now.wall_ms
 }
 
 /// State that was not written never survives. Waiting clients are sent to find the coordinator again.

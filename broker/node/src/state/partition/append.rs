@@ -105,21 +105,21 @@ impl Partition {
         self.exclusive().producers.verify_write(producer, sequence, raises_epoch, now_ms)
     }
 
-    /// Adds a batch as one with `acks=all`, wakes waiting fetches, and flushes where that is due.
-    /// With an epoch, only while this broker leads in it.
+    /// Adds a batch of a coordinator, wakes waiting fetches, and flushes where that is due. With an epoch, the batch is added
+    /// only while this broker leads in it.
     pub(crate) fn append_in_epoch(
         &self,
         batch: &ClosedBatch,
-        append: Append,
         epoch: Option<i32>,
+        needs_min_isr: bool,
         now_ms: i64,
     ) -> Result<Appended, AppendError> {
         let mut state = self.exclusive();
         if epoch.is_some_and(|epoch| epoch != self.leader_epoch()) {
             return Err(AppendError::Replica(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         }
-        state.check_append(true).map_err(AppendError::Replica)?;
-        let appended = state.append(&(batch.clone(), append), self.leader_epoch(), now_ms)?;
+        state.check_append(needs_min_isr).map_err(AppendError::Replica)?;
+        let appended = state.append(&(batch.clone(), Append::COORDINATOR), self.leader_epoch(), now_ms)?;
         drop(state);
         self.wake();
         appended.flush_to.map_or(Ok(()), |offset| self.flush_to(offset))?;

@@ -108,10 +108,9 @@ impl Fetcher {
                 flushes.spawn(async move { partition.flushed(i64::MAX).await.map_err(|error| (key, error)) });
             }
         }
-        while let Some(flushed) = flushes.join_next().await {
-            if let Ok(Err((key, error))) = flushed {
-                self.partition_failed(key, &error.into());
-            }
+        // This passes on the panic of a flush, so that the next fetch cannot acknowledge its records.
+        for (key, error) in flushes.join_all().await.into_iter().filter_map(Result::err) {
+            self.partition_failed(key, &error.into());
         }
     }
 

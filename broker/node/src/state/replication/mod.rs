@@ -27,6 +27,7 @@ pub(crate) use cluster::{Answer, BrokerEndpoint, ClusterAccess};
 use crate::settings::{Settings, replica_keys};
 use crate::state::partition::{OpenError, Opening, Partition, Replicated, WriteFailure};
 use crate::system::clock::monotonic_ms;
+use crate::system::tasks::TaskWatch;
 use context::{Context, FetchSettings, PartitionKey, ReplicationTraffic, duration, key, lock};
 use fetcher::Fetcher;
 use inbox::Inbox;
@@ -44,6 +45,7 @@ pub(crate) struct Replication {
     high_watermarks: AtomicI64,
     write_failure: WriteFailure,
     runtime: Handle,
+    watch: TaskWatch,
     /// None once stopped.
     running: Mutex<Option<Running>>,
 }
@@ -73,7 +75,11 @@ pub(crate) struct CurrentLeader {
 /// For the metadata.
 impl Replication {
     /// Spawns its tasks on the caller's runtime.
-    pub(crate) fn start(settings: &Settings, cluster: Arc<dyn ClusterAccess>) -> Arc<Self> {
+    pub(crate) fn start(
+        settings: &Settings,
+        cluster: Arc<dyn ClusterAccess>,
+        watch: &TaskWatch,
+    ) -> Arc<Self> {
         let (fetch, traffic) = (FetchSettings::new(settings), ReplicationTraffic::default());
         let replication = Arc::new(Self {
             context: Arc::new(Context { id: settings.node_id(), cluster, fetch, traffic }),
@@ -85,14 +91,15 @@ impl Replication {
             high_watermarks: AtomicI64::new(0),
             write_failure: WriteFailure::default(),
             runtime: Handle::current(),
+            watch: watch.clone(),
             running: Mutex::default(),
         });
         let mut tasks = JoinSet::new();
-        tasks.spawn(alter_partition::run(
-            Arc::clone(&replication.context),
-            Arc::clone(&replication.proposals),
-        ));
-        tasks.spawn(shrink_isrs(Arc::downgrade(&replication), replication.max_lag_ms));
+        let (context, proposals) = (Arc::clone(&replication.context), Arc::clone(&replication.proposals));
+        tasks.spawn(watch.endless("sender of ISR changes", alter_partition::run(context, proposals)));
+        tasks.spawn(
+            watch.finite("ISR expiry", shrink_isrs(Arc::downgrade(&replication), replication.max_lag_ms)),
+        );
         *lock(&replication.running) = Some(Running { tasks, ..Running::default() });
         replication
     }
@@ -133,7 +140,7 @@ impl Replication {
             running.fetchers.entry((leader, spread % self.fetchers_per_leader)).or_insert_with(|| {
                 let inbox = Arc::new(Inbox::default());
                 let fetcher = Fetcher::new(Arc::clone(&self.context), leader, Arc::clone(&inbox));
-                running.tasks.spawn_on(fetcher.run(), &self.runtime);
+                running.tasks.spawn_on(self.watch.endless("replica fetcher", fetcher.run()), &self.runtime);
                 inbox
             });
         Arc::clone(inbox)

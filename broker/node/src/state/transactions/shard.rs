@@ -17,10 +17,10 @@ use tokio::task::JoinSet;
 
 use super::markers::{self, MarkerWriter};
 use crate::state::cluster::Cluster;
-use crate::state::internal_log::{self, InternalReadError};
+use crate::state::internal_log::{self, Acks, InternalReadError};
 use crate::state::leadership::Leadership;
 use crate::state::shards::{Shard, is_deleted};
-use crate::system::clock::now_ms;
+use crate::system::clock::clocks;
 
 /// Before a decision that was not replicated in time is waited for again.
 const BACKOFF: Duration = Duration::from_millis(100);
@@ -99,7 +99,8 @@ impl TransactionShard {
     ) -> Result<T, ErrorCode> {
         let mut state = self.state();
         let transactions = state.transactions.as_mut().ok_or(ErrorCode::NOT_COORDINATOR)?;
-        let Outcome { response, effects } = change(transactions, now_ms());
+        let now_ms = read_clocks(transactions);
+        let Outcome { response, effects } = change(transactions, now_ms);
         self.settle(&mut state, effects)?;
         Ok(response)
     }
@@ -111,8 +112,9 @@ impl TransactionShard {
         let mut state = self.state();
         let unwritten = std::mem::take(&mut state.unwritten);
         let Some(transactions) = &mut state.transactions else { return };
-        let mut effects = transactions.abort_timed_out(now_ms());
-        let expired = transactions.expire_ids(now_ms());
+        let now_ms = read_clocks(transactions);
+        let mut effects = transactions.abort_timed_out(now_ms);
+        let expired = transactions.expire_ids(now_ms);
         effects.records.extend(expired.records);
         effects.markers.extend(expired.markers.into_iter().chain(unwritten));
         if let Err(error) = self.settle(&mut state, effects) {
@@ -133,7 +135,7 @@ impl TransactionShard {
     fn settle(&self, state: &mut State, mut effects: Effects) -> Result<(), ErrorCode> {
         loop {
             let records = effects.records.iter().map(TransactionRecord::encode);
-            if let Err(error) = internal_log::write(&self.leadership, records, Stamp::NONE) {
+            if let Err(error) = internal_log::write(&self.leadership, records, Stamp::NONE, Acks::All) {
                 give_up(state);
                 if is_deleted(&self.leadership.partition) || error.is_of_replication() {
                     return Err(ErrorCode::NOT_COORDINATOR);
@@ -165,7 +167,8 @@ impl TransactionShard {
         let (shard, leadership) = (Weak::clone(&self.this), self.leadership.clone());
         let (cluster, generation) = (Arc::clone(cluster), state.generation);
         while state.sending.try_join_next().is_some() {}
-        state.sending.spawn(async move {
+        let tasks = cluster.tasks.clone();
+        state.sending.spawn(tasks.finite("sender of transaction markers", async move {
             while leadership.committed().await.is_err() {
                 tokio::time::sleep(BACKOFF).await;
             }
@@ -173,7 +176,7 @@ impl TransactionShard {
             if let Some(shard) = shard.upgrade() {
                 shard.complete(&markers, generation);
             }
-        });
+        }));
     }
 
     /// All markers of a transaction are replicated.
@@ -218,7 +221,9 @@ impl TransactionShard {
             Ok(transactions) => (Some(transactions), None),
             Err(error) => (None, Some(error)),
         };
-        state.transactions.as_mut().map(|transactions| transactions.loaded(now_ms())).unwrap_or_default()
+        let Some(transactions) = &mut state.transactions else { return Effects::default() };
+        let now_ms = read_clocks(transactions);
+        transactions.loaded(now_ms)
     }
 }
 
@@ -226,7 +231,15 @@ fn markers_written(state: &mut State, markers: &Markers, written: &BTreeSet<Topi
     let producer =
         ProducerIdentity { producer_id: markers.producer_id, producer_epoch: markers.producer_epoch };
     let Some(transactions) = &mut state.transactions else { return Effects::default() };
-    transactions.markers_written(&markers.transactional_id, producer, written, now_ms())
+    let now_ms = read_clocks(transactions);
+    transactions.markers_written(&markers.transactional_id, producer, written, now_ms)
+}
+
+/// Passes both clocks to the transactions, and returns the time of the wall clock.
+fn read_clocks(transactions: &mut Transactions) -> i64 {
+    let now = clocks();
+    transactions.set_clocks(now);
+    now.wall_ms
 }
 
 /// State that was not written never survives.
