@@ -22,9 +22,10 @@ pub const GROUP_VERSION: Feature =
 pub const ELIGIBLE_LEADER_REPLICAS: Feature =
     Feature { name: "eligible.leader.replicas.version", min_level: 0, max_level: 1, default_level: 1 };
 
-/// The release whose metadata the cluster has, 4.3-IV0: consoles derive a cluster's version from it (`MetadataVersion`).
-const METADATA_VERSION: Feature =
-    Feature { name: "metadata.version", min_level: 7, max_level: 30, default_level: 30 };
+/// The release whose metadata the cluster has (`MetadataVersion`), up to 4.4-IV2. Consoles derive a cluster's version from it.
+/// The default stays at 4.3-IV0, because the level can never be lowered and decides which controllers can start from an export.
+pub const METADATA_VERSION: Feature =
+    Feature { name: "metadata.version", min_level: 7, max_level: 33, default_level: 30 };
 
 /// All of them, by name. Controllers, share groups and groups of Streams are of no use to this broker, but Kafka's tool
 /// raises all levels of a release together: they can be set, and are at 0 until then.
@@ -33,10 +34,21 @@ pub const FEATURES: &[Feature] = &[
     GROUP_VERSION,
     Feature { name: "kraft.version", min_level: 0, max_level: 1, default_level: 0 },
     METADATA_VERSION,
-    Feature { name: "share.version", min_level: 0, max_level: 1, default_level: 0 },
+    Feature { name: "share.version", min_level: 0, max_level: 2, default_level: 0 },
     Feature { name: "streams.version", min_level: 0, max_level: 1, default_level: 0 },
     Feature { name: "transaction.version", min_level: 0, max_level: 2, default_level: 2 },
 ];
+
+/// Returns a warning if a feature is at a level that this version does not know, and `None` otherwise.
+pub fn unknown_level(name: &str, level: i16) -> Option<String> {
+    let highest = FEATURES.iter().find(|feature| feature.name == name).map_or(0, |feature| feature.max_level);
+    (level > highest).then(|| match highest {
+        0 => format!("{name}={level} is a feature that this version of Strait does not know"),
+        _ => format!(
+            "{name}={level} is newer than this version of Strait, which knows the levels up to {highest}"
+        ),
+    })
+}
 
 /// What a level may become, as UpdateFeatures numbers it (`FeatureUpdate.UpgradeType`).
 const UPGRADE: i8 = 1;
@@ -166,7 +178,7 @@ mod tests {
             vec![FeatureUpdate { name: "metadata.version".to_owned(), level: 25, upgrade_type: 2 }];
         let told = levels.check(&metadata, 1).expect_err("refused").to_string();
         assert!(told.contains("error: Unsupported metadata.version downgrade from 30 to 25."), "{told}");
-        let release = [("kraft.version", 1), ("metadata.version", 30), ("share.version", 1)];
+        let release = [("kraft.version", 1), ("metadata.version", 33), ("share.version", 2)];
         let release =
             release.map(|(name, level)| FeatureUpdate { name: name.to_owned(), level, upgrade_type: 1 });
         assert_eq!(levels.check(&release, 1), Ok(()));
@@ -179,6 +191,16 @@ mod tests {
             "The update failed for all features since the following feature had an error: Invalid update version 1 \
              for feature x. Local controller 1 does not support this feature."
         );
+    }
+
+    #[test]
+    fn levels_beyond_kafka_4_4_are_named() {
+        for (name, level) in [("metadata.version", 33), ("share.version", 2), ("other.version", 0)] {
+            assert_eq!(unknown_level(name, level), None);
+        }
+        for (name, level) in [("metadata.version", 34), ("share.version", 3), ("other.version", 1)] {
+            assert!(unknown_level(name, level).expect(name).starts_with(&format!("{name}={level} is")));
+        }
     }
 
     #[test]

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::binding::{AclBinding, WILDCARD};
+use super::binding::AclBinding;
+use super::host::{self, WILDCARD};
 use super::kinds::{Operation, PatternType, Permission, ResourceType};
 use super::store::Acls;
 
@@ -79,7 +80,7 @@ impl Authorizer {
 
 fn concerns(binding: &AclBinding, subject: Subject<'_>) -> bool {
     (binding.principal == subject.principal || binding.principal == "User:*")
-        && (binding.host == subject.host || binding.host == WILDCARD)
+        && host::matches(&binding.host, subject.host)
 }
 
 /// Whether nothing is left of what `allowed` allows.

@@ -2,10 +2,11 @@
 
 use strait_wire::error_code::ErrorCode;
 
+use super::host::{Subnet, WILDCARD};
 use super::kinds::{Operation, PatternType, Permission, ResourceType};
 
-/// All names, hosts or users.
-pub(super) const WILDCARD: &str = "*";
+/// The first `metadata.version` at which an ACL for a subnet can be created, 4.4-IV1.
+const SUBNETS_FROM: i16 = 32;
 
 /// A rule.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,7 +16,7 @@ pub struct AclBinding {
     pub resource_name: String,
     /// Type and name, as in `User:alice`; `User:*` is every user.
     pub principal: String,
-    /// An address, or `*`.
+    /// An address, a subnet, or `*`.
     pub host: String,
     pub operation: Operation,
     pub permission: Permission,
@@ -30,19 +31,27 @@ pub enum AclError {
     ClusterName { name: String },
     #[error("Principal {principal} is not of the form type:name")]
     Principal { principal: String },
+    #[error("Host pattern cannot be null or empty")]
+    EmptyHost,
     #[error(
-        "The host {host} is a subnet, which needs metadata.version 4.4-IV1. This broker would match no client against it; use \
-         single addresses or *"
+        "CIDR-based ACL host patterns require metadata version 4.4-IV1 or higher. To use the host {host}, run `kafka-features \
+         upgrade --release-version 4.4`"
     )]
-    Subnet { host: String },
+    SubnetTooEarly { host: String },
+    #[error("Invalid CIDR notation '{host}': expected a subnet such as 10.0.0.0/8 or 2001:db8::/32")]
+    InvalidSubnet { host: String },
 }
 
 impl AclError {
     /// Kafka's code.
     pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Subnet { .. } => ErrorCode::UNSUPPORTED_VERSION,
-            Self::EmptyName | Self::ClusterName { .. } | Self::Principal { .. } => ErrorCode::INVALID_REQUEST,
+            Self::SubnetTooEarly { .. } => ErrorCode::UNSUPPORTED_VERSION,
+            Self::EmptyName
+            | Self::ClusterName { .. }
+            | Self::Principal { .. }
+            | Self::EmptyHost
+            | Self::InvalidSubnet { .. } => ErrorCode::INVALID_REQUEST,
         }
     }
 }
@@ -51,30 +60,35 @@ impl AclError {
 pub const CLUSTER: &str = "kafka-cluster";
 
 impl AclBinding {
-    /// Whether the ACL can be created.
+    /// Checks whether the ACL can be created in a cluster with this `metadata.version` (`AclControlManager`).
     ///
     /// # Errors
-    /// An empty name, a cluster of another name, a principal without type, or a subnet as the host.
-    pub fn check(&self) -> Result<(), AclError> {
+    /// An empty name, a cluster of another name, a principal without type, or a host that is not allowed.
+    pub fn check(&self, metadata_version: i16) -> Result<(), AclError> {
         if self.resource_name.is_empty() {
             return Err(AclError::EmptyName);
         }
         if self.resource_type == ResourceType::Cluster && self.resource_name != CLUSTER {
             return Err(AclError::ClusterName { name: self.resource_name.clone() });
         }
-        // Kafka before 4.4 stores such an ACL and never applies it, so that a DENY would only seem to protect something.
-        if self.has_subnet() {
-            return Err(AclError::Subnet { host: self.host.clone() });
+        if !self.principal.split_once(':').is_some_and(|(kind, name)| !kind.is_empty() && !name.is_empty()) {
+            return Err(AclError::Principal { principal: self.principal.clone() });
         }
-        match self.principal.split_once(':') {
-            Some((kind, name)) if !kind.is_empty() && !name.is_empty() => Ok(()),
-            _ => Err(AclError::Principal { principal: self.principal.clone() }),
+        if self.host.is_empty() {
+            return Err(AclError::EmptyHost);
+        }
+        if self.host.contains('/') && metadata_version < SUBNETS_FROM {
+            return Err(AclError::SubnetTooEarly { host: self.host.clone() });
+        }
+        match self.has_invalid_subnet() {
+            true => Err(AclError::InvalidSubnet { host: self.host.clone() }),
+            false => Ok(()),
         }
     }
 
-    /// Whether the host is written as a subnet (KIP-1276), which this broker does not match clients against.
-    pub fn has_subnet(&self) -> bool {
-        self.host.contains('/')
+    /// Whether the host is written like a subnet but is not one. Kafka before 4.4 stores such an ACL, which matches no client.
+    pub fn has_invalid_subnet(&self) -> bool {
+        self.host.contains('/') && Subnet::parse(&self.host).is_none()
     }
 
     /// Whether the ACL is about the named resource.

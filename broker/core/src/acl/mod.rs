@@ -4,6 +4,8 @@
 mod kinds;
 // ACL bindings and their filters.
 mod binding;
+// Addresses and subnets.
+mod host;
 // All rules.
 mod store;
 // The decision.

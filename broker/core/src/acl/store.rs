@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::binding::{AclBinding, AclFilter, WILDCARD};
+use super::binding::{AclBinding, AclFilter};
+use super::host::WILDCARD;
 use super::kinds::{PatternType, ResourceType};
 
 /// The ACLs of one type of resource, by name.

@@ -113,13 +113,13 @@ fn allowed_operations_are_told_as_bits() {
 #[test]
 fn rules_are_checked_found_and_removed() {
     let good = rule(Literal, "t", Read, Allow);
-    assert_eq!(good.check(), Ok(()));
+    assert_eq!(good.check(30), Ok(()));
     let empty = AclBinding { resource_name: String::new(), ..good.clone() };
-    assert_eq!(empty.check(), Err(AclError::EmptyName));
+    assert_eq!(empty.check(30), Err(AclError::EmptyName));
     let cluster = AclBinding { resource_type: ResourceType::Cluster, ..good.clone() };
-    assert!(matches!(cluster.check(), Err(AclError::ClusterName { .. })));
+    assert!(matches!(cluster.check(30), Err(AclError::ClusterName { .. })));
     let nobody = AclBinding { principal: "alice".to_owned(), ..good.clone() };
-    assert!(matches!(nobody.check(), Err(AclError::Principal { .. })));
+    assert!(matches!(nobody.check(30), Err(AclError::Principal { .. })));
 
     let rules = [
         good.clone(),
@@ -175,5 +175,30 @@ proptest! {
                 allowed && !denied
             );
         }
+    }
+}
+
+#[test]
+fn a_subnet_needs_its_metadata_version_and_then_limits_access() {
+    let from = |host: &str, permission| AclBinding {
+        host: host.to_owned(),
+        ..rule(Literal, "t", Write, permission)
+    };
+    assert!(matches!(from("10.0.0.0/8", Deny).check(31), Err(AclError::SubnetTooEarly { .. })));
+    assert_eq!(from("10.0.0.0/8", Deny).check(32), Ok(()));
+    assert!(matches!(from("10.0.0.0/99", Deny).check(32), Err(AclError::InvalidSubnet { .. })));
+    assert_eq!(from("", Deny).check(32), Err(AclError::EmptyHost));
+    for (rules, expected) in [
+        (vec![from("10.0.0.0/8", Allow)], true),
+        (vec![from("11.0.0.0/8", Allow)], false),
+        (vec![from("*", Allow), from("10.0.0.0/8", Deny)], false),
+        (vec![from("*", Allow), from("11.0.0.0/8", Deny)], true),
+    ] {
+        assert_eq!(may(&rules, Write, "t"), expected, "{rules:?}");
+        assert_eq!(
+            authorizer(&rules).allows_on_any(ALICE, Write, ResourceType::Topic),
+            expected,
+            "{rules:?}"
+        );
     }
 }

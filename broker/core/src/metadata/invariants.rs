@@ -8,6 +8,7 @@ use super::image::{
     ClusterImage, NO_LEADER, PartitionRegistration, TOPIC_RESOURCE, TopicImage, acl_binding,
     is_reserved_directory,
 };
+use crate::features::unknown_level;
 use crate::quota::{Entity, QuotaKind};
 use crate::sasl::scram::ScramMechanism;
 use crate::topic_config::{ConfigError, TopicConfigs};
@@ -20,11 +21,18 @@ pub struct Violations {
     pub warnings: Vec<String>,
 }
 
+/// Describes each feature of the image whose level this version does not know. Such a level can add records, which stop a
+/// backup, and tagged fields, which a backup's snapshots would lack.
+pub fn unknown_levels(image: &ClusterImage) -> Vec<String> {
+    image.features().iter().filter_map(|(name, level)| unknown_level(name, *level)).collect()
+}
+
 pub fn check_invariants(image: &ClusterImage) -> Violations {
     let mut found = Violations::default();
     if image.metadata_version() <= 0 {
         found.errors.push("there is no metadata.version".to_owned());
     }
+    found.warnings.extend(unknown_levels(image));
     for record in image.records() {
         match record {
             MetadataRecord::Topic(record) => {
@@ -70,10 +78,10 @@ fn partition_errors(partition: &PartitionRegistration) -> impl Iterator<Item = &
     let rules = [
         (!replicas.is_empty(), "it has no replica"),
         (replicas.len() == partition.replicas.len(), "a replica is listed twice"),
-        (are_replicas(&partition.isr), "a member of the ISR is no replica"),
+        (are_replicas(&partition.isr), "a member of the ISR is not a replica"),
         (
             are_replicas(&partition.adding_replicas) && are_replicas(&partition.removing_replicas),
-            "its reassignment names a broker that is no replica",
+            "its reassignment names a broker that is not a replica",
         ),
         (
             partition.leader == NO_LEADER || partition.isr.contains(&partition.leader),
@@ -82,7 +90,7 @@ fn partition_errors(partition: &PartitionRegistration) -> impl Iterator<Item = &
         (partition.leader_epoch >= 0 && partition.partition_epoch >= 0, "an epoch is negative"),
         (
             partition.directories.len() == partition.replicas.len(),
-            "it has not one directory for each replica",
+            "the number of its directories differs from the number of its replicas",
         ),
     ];
     rules.into_iter().filter(|(holds, _)| !holds).map(|(_, problem)| problem)

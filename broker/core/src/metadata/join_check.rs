@@ -8,6 +8,7 @@ use strait_wire::ids::Uuid;
 
 use super::image::{BrokerRegistration, ClusterImage, TOPIC_RESOURCE, is_reserved_directory};
 use super::supported_features::supported_features;
+use super::unenforced::{unenforced_acls_and_quotas, unenforced_topic_configs};
 
 /// By their numbers (`SecurityProtocol`).
 const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
@@ -20,13 +21,14 @@ const PARTITION_COUNTS: [(&str, &str); 2] = [
 ];
 
 /// Static configs that are not in the metadata, and by which brokers treat the same client or partition differently.
-pub const SHARED_CONFIGS: [&str; 22] = [
+pub const SHARED_CONFIGS: [&str; 23] = [
     AUTHORIZER,
     "super.users",
     "allow.everyone.if.no.acl.found",
     "ssl.principal.mapping.rules",
     "auto.create.topics.enable",
     "compression.type",
+    "max.decompressed.message.bytes",
     "message.max.bytes",
     "min.insync.replicas",
     "log.cleanup.policy",
@@ -158,6 +160,13 @@ impl Applicant {
             .flatten(),
         );
         findings
+    }
+
+    /// Warns of the restrictions in the metadata that the broker would not enforce. A running broker logs them itself.
+    pub fn check_restrictions(image: &ClusterImage) -> Vec<Finding> {
+        let problems = unenforced_topic_configs(image).into_iter().chain(unenforced_acls_and_quotas(image));
+        let remedy = "if you rely on it, use a newer version of Strait or keep the affected partitions on Kafka's brokers";
+        problems.map(|problem| Finding::warning(problem, remedy)).collect()
     }
 
     fn check_id(&self, image: &ClusterImage) -> Option<Finding> {

@@ -13,6 +13,8 @@ mod loader;
 mod supported_features;
 // What would keep it from joining.
 mod join_check;
+// Restrictions that it does not enforce.
+mod unenforced;
 // Backups: whether an image is consistent, and what a restore makes of it.
 mod invariants;
 mod restore;
@@ -26,10 +28,11 @@ pub use image::{
     BrokerRegistration, ClusterImage, Digest, ImageChanges, NO_LEADER, PartitionRegistration, QuotaEntity,
     ReplayError, TOPIC_RESOURCE, TopicChange, TopicImage, acl_binding,
 };
-pub use invariants::{Violations, check_invariants};
+pub use invariants::{Violations, check_invariants, unknown_levels};
 pub use join_check::{Applicant, Finding, FolderOrigin, SHARED_CONFIGS};
 pub use loader::MetadataLoader;
 pub use restore::{RestoreError, restored_image};
 pub use single_node::SingleNode;
 pub use snapshot::{SnapshotWriteError, read_snapshot, snapshot_batches, snapshot_voters, write_snapshot};
 pub use supported_features::supported_features;
+pub use unenforced::{unenforced_acls_and_quotas, unenforced_topic_configs};

@@ -2,12 +2,12 @@
 
 use strait_wire::message::broker_registration::Feature;
 
-/// `metadata.version` 4.0-IV3 to 4.3-IV0. Share groups and streams groups are not served.
+/// `metadata.version` 4.0-IV3 to 4.4-IV2. Share groups and streams groups are not served.
 const RANGES: [(&str, i16, i16); 7] = [
     ("eligible.leader.replicas.version", 0, 1),
     ("group.version", 0, 1),
     ("kraft.version", 0, 1),
-    ("metadata.version", 25, 30),
+    ("metadata.version", 25, 33),
     ("share.version", 0, 0),
     ("streams.version", 0, 0),
     ("transaction.version", 0, 2),

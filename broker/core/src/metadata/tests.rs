@@ -64,6 +64,10 @@ fn image(records: &[MetadataRecord]) -> ClusterImage {
 }
 
 fn load(loader: &mut MetadataLoader, records: &[MetadataRecord]) -> Result<(), LoadError> {
+    load_any(loader, &records.iter().cloned().map(Into::into).collect::<Vec<_>>())
+}
+
+fn load_any(loader: &mut MetadataLoader, records: &[AnyMetadataRecord]) -> Result<(), LoadError> {
     let mut builder = BatchBuilder::new(Compression::None, 0);
     for record in records {
         builder.push(0, None, Some(&record.encode(record.max_version()).expect("encoded")), &[]);
@@ -118,7 +122,7 @@ fn violations_are_named() {
         (partition(1, 2).into(), true, "lacks partition 1"),
         (topic(2), true, "lacks partition 0"),
         (PartitionRecord { isr: vec![2], ..partition(1, 0) }.into(), true, "leader is not in the ISR"),
-        (PartitionRecord { isr: vec![1, 3], ..partition(1, 0) }.into(), true, "ISR is no replica"),
+        (PartitionRecord { isr: vec![1, 3], ..partition(1, 0) }.into(), true, "ISR is not a replica"),
         (
             PartitionRecord { directories: vec![id(1), id(9)], ..partition(1, 0) }.into(),
             false,
@@ -170,7 +174,7 @@ fn obstacles_keep_new_brokers_out_and_let_members_restart() {
     let tiered = config(1, "remote.storage.enable", Some("true"));
     for (applicant, record, is_blocking, text) in [
         (&new, feature("metadata.version", 21), true, "upgrade --feature metadata.version=25"),
-        (&member, feature("metadata.version", 31), true, "newer version"),
+        (&member, feature("metadata.version", 34), true, "newer version"),
         (&new, feature("future.version", 1), true, "downgrade --feature future.version=0"),
         (&new, tiered.clone(), true, "such as t1"),
         (&member, tiered, false, "such as t1"),
@@ -226,5 +230,67 @@ proptest! {
         }
         let batches = snapshot_batches(write_snapshot(&new, None)?.into())?;
         prop_assert!(read_snapshot(&batches, LogPosition::default())?.has_contents_of(&new));
+    }
+}
+
+#[test]
+fn an_unregistered_controller_leaves_the_image() {
+    let register = |controller_id| {
+        MetadataRecord::from(RegisterControllerRecord { controller_id, ..Default::default() })
+    };
+    let unregister = |controller_id| {
+        let mut record = UnregisterControllerRecord::default();
+        record.controller_id = controller_id;
+        AnyMetadataRecord::from(record)
+    };
+    let mut loader = MetadataLoader::default();
+    load(&mut loader, &[register(4), register(5)]).expect("loaded");
+    load_any(&mut loader, &[unregister(5), unregister(6)]).expect("loaded");
+    assert_eq!(loader.image().controllers().keys().collect::<Vec<_>>(), [&4]);
+}
+
+#[test]
+fn levels_and_restrictions_of_a_newer_kafka_are_reported() {
+    let known =
+        image(&[feature("metadata.version", 33), config(1, "max.decompressed.message.bytes", Some("5"))]);
+    assert_eq!((check_invariants(&known), Applicant::check_restrictions(&known)), Default::default());
+
+    let acl = |number, host: &str, operation| AccessControlEntryRecord {
+        id: id(number),
+        resource_type: 2,
+        resource_name: "t1".to_owned(),
+        pattern_type: 3,
+        principal: "User:eve".to_owned(),
+        host: host.to_owned(),
+        operation,
+        permission_type: 2,
+    };
+    let entity = vec![EntityData { entity_type: "user".to_owned(), entity_name: None }];
+    let newer = image(&[
+        feature("metadata.version", 34),
+        topic(2),
+        config(1, "max.headers", Some("1")),
+        config(2, "max.headers", Some("2")),
+        config(2, "compression.type", Some("brotli")),
+        acl(1, "10.0.0.0/8", 3).into(),
+        acl(2, "10.0.0.0/99", 3).into(),
+        acl(3, "*", 99).into(),
+        ClientQuotaRecord { entity, key: "record_rate".to_owned(), value: 1.0, remove: false }.into(),
+    ]);
+    assert!(check_invariants(&newer).warnings[0].starts_with("metadata.version=34 is newer"));
+    let findings = Applicant::check_restrictions(&newer);
+    let parts = [
+        "compression.type=brotli",
+        "(2 topics, such as t1)",
+        "10.0.0.0/99",
+        "operation is unknown",
+        "record_rate",
+    ];
+    assert_eq!(findings.len(), parts.len(), "{findings:?}");
+    for part in parts {
+        assert!(
+            findings.iter().any(|finding| !finding.is_blocking && finding.problem.contains(part)),
+            "{part}"
+        );
     }
 }

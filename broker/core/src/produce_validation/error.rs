@@ -28,7 +28,9 @@ pub enum ProduceError {
     TooLarge { size: usize, limit: usize },
     #[error("the batch has {size} bytes, a segment has {limit}")]
     LargerThanSegment { size: usize, limit: usize },
-    #[error("the bytes are no batch, or not those that the checksum was made of")]
+    #[error("Invalid record size: {size} exceeds the configured maximum record size of {limit}.")]
+    RecordTooLarge { size: usize, limit: usize },
+    #[error("corrupt record batch: invalid format or CRC mismatch")]
     Corrupt,
     #[error("the header announces {count} records and a last offset delta of {last_offset_delta}")]
     Count { count: i32, last_offset_delta: i32 },
@@ -81,6 +83,7 @@ impl ProduceError {
             | Self::Sequence { .. }
             | Self::Epoch { .. }
             | Self::Numbering
+            | Self::RecordTooLarge { .. }
             | Self::MalformedRecord { .. }
             | Self::Records { timestamp: false, .. } => ErrorCode::INVALID_RECORD,
             Self::Records { timestamp: true, .. } => ErrorCode::INVALID_TIMESTAMP,
@@ -105,6 +108,6 @@ impl ProduceError {
 
     /// The message in the response, from version 8 on: Kafka sends one only for errors of single records.
     pub fn message(&self) -> Option<String> {
-        matches!(self, Self::Records { .. }).then(|| self.to_string())
+        matches!(self, Self::Records { .. } | Self::RecordTooLarge { .. }).then(|| self.to_string())
     }
 }

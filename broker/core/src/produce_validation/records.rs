@@ -1,6 +1,6 @@
 //! Keys, timestamps and numbering of the records in a batch.
 
-use strait_wire::batch::BatchHeader;
+use strait_wire::batch::{BatchHeader, Compression};
 
 use super::error::{ProduceError, RecordError};
 use super::settings::{TimestampType, Validation};
@@ -27,7 +27,15 @@ pub(super) fn check(
     let mut refused = Refused::default();
     let mut walk = Walk::new(records, header.records_count);
     let mut index = 0;
+    // As in Kafka, `max.message.bytes` alone limits a record that arrives uncompressed.
+    let limit = match header.attributes.compression() {
+        Ok(Compression::None) => usize::MAX,
+        _ => validation.topic.max_decompressed_record_bytes,
+    };
     while let Some(record) = walk.next_record()? {
+        if record.size > limit {
+            return Err(ProduceError::RecordTooLarge { size: record.size, limit });
+        }
         let timestamp = timestamp_of(header, &record);
         refused.check(index, &record, timestamp, header, validation);
         summary.max_timestamp = summary.max_timestamp.max(timestamp);

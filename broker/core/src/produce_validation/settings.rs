@@ -32,6 +32,8 @@ impl TopicCompression {
 pub struct TopicSettings {
     /// `max.message.bytes`: of a batch with its header, compressed.
     pub max_message_bytes: usize,
+    /// `max.decompressed.message.bytes`: of one record in a compressed batch, without the length in front of it.
+    pub max_decompressed_record_bytes: usize,
     /// `segment.bytes`.
     pub segment_bytes: usize,
     /// `cleanup.policy` contains `compact`: every record needs a key.
@@ -51,6 +53,7 @@ impl Default for TopicSettings {
     fn default() -> Self {
         Self {
             max_message_bytes: 1_048_588,
+            max_decompressed_record_bytes: 2_147_483_639,
             segment_bytes: 1 << 30,
             is_compacted: false,
             timestamp_type: TimestampType::CreateTime,

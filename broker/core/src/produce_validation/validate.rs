@@ -47,7 +47,10 @@ pub fn validate(
     check_header(&header)?;
     let source = header.attributes.compression().map_err(ProduceError::Unreadable)?;
     let target = topic.compression.target(source);
-    let looks_inside = validation.depth == Depth::Full || topic.is_compacted || source != target;
+    let limits_records =
+        source != Compression::None && topic.max_decompressed_record_bytes < validation.decompression_limit.0;
+    let looks_inside =
+        validation.depth == Depth::Full || topic.is_compacted || source != target || limits_records;
     let batch = if looks_inside {
         opened(batch, target, validation, decompressor)?
     } else {

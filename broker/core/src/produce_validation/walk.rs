@@ -7,6 +7,8 @@ use super::error::ProduceError;
 
 /// A record between others.
 pub(super) struct RecordView<'a> {
+    /// Its bytes, without the length in front of them.
+    pub(super) size: usize,
     pub(super) timestamp_delta: i64,
     pub(super) offset_delta: i64,
     pub(super) key: Option<&'a [u8]>,
@@ -125,6 +127,7 @@ impl<'a> Reader<'a> {
     }
 
     fn record(mut self) -> Result<RecordView<'a>, ProduceError> {
+        let size = self.rest.len();
         self.take(1, "attributes")?;
         let timestamp_delta = self.varint("timestamp delta")?;
         let offset_delta = self.varint("offset delta")?;
@@ -139,6 +142,6 @@ impl<'a> Reader<'a> {
         if !self.rest.is_empty() {
             return Err(self.malformed("bytes after the headers"));
         }
-        Ok(RecordView { timestamp_delta, offset_delta, key, value, header_count, headers })
+        Ok(RecordView { size, timestamp_delta, offset_delta, key, value, header_count, headers })
     }
 }

@@ -7,9 +7,10 @@ use strait_wire::batch::Compression;
 use super::broker::BrokerConfigs;
 use super::definitions::{
     CLEANUP_POLICY, COMPRESSION_GZIP_LEVEL, COMPRESSION_TYPE, COMPRESSION_ZSTD_LEVEL, ConfigDefinition,
-    FlagSetting, MAX_COMPACTION_LAG_MS, MAX_MESSAGE_BYTES, MESSAGE_TIMESTAMP_AFTER_MAX_MS,
-    MESSAGE_TIMESTAMP_BEFORE_MAX_MS, MESSAGE_TIMESTAMP_TYPE, MIN_COMPACTION_LAG_MS, NumberSetting,
-    REMOTE_STORAGE_ENABLE, RatioSetting, SEGMENT_BYTES, TextSetting, definition, definitions,
+    FlagSetting, MAX_COMPACTION_LAG_MS, MAX_DECOMPRESSED_MESSAGE_BYTES, MAX_MESSAGE_BYTES,
+    MESSAGE_TIMESTAMP_AFTER_MAX_MS, MESSAGE_TIMESTAMP_BEFORE_MAX_MS, MESSAGE_TIMESTAMP_TYPE,
+    MIN_COMPACTION_LAG_MS, NumberSetting, REMOTE_STORAGE_ENABLE, RatioSetting, SEGMENT_BYTES, TextSetting,
+    definition, definitions,
 };
 use super::rule::{ConfigError, check, elements};
 use crate::produce_validation::{TimestampType, TopicCompression, TopicSettings};
@@ -40,6 +41,24 @@ impl TopicConfigs {
             let _ = configs.set(name, value);
         }
         configs
+    }
+
+    /// Explains why a stored setting has no effect on this broker. Returns `None` for one that has.
+    pub fn why_ignored(name: &str, value: &str) -> Option<String> {
+        let mut configs = Self::default();
+        match configs.set(name, value) {
+            Err(ConfigError::UnknownName { .. }) => {
+                Some(format!("the topic config {name} is unknown and not enforced"))
+            }
+            Err(_) => {
+                Some(format!("the topic config {name}={value} has an unknown value and is not enforced"))
+            }
+            Ok(()) => configs.flag(REMOTE_STORAGE_ENABLE).then(|| {
+                format!(
+                    "the topic config {name}={value} is not enforced, because Strait has no tiered storage"
+                )
+            }),
+        }
     }
 
     /// These settings, and the broker's values for all that the topic leaves open.
@@ -118,6 +137,7 @@ impl TopicConfigs {
         let bytes = |setting| usize::try_from(self.number(setting)).unwrap_or(0);
         TopicSettings {
             max_message_bytes: bytes(MAX_MESSAGE_BYTES),
+            max_decompressed_record_bytes: bytes(MAX_DECOMPRESSED_MESSAGE_BYTES),
             segment_bytes: bytes(SEGMENT_BYTES),
             is_compacted: self.has_policy("compact"),
             timestamp_type: match self.text(MESSAGE_TIMESTAMP_TYPE) {

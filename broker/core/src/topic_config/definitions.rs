@@ -1,4 +1,4 @@
-//! Every setting of a topic: those of Kafka 4.3, with its defaults, and our own.
+//! Every setting of a topic: those of Kafka 4.4, with its defaults, and our own.
 
 use std::marker::PhantomData;
 
@@ -123,6 +123,9 @@ settings! {
     DELETE_RETENTION_MS: NumberSetting = "delete.retention.ms", Long, "86400000",
         AtLeast(0), Named("log.cleaner.delete.retention.ms"),
         "How long compaction keeps a tombstone after it first saw it.";
+    ERRORS_DEADLETTERQUEUE_GROUP_ENABLE: FlagSetting = "errors.deadletterqueue.group.enable", Boolean, "false",
+        Any, Nothing,
+        "Whether share groups may use the topic as a dead-letter queue. This broker has no share groups.";
     FILE_DELETE_DELAY_MS: NumberSetting = "file.delete.delay.ms", Long, "60000",
         AtLeast(0), Named("log.segment.delete.delay.ms"),
         "How long a file stays on disk after it left the log.";
@@ -148,6 +151,9 @@ settings! {
     MAX_COMPACTION_LAG_MS: NumberSetting = "max.compaction.lag.ms", Long, NEVER,
         AtLeast(1), Named("log.cleaner.max.compaction.lag.ms"),
         "After how long a record is open to compaction, whatever the share of dirty records.";
+    MAX_DECOMPRESSED_MESSAGE_BYTES: NumberSetting = "max.decompressed.message.bytes", Int, "2147483639",
+        Between(1, 2_147_483_639), Named("max.decompressed.message.bytes"),
+        "The largest size that a single record of a compressed batch may have after decompression.";
     MAX_MESSAGE_BYTES: NumberSetting = "max.message.bytes", Int, "1048588", AtLeast(0), Named("message.max.bytes"),
         "The largest batch that is taken, compressed, with its header.";
     MESSAGE_TIMESTAMP_AFTER_MAX_MS: NumberSetting = "message.timestamp.after.max.ms", Long, "3600000",
@@ -169,6 +175,12 @@ settings! {
         "How many replicas must be in sync for a write with acks=all.";
     PREALLOCATE: FlagSetting = "preallocate", Boolean, "false", Any, Named("log.preallocate"),
         "Whether a new segment's file gets its full size at once.";
+    REMOTE_COPY_LAG_BYTES: NumberSetting = "remote.copy.lag.bytes", Long, "-1",
+        AtLeast(-1), Named("log.remote.copy.lag.bytes"),
+        "How many newer bytes a tiered log needs before a segment is uploaded. This broker has no tiers.";
+    REMOTE_COPY_LAG_MS: NumberSetting = "remote.copy.lag.ms", Long, "0",
+        AtLeast(-1), Named("log.remote.copy.lag.ms"),
+        "How old a segment of a tiered log must be before it is uploaded. This broker has no tiers.";
     REMOTE_LOG_COPY_DISABLE: FlagSetting = "remote.log.copy.disable", Boolean, "false", Any, Nothing,
         "Whether a tiered topic no longer copies to remote storage.";
     REMOTE_LOG_DELETE_ON_DISABLE: FlagSetting = "remote.log.delete.on.disable", Boolean, "false", Any, Nothing,

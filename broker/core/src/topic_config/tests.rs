@@ -12,8 +12,8 @@ fn definitions_are_sorted_and_their_defaults_allowed() {
     for definition in definitions() {
         TopicConfigs::new([(definition.name, definition.default)]).expect(definition.name);
     }
-    // Those of Kafka 4.3 and one of our own.
-    assert_eq!(definitions().len(), 34);
+    // Those of Kafka 4.4 and one of our own.
+    assert_eq!(definitions().len(), 38);
     assert_eq!(TopicConfigs::default().produce_settings(), TopicSettings::default());
 }
 
@@ -135,7 +135,7 @@ fn descriptions_tell_value_source_and_synonyms() {
         [("log.retention.ms", "9", 4), ("log.retention.hours", "2", 4), ("log.retention.hours", "168", 5)];
     assert_eq!(told(&both, &[], "retention.ms"), expected("9", &both_told));
     assert_eq!(told(&none, &[], "leader.replication.throttled.replicas"), expected("", &[]));
-    assert_eq!(TopicConfigs::default().describe(&none, None, false, false).len(), 33);
+    assert_eq!(TopicConfigs::default().describe(&none, None, false, false).len(), 37);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! CreateAcls (30), versions 1 to 3. Valid ACLs are created together.
 
 use strait_broker_core::acl::{AclBinding, Operation, PatternType, Permission, ResourceType};
+use strait_broker_core::features::METADATA_VERSION;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::create_acls::{
     AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
@@ -32,7 +33,9 @@ pub(crate) async fn handle(
         let results = creations.iter().map(|_| refused(error, message));
         return CreateAclsResponse { throttle_time_ms: 0, results: results.collect() }.into();
     }
-    let bindings: Vec<Result<AclBinding, Refusal>> = creations.into_iter().map(binding).collect();
+    let metadata_version = context.node.controller.features().get().levels.level(&METADATA_VERSION);
+    let bindings: Vec<_> =
+        creations.into_iter().map(|creation| binding(creation, metadata_version)).collect();
     let valid = bindings.iter().filter_map(|binding| binding.as_ref().ok().cloned()).collect();
     let created = blocking(|| context.node.controller.create_acls(valid));
     let results = bindings.into_iter().map(|binding| match (binding, &created) {
@@ -59,7 +62,7 @@ fn refused(error: ErrorCode, message: &str) -> AclCreationResult {
 }
 
 /// The ACL, or why it is invalid.
-fn binding(creation: AclCreation) -> Result<AclBinding, Refusal> {
+fn binding(creation: AclCreation, metadata_version: i16) -> Result<AclBinding, Refusal> {
     fn known<T>(kind: Option<T>, what: &str, id: i8) -> Result<T, Refusal> {
         let name = match id {
             1 => "ANY",
@@ -78,7 +81,7 @@ fn binding(creation: AclCreation) -> Result<AclBinding, Refusal> {
         operation: known(Operation::of_id(operation), "operation", operation)?,
         permission: known(Permission::of_id(permission_type), "permissionType", permission_type)?,
     };
-    binding.check().map(|()| binding).map_err(|error| (error.code(), error.to_string()))
+    binding.check(metadata_version).map(|()| binding).map_err(|error| (error.code(), error.to_string()))
 }
 
 #[cfg(test)]
@@ -96,11 +99,11 @@ mod tests {
             operation: 3,
             permission_type: 3,
         };
-        assert!(binding(creation.clone()).is_ok());
-        let text = |creation: AclCreation| binding(creation).expect_err("refused").1;
+        assert!(binding(creation.clone(), 30).is_ok());
+        let text = |creation: AclCreation| binding(creation, 30).expect_err("refused").1;
         for host in ["10.0.0.0/8", "2001:db8::/32", "10.0.0.0/99"] {
             let subnet = AclCreation { host: host.to_owned(), ..creation.clone() };
-            assert_eq!(binding(subnet).expect_err(host).0, ErrorCode::UNSUPPORTED_VERSION);
+            assert_eq!(binding(subnet, 30).expect_err(host).0, ErrorCode::UNSUPPORTED_VERSION);
         }
         let any = AclCreation { resource_type: 1, ..creation.clone() };
         assert_eq!(text(any), "Invalid resourceType ANY");

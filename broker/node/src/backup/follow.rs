@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::error::BackupError;
 use super::folder::Backup;
+use super::levels::warn_of_unknown_levels;
 use super::live::LiveCluster;
 use super::manifest::Manifest;
 use super::metrics::{self, Stored};
@@ -99,6 +100,7 @@ pub(super) fn begin_generation(
     keep: usize,
 ) -> Result<GenerationWriter, BackupError> {
     check_continues(backup, cluster_id, image)?;
+    warn_of_unknown_levels(image);
     let writer = GenerationWriter::create(backup, cluster_id, image)?;
     let read = Generation::read(backup, &writer.path, Until::End)?.load()?;
     match check_invariants(read.image()).errors.first() {
@@ -173,6 +175,9 @@ impl Follower<'_> {
             && batches.first().is_some_and(|first| first.header().base_offset == self.loader.end().offset)
         {
             batches.iter().for_each(|batch| self.pending.extend_from_slice(batch.bytes()));
+            if loader.image().features() != self.loader.image().features() {
+                warn_of_unknown_levels(loader.image());
+            }
             self.loader = loader.clone();
             is_snapshot_due = self.began.elapsed() >= self.schedule.snapshot_interval
                 || self.writer.manifest.log.bytes > LONGEST_LOG;

@@ -13,6 +13,8 @@ mod writer;
 mod log_dir;
 // A running cluster.
 mod live;
+// Feature levels of a newer Kafka.
+mod levels;
 // The commands.
 mod drill;
 mod export;

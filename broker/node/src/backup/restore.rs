@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use super::Running;
 use super::error::{BackupError, Damage, at};
 use super::folder::{Backup, names, replace};
+use super::levels::warn_of_unknown_levels;
 use super::log_dir::{METADATA_FOLDER, read_snapshot_file, snapshot_name};
 use super::reader::{Generation, Until};
 use crate::process::identity::{self, Identity};
@@ -47,6 +48,7 @@ pub fn restore<'a>(backup: &'a Backup, restore: &'a Restore) -> Running<'a, Stri
         let generation = Generation::find(backup, restore.until)?;
         let (loader, cluster_id) = (generation.load()?, &generation.manifest.cluster_id);
         let (image, voters) = (loader.image(), formatted_voters(&restore.log_dir)?);
+        warn_of_unknown_levels(image);
         if !restore.is_forced {
             if image.feature_level("kraft.version") > 0 && voters.is_none() {
                 return Err(BackupError::NoVoters(cluster_id.clone()));

@@ -6,13 +6,14 @@ use serde_json::{Value, json};
 use strait_broker_core::metadata::{ClusterImage, acl_binding, decode_batch};
 use strait_broker_core::sasl::scram::ScramMechanism;
 use strait_wire::metadata_record::{
-    AccessControlEntryRecord, ClientQuotaRecord, ConfigRecord, MetadataRecord, PartitionRecord,
-    RegisterBrokerRecord,
+    AccessControlEntryRecord, AnyMetadataRecord, ClientQuotaRecord, ConfigRecord, MetadataRecord,
+    PartitionRecord, RegisterBrokerRecord,
 };
 
 use super::Running;
 use super::error::{BackupError, Damage};
 use super::folder::{Backup, LOG, name_of};
+use super::levels::warn_of_unknown_levels;
 use super::live::LiveCluster;
 use super::manifest::{ImageSummary, Manifest};
 use super::reader::{Generation, Until};
@@ -125,7 +126,7 @@ fn log_rows(generation: &Generation) -> Result<Vec<Vec<Value>>, Damage> {
     let (mut rows, path) = (Vec::new(), generation.path.join(LOG));
     for batch in &generation.log {
         for (offset, record) in decode_batch(batch).map_err(Damage::loading(&path))? {
-            if !matches!(record, MetadataRecord::NoOp(_)) {
+            if !matches!(record, AnyMetadataRecord::Base(MetadataRecord::NoOp(_))) {
                 rows.push(row![offset, time(batch.header().max_timestamp), record.name(), fields(record)]);
             }
         }
@@ -133,16 +134,18 @@ fn log_rows(generation: &Generation) -> Result<Vec<Vec<Value>>, Damage> {
     Ok(rows)
 }
 
-fn fields(mut record: MetadataRecord) -> String {
+fn fields(mut record: AnyMetadataRecord) -> String {
     match &mut record {
-        MetadataRecord::UserScramCredential(user) => {
+        AnyMetadataRecord::Base(MetadataRecord::UserScramCredential(user)) => {
             return format!("name: {:?}, mechanism: {}", user.name, user.mechanism);
         }
-        MetadataRecord::Config(config) => hide_secret(config),
+        AnyMetadataRecord::Base(MetadataRecord::Config(config)) => hide_secret(config),
         _ => {}
     }
     let text = format!("{record:?}");
-    text.split_once(" { ").and_then(|(_, fields)| fields.strip_suffix(" })")).unwrap_or_default().to_owned()
+    let fields =
+        text.split_once(" { ").and_then(|(_, fields)| fields.trim_end_matches(')').strip_suffix(" }"));
+    fields.unwrap_or_default().to_owned()
 }
 
 /// Only brokers have secret configs, also of plug-ins under any name. So a value is shown only if it has a known kind.
@@ -168,6 +171,7 @@ fn hide_secret(config: &mut ConfigRecord) {
 }
 
 fn image_rows(cluster_id: &str, image: &ClusterImage, section: Section) -> Vec<Vec<Value>> {
+    warn_of_unknown_levels(image);
     if section != Section::Summary {
         return image.records().filter_map(|record| record_row(image, section, record)).collect();
     }

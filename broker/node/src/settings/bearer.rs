@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use strait_broker_core::sasl::Mechanism;
 use strait_broker_core::sasl::jwt::JwtRules;
 
-use super::definition::TextKey;
+use super::definition::{FlagKey, TextKey};
 use super::listener_keys::{
+    SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE, SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER,
     SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, SASL_OAUTHBEARER_EXPECTED_AUDIENCE,
     SASL_OAUTHBEARER_EXPECTED_ISSUER, SASL_OAUTHBEARER_JWKS_ENDPOINT_URL, SASL_OAUTHBEARER_SUB_CLAIM_NAME,
     SASL_SERVER_CALLBACK_HANDLER_CLASS,
@@ -47,7 +48,40 @@ impl Settings {
             name_claim: text(SASL_OAUTHBEARER_SUB_CLAIM_NAME).unwrap_or_else(|| "sub".to_owned()),
             clock_skew_ms: skew.unwrap_or(30_i64).saturating_mul(1_000),
         };
-        Ok(BearerSettings { trust: self.token_trust(listener)?, rules })
+        let trust = self.token_trust(listener)?;
+        if trust != TokenTrust::Nobody && rules.audiences.is_empty() {
+            self.check_unverified(
+                listener,
+                SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE,
+                SASL_OAUTHBEARER_EXPECTED_AUDIENCE,
+            )?;
+        }
+        if trust != TokenTrust::Nobody && rules.issuer.is_none() {
+            self.check_unverified(
+                listener,
+                SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER,
+                SASL_OAUTHBEARER_EXPECTED_ISSUER,
+            )?;
+        }
+        Ok(BearerSettings { trust, rules })
+    }
+
+    /// Refuses a claim without an expected value if `allow` is set to false. Kafka 4.4 also refuses it by default, which would
+    /// stop brokers with existing files.
+    fn check_unverified(
+        &self,
+        listener: &str,
+        allow: FlagKey,
+        expected: TextKey,
+    ) -> Result<(), SettingError> {
+        match self.text_of_mechanism(listener, Mechanism::OauthBearer, allow) {
+            Some(value) if value.eq_ignore_ascii_case("false") => Err(SettingError {
+                key: allow.name().to_owned(),
+                value: value.to_owned(),
+                allowed: format!("listener {listener}: set {}, or set this key to true", expected.name()),
+            }),
+            _ => Ok(()),
+        }
     }
 
     fn token_trust(&self, listener: &str) -> Result<TokenTrust, SettingError> {
@@ -103,6 +137,17 @@ mod tests {
         let handler = format!("listener.name.east.oauthbearer.{}", SASL_SERVER_CALLBACK_HANDLER_CLASS.name());
         assert_eq!(bearer(&[(&handler, &class)]).expect("valid").trust, TokenTrust::Nobody);
         assert!(bearer(&[]).is_err());
+    }
+
+    #[test]
+    fn a_claim_needs_an_expected_value_if_unverified_ones_are_forbidden() {
+        for claim in ["audience", "issuer"] {
+            let allow = format!("sasl.oauthbearer.allow.unverified.{claim}");
+            let expected = format!("sasl.oauthbearer.expected.{claim}");
+            assert_eq!(bearer(&[(KEYS, "file:/keys"), (&allow, "false")]).expect_err(claim).key, allow);
+            bearer(&[(KEYS, "file:/keys"), (&allow, "true")]).expect(claim);
+            bearer(&[(KEYS, "file:/keys"), (&allow, "false"), (&expected, "me")]).expect(claim);
+        }
     }
 
     #[test]

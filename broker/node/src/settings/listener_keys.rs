@@ -1,7 +1,7 @@
 //! Keys that each listener may have for itself, as `listener.name.<name>.<key>`, and some of them each mechanism too
 //! (`ListenerName.configPrefix`, `BrokerSecurityConfigs`).
 
-use super::definition::{Key, Kind, NumberKey, TextKey, keys};
+use super::definition::{FlagKey, Key, Kind, NumberKey, TextKey, keys};
 
 const SIZE: Kind = Kind::Int(0, i32::MAX as i64);
 
@@ -38,6 +38,10 @@ keys! {
         SASL_ENABLED_MECHANISMS: TextKey = "sasl.enabled.mechanisms", Kind::Texts, Some("GSSAPI");
         /// Login modules, with the users of PLAIN.
         SASL_JAAS_CONFIG: TextKey = "sasl.jaas.config", Kind::Password, None;
+        /// If this is set to false, a listener with a file of keys needs an expected audience.
+        SASL_OAUTHBEARER_ALLOW_UNVERIFIED_AUDIENCE: FlagKey = "sasl.oauthbearer.allow.unverified.audience", Kind::Boolean, Some("false");
+        /// If this is set to false, a listener with a file of keys needs an expected issuer.
+        SASL_OAUTHBEARER_ALLOW_UNVERIFIED_ISSUER: FlagKey = "sasl.oauthbearer.allow.unverified.issuer", Kind::Boolean, Some("false");
         /// How far the clock of a token's issuer may differ.
         SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS: NumberKey = "sasl.oauthbearer.clock.skew.seconds", SIZE, Some("30");
         /// The audiences of which a token must name one.

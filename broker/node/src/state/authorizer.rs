@@ -14,18 +14,6 @@ pub(crate) struct SharedAuthorizer {
     authorizer: Option<RwLock<Authorizer>>,
 }
 
-/// CreateAcls refuses subnets, but an earlier version may have stored one, and Kafka's controllers before 4.4 accept them.
-fn warn_of_subnet(binding: &AclBinding) {
-    if binding.has_subnet() {
-        tracing::warn!(
-            resource = binding.resource_name,
-            principal = binding.principal,
-            host = binding.host,
-            "an ACL has no effect, because this broker does not match clients against subnets; replace it with ACLs for addresses"
-        );
-    }
-}
-
 impl SharedAuthorizer {
     /// Without ACLs yet.
     pub(crate) fn new(settings: &Settings) -> Self {
@@ -63,10 +51,7 @@ impl SharedAuthorizer {
 
     pub(crate) fn add(&self, bindings: impl IntoIterator<Item = AclBinding>) {
         if let Some(mut rules) = self.rules_to_change() {
-            for binding in bindings {
-                warn_of_subnet(&binding);
-                rules.acls.add(binding);
-            }
+            bindings.into_iter().for_each(|binding| rules.acls.add(binding));
         }
     }
 
@@ -75,9 +60,6 @@ impl SharedAuthorizer {
         let mut acls = Acls::default();
         bindings.into_iter().for_each(|binding| acls.add(binding));
         if let Some(mut rules) = self.rules_to_change() {
-            let known: BTreeSet<&AclBinding> =
-                rules.acls.iter().filter(|binding| binding.has_subnet()).collect();
-            acls.iter().filter(|binding| !known.contains(binding)).for_each(warn_of_subnet);
             rules.acls = acls;
         }
     }

@@ -7,7 +7,7 @@ use super::{cluster, markers, nodes, security, topics};
 use crate::codec::{DecodeError, Decoder, EncodeError, Encoder, Message, Value};
 use crate::schema::Struct;
 
-const FRAME_VERSION: u32 = 1;
+pub(super) const FRAME_VERSION: u32 = 1;
 
 /// A record of the metadata log that can't be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -20,7 +20,8 @@ pub enum MetadataRecordError {
 
 macro_rules! metadata_records {
     ($($key:literal $variant:ident($record:ty),)*) => {
-        /// A change of a cluster's metadata.
+        /// A change of a cluster's metadata, of a type that Kafka 4.3 has. To read the log of a later version, use
+        /// [`AnyMetadataRecord`](super::AnyMetadataRecord).
         #[derive(Clone, Debug, PartialEq)]
         pub enum MetadataRecord {
             $($variant($record),)*
@@ -60,8 +61,7 @@ macro_rules! metadata_records {
 
             pub fn decode(value: Bytes) -> Result<Self, MetadataRecordError> {
                 let mut input = Decoder::new(value);
-                let frame = input.unsigned_varint()?;
-                let (key, version) = (input.unsigned_varint()?, input.unsigned_varint()?);
+                let (frame, key, version) = read_frame(&mut input)?;
                 match (frame, key, i16::try_from(version)) {
                     $((FRAME_VERSION, $key, Ok(version)) if version <= <$record>::MAX_VERSION => {
                         Ok(Self::$variant(Message::decode(version, &mut input)?))
@@ -73,7 +73,12 @@ macro_rules! metadata_records {
     };
 }
 
-fn write_frame(key: u32, version: i16, out: &mut Encoder) -> &mut Encoder {
+/// Reads the version of the frame, and the type and version of the record.
+pub(super) fn read_frame(input: &mut Decoder) -> Result<(u32, u32, u32), DecodeError> {
+    Ok((input.unsigned_varint()?, input.unsigned_varint()?, input.unsigned_varint()?))
+}
+
+pub(super) fn write_frame(key: u32, version: i16, out: &mut Encoder) -> &mut Encoder {
     out.unsigned_varint(FRAME_VERSION);
     out.unsigned_varint(key);
     out.unsigned_varint(version.unsigned_abs().into());

@@ -8,7 +8,10 @@ mod security;
 mod topics;
 // Any of them, with type and version before it.
 mod frame;
+// The same with the types that Kafka added after 4.3.
+mod any;
 
+pub use any::AnyMetadataRecord;
 pub use cluster::*;
 pub use frame::{MetadataRecord, MetadataRecordError};
 pub use markers::*;

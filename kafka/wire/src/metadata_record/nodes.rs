@@ -134,6 +134,15 @@ pub struct ControllerFeature {
     pub max_supported_version: i16,
 }
 
+/// Removes the registration of a controller. Controllers write it from `metadata.version` 4.4-IV2 on.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[message(key = 29, versions = "0", flexible = "0+")]
+#[non_exhaustive]
+pub struct UnregisterControllerRecord {
+    #[field(versions = "0+")]
+    pub controller_id: i32,
+}
+
 impl RegisterBrokerRecord {
     /// The endpoint of a listener.
     pub fn endpoint(&self, listener: &str) -> Option<&BrokerEndpoint> {

@@ -7,8 +7,8 @@ use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
 use strait_wire::codec::EncodeError;
 use strait_wire::metadata_record::{
-    ClientQuotaRecord, ConfigRecord, EntityData, FeatureLevelRecord, MetadataRecord, PartitionRecord,
-    ProducerIdsRecord, TopicRecord,
+    AccessControlEntryRecord, ClientQuotaRecord, ConfigRecord, EntityData, FeatureLevelRecord,
+    MetadataRecord, PartitionRecord, ProducerIdsRecord, TopicRecord,
 };
 
 use super::{ClusterImage, METADATA_VERSION};
@@ -64,9 +64,9 @@ impl ClusterImage {
             .chain(self.controllers.values().map(|controller| controller.clone().into()))
             .chain(self.topic_records())
             .chain(self.config_records())
-            .chain(self.quota_records())
+            .chain(self.quota_records().map(Into::into))
             .chain((self.next_producer_id > 0).then(|| producer_ids.into()))
-            .chain(self.acls.sorted().map(|(_, acl)| acl.clone().into()))
+            .chain(self.acl_records().map(|acl| acl.clone().into()))
             .chain(
                 users.map(|((name, mechanism), credential)| {
                     credential.to_record(name.clone(), *mechanism).into()
@@ -104,13 +104,17 @@ impl ClusterImage {
         })
     }
 
-    fn quota_records(&self) -> impl Iterator<Item = MetadataRecord> {
+    pub(in crate::metadata) fn acl_records(&self) -> impl Iterator<Item = &AccessControlEntryRecord> {
+        self.acls.sorted().map(|(_, acl)| acl)
+    }
+
+    pub(in crate::metadata) fn quota_records(&self) -> impl Iterator<Item = ClientQuotaRecord> {
         self.quotas.sorted().flat_map(|(entity, limits)| {
             limits.iter().map(|(key, value)| {
                 let parts = entity.clone().into_iter();
                 let entity =
                     parts.map(|(entity_type, entity_name)| EntityData { entity_type, entity_name }).collect();
-                ClientQuotaRecord { entity, key: key.clone(), value: *value, remove: false }.into()
+                ClientQuotaRecord { entity, key: key.clone(), value: *value, remove: false }
             })
         })
     }

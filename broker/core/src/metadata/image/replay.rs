@@ -35,6 +35,8 @@ pub enum ReplayError {
     NestedTransaction,
     #[error("a transaction ends that did not begin")]
     NoTransaction,
+    #[error("this version of Strait cannot apply a record of the type {0}")]
+    Unsupported(&'static str),
 }
 
 impl ClusterImage {
@@ -111,6 +113,11 @@ impl ClusterImage {
         controller.end_points.sort_by(|one, other| one.name.cmp(&other.name));
         controller.features.sort_by(|one, other| one.name.cmp(&other.name));
         Arc::make_mut(&mut self.controllers).insert(controller.controller_id, controller);
+    }
+
+    /// As in Kafka, a controller that is not registered is ignored.
+    pub(in crate::metadata) fn remove_controller(&mut self, id: i32) {
+        Arc::make_mut(&mut self.controllers).remove(&id);
     }
 
     fn add_topic(&mut self, TopicRecord { name, topic_id: id }: TopicRecord) -> Result<(), ReplayError> {

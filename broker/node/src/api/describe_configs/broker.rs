@@ -107,8 +107,8 @@ mod tests {
         settings.set("listener.name.east.sasl.jaas.config", "canary").expect("allowed");
         let described = all_of_broker(&settings.in_force());
         let names: BTreeSet<&str> = described.iter().map(|config| config.name.as_str()).collect();
-        // Those of Kafka 4.3.1, and one of a listener.
-        assert_eq!((names.len(), described.len()), (341, 341));
+        // Those of Kafka 4.4.0, and one of a listener.
+        assert_eq!((names.len(), described.len()), (351, 351));
         let value = |name: &str| {
             described.iter().find(|config| config.name == name).and_then(|config| config.value.clone())
         };

@@ -106,6 +106,7 @@ async fn all_findings(settings: &Settings) -> Result<Vec<Finding>, Reason> {
     quorum.connection("check", settings.millis(REQUEST_TIMEOUT_MS)).open().await?;
     let image = Observer::new(&quorum).catch_up().await?;
     let mut findings = applicant.check(&image);
+    findings.extend(Applicant::check_restrictions(&image));
     if let Some(stored) = stored.filter(|stored| stored.cluster_id != cluster_id) {
         let problem =
             format!("{} belongs to cluster {}, not to {cluster_id}", folder.display(), stored.cluster_id);

@@ -10,6 +10,7 @@ use strait_broker_core::topic_config::definitions::FILE_DELETE_DELAY_MS;
 use tokio::sync::watch;
 
 use super::error::Reason;
+use super::restrictions::RestrictionWarnings;
 use crate::state::cluster::Cluster;
 use crate::state::controller::{ChangeError, ImageUpdate};
 use crate::state::node::Node;
@@ -31,6 +32,7 @@ impl Publisher {
         let registered =
             registration.wait_for(|registration| registration.epoch >= 0).await.map(|found| found.epoch);
         let Ok(mut next_offset) = registered else { return Reason::TaskEnded };
+        let mut warnings = RestrictionWarnings::default();
         loop {
             let image = observed
                 .wait_for(|image| image.offset() >= next_offset)
@@ -45,6 +47,7 @@ impl Publisher {
             {
                 return error.into();
             }
+            warnings.update(&image, &changes, self.node.id);
             self.progress.send_modify(|progress| progress.applied_offset = image.offset());
             next_offset = image.offset() + 1;
         }

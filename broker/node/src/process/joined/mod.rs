@@ -11,6 +11,8 @@ mod error;
 mod heartbeats;
 // Each new image is put in force.
 mod images;
+// Warnings of what the broker does not enforce.
+mod restrictions;
 
 use std::sync::Arc;
 

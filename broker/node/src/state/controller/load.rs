@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 
-use strait_broker_core::features::ELIGIBLE_LEADER_REPLICAS;
+use strait_broker_core::features::{ELIGIBLE_LEADER_REPLICAS, FEATURES, unknown_level};
 use strait_broker_core::topic_config::TopicConfigs;
 use strait_broker_log::{DataFolder, LogError, Store};
 
@@ -56,6 +56,7 @@ impl Controller {
             state.commit(eligible_leaders::safety_records(&state.image, &settings))?;
         }
         let image = state.image.clone();
+        warn_of_unenforced(&image);
         let controller = Self::new(settings, folder, state, open_files);
         let known = image
             .topics()
@@ -149,5 +150,27 @@ impl Controller {
             }
         }
         Ok(())
+    }
+}
+
+/// Reports what another version of Strait has stored and this one does not enforce.
+fn warn_of_unenforced(image: &MetadataImage) {
+    let levels =
+        FEATURES.iter().filter_map(|feature| unknown_level(feature.name, image.features().level(feature)));
+    levels.for_each(|problem| tracing::warn!("{problem}"));
+    for (_, topic) in image.topics() {
+        let configs = image.configs(TOPIC_RESOURCE, &topic.name);
+        for problem in configs.iter().filter_map(|(name, value)| TopicConfigs::why_ignored(name, value)) {
+            tracing::warn!(topic = topic.name, "{problem}");
+        }
+    }
+    for acl in image.acls().values().filter(|acl| acl.has_invalid_subnet()) {
+        let (resource, principal, host) = (&acl.resource_name, &acl.principal, &acl.host);
+        tracing::warn!(
+            resource,
+            principal,
+            host,
+            "an ACL is not enforced, because its host is not a valid subnet"
+        );
     }
 }

@@ -1,17 +1,20 @@
-//! `bootstrap.checkpoint`: what `kafka-storage format` leaves for the first start, users of SCRAM among it (KIP-900). It is
-//! in the encoding of the metadata log.
+//! The records that `kafka-storage format` leaves for the first start, including SCRAM users (KIP-900). They are in the
+//! encoding of the metadata log.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use strait_broker_core::features::FEATURES;
+use strait_broker_core::features::{FEATURES, unknown_level};
 use strait_broker_log::Store;
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, closed_batches, open};
 
 use super::record::{MetadataRecord, MetadataRecordError};
 
+/// Where the tool of Kafka 4.3 and earlier writes the records.
 const FILE: &str = "bootstrap.checkpoint";
+/// Where the tool writes them from Kafka 4.4 on. Earlier versions keep only the voters of a dynamic quorum there.
+const SNAPSHOT: &str = "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
 /// Far above what any number of users takes.
 const LARGEST: u64 = 64 << 20;
 
@@ -29,7 +32,14 @@ pub enum BootstrapError {
 /// The records for a new metadata log; none where the folder was not formatted. Features that are of no use to this broker
 /// are left out.
 pub(crate) fn read(store: &dyn Store, folder: &Path) -> Result<Vec<MetadataRecord>, BootstrapError> {
-    let path = folder.join(FILE);
+    let mut records = read_file(store, folder.join(SNAPSHOT))?;
+    if records.is_empty() {
+        records = read_file(store, folder.join(FILE))?;
+    }
+    Ok(records.into_iter().filter_map(usable).collect())
+}
+
+fn read_file(store: &dyn Store, path: PathBuf) -> Result<Vec<MetadataRecord>, BootstrapError> {
     let bytes = match whole(store, &path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
@@ -37,7 +47,8 @@ pub(crate) fn read(store: &dyn Store, folder: &Path) -> Result<Vec<MetadataRecor
     };
     let damaged = |source| BootstrapError::Batch { path: path.clone(), source };
     let mut records = Vec::new();
-    for entry in closed_batches(bytes) {
+    let mut entries = closed_batches(bytes);
+    for entry in entries.by_ref() {
         let Entry::Closed(batch) = entry.map_err(damaged)? else { continue };
         batch.verify_crc().map_err(|error| damaged(error.into()))?;
         if batch.header().attributes.is_control() {
@@ -49,16 +60,22 @@ pub(crate) fn read(store: &dyn Store, folder: &Path) -> Result<Vec<MetadataRecor
             records.push(record.map_err(|source| BootstrapError::Record { path: path.clone(), source })?);
         }
     }
-    records.retain(is_of_use);
+    if entries.truncated_bytes() > 0 {
+        let source = io::Error::new(io::ErrorKind::UnexpectedEof, "the file ends in the middle of a batch");
+        return Err(BootstrapError::Io { path, source });
+    }
     Ok(records)
 }
 
-fn is_of_use(record: &MetadataRecord) -> bool {
-    let MetadataRecord::FeatureLevel { name, level } = record else { return true };
-    let known = FEATURES.iter().find(|feature| feature.name == name);
-    known.is_some_and(|feature| {
-        feature.default_level > 0 && (feature.min_level..=feature.max_level).contains(level)
-    })
+/// Lowers a feature level that this version does not know to the highest one that it knows, and leaves out the features that
+/// this broker does not serve.
+fn usable(record: MetadataRecord) -> Option<MetadataRecord> {
+    let MetadataRecord::FeatureLevel { name, level } = record else { return Some(record) };
+    if let Some(problem) = unknown_level(&name, level) {
+        tracing::warn!("the data folder was formatted with a level that the broker cannot use: {problem}");
+    }
+    let feature = FEATURES.iter().find(|feature| feature.name == name && feature.default_level > 0)?;
+    Some(MetadataRecord::FeatureLevel { name, level: level.clamp(feature.min_level, feature.max_level) })
 }
 
 fn whole(store: &dyn Store, path: &Path) -> io::Result<Bytes> {
@@ -86,15 +103,34 @@ mod tests {
     /// transaction.version=1`.
     const FORMATTED: &[u8] = include_bytes!("../../../tests/golden/bootstrap.checkpoint");
 
-    fn found(bytes: &[u8]) -> Result<Vec<MetadataRecord>, BootstrapError> {
+    /// Of Kafka 4.4.0, with the same options and `--standalone`.
+    const FORMATTED_4_4: &[u8] = include_bytes!("../../../tests/golden/bootstrap-4.4.0.checkpoint");
+
+    fn found(file: &str, bytes: &[u8]) -> Result<Vec<MetadataRecord>, BootstrapError> {
         let folder = tempfile::tempdir().expect("a folder");
-        fs::write(folder.path().join(FILE), bytes).expect("written");
+        let path = folder.path().join(file);
+        fs::create_dir_all(path.parent().expect("a folder")).expect("created");
+        fs::write(path, bytes).expect("written");
         read(&DiskStore, folder.path())
+    }
+
+    fn level(name: &str, level: i16) -> MetadataRecord {
+        MetadataRecord::FeatureLevel { name: name.to_owned(), level }
     }
 
     #[test]
     fn users_and_features_of_kafkas_tool_are_there() {
-        let records = found(FORMATTED).expect("read");
+        check_formatted(&found(FILE, FORMATTED).expect("read"), 30);
+        check_formatted(&found(SNAPSHOT, FORMATTED_4_4).expect("read"), 33);
+    }
+
+    #[test]
+    fn a_level_of_a_newer_kafka_is_lowered() {
+        assert_eq!(usable(level("metadata.version", 34)), Some(level("metadata.version", 33)));
+        assert_eq!(usable(level("other.version", 1)), None);
+    }
+
+    fn check_formatted(records: &[MetadataRecord], metadata_version: i16) {
         let admin = ScramUser { name: "admin".to_owned(), mechanism: 1 };
         let is_admin = |record: &MetadataRecord| match record {
             MetadataRecord::ScramUser { user, credential } => {
@@ -103,9 +139,9 @@ mod tests {
             _ => false,
         };
         assert!(records.iter().any(is_admin), "{records:?}");
-        let level = |name: &str, level| MetadataRecord::FeatureLevel { name: name.to_owned(), level };
+        assert!(records.contains(&level("metadata.version", metadata_version)), "{records:?}");
         assert!(records.contains(&level("transaction.version", 1)), "{records:?}");
-        assert!(!records.contains(&level("share.version", 1)), "of no use here");
+        assert!(!records.contains(&level("streams.version", 1)), "of no use here");
     }
 
     #[test]
@@ -114,6 +150,7 @@ mod tests {
         assert_eq!(read(&DiskStore, folder.path()).expect("nothing"), []);
         let mut damaged = FORMATTED.to_vec();
         damaged[300] ^= 1;
-        assert!(matches!(found(&damaged), Err(BootstrapError::Batch { .. })));
+        assert!(matches!(found(FILE, &damaged), Err(BootstrapError::Batch { .. })));
+        assert!(matches!(found(SNAPSHOT, &FORMATTED_4_4[..400]), Err(BootstrapError::Io { .. })));
     }
 }
