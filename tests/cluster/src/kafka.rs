@@ -27,6 +27,8 @@ pub struct Release {
 
 /// Kafka 4.3.1.
 pub const CURRENT: Release = Release { version: "4.3.1", mode: "kraft" };
+/// Kafka 4.4.0, whose jars here lack MirrorMaker 2.
+pub const KRAFT_4_4: Release = Release { version: "4.4.0", mode: "kraft" };
 /// Kafka 3.9.2 with KRaft.
 pub const KRAFT_3_9: Release = Release { version: "3.9.2", mode: "kraft" };
 /// Kafka 3.9.2 with ZooKeeper.
@@ -37,7 +39,7 @@ pub const ZOOKEEPER_2_8: Release = Release { version: "2.8.2", mode: "zookeeper"
 /// `strait broker`.
 pub const OURS: Release = Release { version: "ours", mode: "broker" };
 
-const RELEASES: [Release; 5] = [CURRENT, KRAFT_3_9, ZOOKEEPER_3_9, ZOOKEEPER_2_8, OURS];
+const RELEASES: [Release; 6] = [CURRENT, KRAFT_4_4, KRAFT_3_9, ZOOKEEPER_3_9, ZOOKEEPER_2_8, OURS];
 /// What `tests/peers/kafka` sets at every broker and tests rely on.
 const COMMON: [&str; 4] = [
     "auto.create.topics.enable=false",
@@ -165,7 +167,8 @@ impl Kafka {
 
     /// A broker of ours joins the cluster at these addresses from its next start on.
     pub fn join_at_restart(&mut self, addresses: String) -> Result<()> {
-        self.own.as_mut().context("a broker of ours")?.join = Some(addresses);
+        let own = self.own.as_mut().context("a broker of ours")?;
+        (own.join, own.http) = (Some(addresses), Some(format!("127.0.0.1:{}", ports::free())));
         Ok(())
     }
 
@@ -212,6 +215,11 @@ impl Kafka {
         consumer.client().fetch_cluster_id(wait::HANG).context("a cluster without id")
     }
 
+    /// The HTTP address of a broker of ours that has joined a cluster.
+    pub fn http_address(&self) -> Result<String> {
+        self.own.as_ref().and_then(|own| own.http.clone()).context("a joined broker of ours")
+    }
+
     /// What it runs.
     pub fn release(&self) -> Release {
         self.release
@@ -247,6 +255,22 @@ impl Kafka {
             bail!("{} did not get the signal {name}", self.name);
         }
         Ok(())
+    }
+
+    /// Runs `meanwhile` while every thread of the process stands still.
+    pub fn paused<T>(&self, meanwhile: impl FnOnce() -> Result<T>) -> Result<T> {
+        self.signal("STOP")?;
+        let threads = PathBuf::from(format!("/proc/{}/task", self.pid()?));
+        let stopped = wait::until(&format!("{} stands still", self.name), wait::HANG, || {
+            for thread in fs::read_dir(&threads)? {
+                if !fs::read_to_string(thread?.path().join("status"))?.contains("State:\tT") {
+                    return Ok(Attempt::NotYet("a thread runs".to_owned()));
+                }
+            }
+            Ok(Attempt::Done(()))
+        });
+        let outcome = stopped.and_then(|()| meanwhile());
+        self.signal("CONT").and(outcome)
     }
 
     /// All that it has logged.

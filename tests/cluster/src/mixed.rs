@@ -6,7 +6,7 @@ use std::{env, fs, thread};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::kafka::{CURRENT, Kafka, OURS, Release};
+use crate::kafka::{CURRENT, KRAFT_4_4, Kafka, OURS, Release};
 use crate::lossy_line::LossyLine;
 use crate::tools::{self, Tool};
 
@@ -41,9 +41,10 @@ pub struct MixedCluster {
     properties: Vec<String>,
 }
 
-/// The version of Kafka 4 that `STRAIT_JOINED_KAFKA` names; 4.3.1 by default.
-fn release() -> Release {
-    env::var("STRAIT_JOINED_KAFKA").map_or(CURRENT, |version| Release { version: version.leak(), ..CURRENT })
+/// The version of Kafka 4 that `STRAIT_JOINED_KAFKA` names; 4.4.0 by default.
+pub fn release() -> Release {
+    env::var("STRAIT_JOINED_KAFKA")
+        .map_or(KRAFT_4_4, |version| Release { version: version.leak(), ..KRAFT_4_4 })
 }
 
 /// Starts nodes at the same time, as controllers need each other.
@@ -192,8 +193,10 @@ impl MixedCluster {
                 arguments,
             }
         };
-        let printed =
-            tools::run(tempfile::tempdir()?.path(), &lines.iter().enumerate().map(tool).collect::<Vec<_>>())?;
+        let steps: Vec<_> = lines.iter().enumerate().map(tool).collect();
+        // The tools of Kafka 4.3.1 also serve older clusters, in which some of them have other classes.
+        let of_release = if release().version > CURRENT.version { release() } else { CURRENT };
+        let printed = tools::run_of(of_release, tempfile::tempdir()?.path(), &steps)?;
         for (line, printed) in lines.iter().zip(&printed) {
             ensure!(printed.ending == "exit 0", "{line}: {}: {}", printed.ending, printed.text);
         }

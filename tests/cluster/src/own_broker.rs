@@ -24,13 +24,15 @@ pub(crate) struct OwnBroker {
     variables: Vec<(&'static str, String)>,
     /// The addresses of `--join`.
     pub(crate) join: Option<String>,
+    /// The address of `--http`.
+    pub(crate) http: Option<String>,
     child: Mutex<Option<Child>>,
 }
 
 impl OwnBroker {
     pub(crate) fn new(port: u16) -> Self {
         let folder = tempfile::Builder::new().prefix("strait-broker-").tempdir().expect("a temporary folder");
-        Self { folder, port, variables: Vec::new(), join: None, child: Mutex::default() }
+        Self { folder, port, variables: Vec::new(), join: None, http: None, child: Mutex::default() }
     }
 
     pub(crate) fn pid(&self) -> Option<u32> {
@@ -72,6 +74,7 @@ impl OwnBroker {
         let mut command = Command::new(binary::path());
         command.arg("broker").arg("--data").arg(folder.join("data"));
         command.args(self.join.iter().flat_map(|addresses| ["--join", addresses]));
+        command.args(self.http.iter().flat_map(|address| ["--http", address]));
         let properties = folder.join(PROPERTIES);
         // The option wins over listeners in the file.
         if !fs::read_to_string(&properties)?.lines().any(|line| line.starts_with("listeners=")) {

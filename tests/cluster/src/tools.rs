@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::kafka::CURRENT;
+use crate::kafka::{CURRENT, Release};
 use crate::settings;
 use crate::world::repository;
 
-/// A tool of Kafka 4.3.1 with what it is told.
+/// One of Kafka's tools with what it is told.
 #[derive(Debug)]
 pub struct Tool {
     /// Of the file for what it prints.
@@ -33,12 +33,17 @@ pub struct Printed {
 /// Runs all of them in their order; gives what each printed. Files are left in `folder`. `STRAIT_TOOL_SECONDS` (60) is the
 /// longest time of one.
 pub fn run(folder: &Path, tools: &[Tool]) -> Result<Vec<Printed>> {
+    run_of(CURRENT, folder, tools)
+}
+
+/// The same with the tools of another release than 4.3.1.
+pub fn run_of(release: Release, folder: &Path, tools: &[Tool]) -> Result<Vec<Printed>> {
     fs::create_dir_all(folder)?;
     let input = folder.join("steps");
     fs::write(&input, tools.iter().map(line).collect::<Vec<_>>().join("\n"))?;
     let seconds = settings::number("STRAIT_TOOL_SECONDS", 60).to_string();
     let mut command = Command::new(repository().join("tests/peers/kafka"));
-    command.arg("tools").arg(folder).arg(seconds).env("VERSION", CURRENT.version);
+    command.arg("tools").arg(folder).arg(seconds).env("VERSION", release.version);
     let status = command.stdin(fs::File::open(input)?).stdout(Stdio::null()).status();
     ensure!(status.context("tests/peers/kafka")?.success(), "tools ended before their last step");
     tools.iter().map(|tool| printed(&folder.join(&tool.name))).collect()

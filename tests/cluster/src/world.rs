@@ -28,7 +28,7 @@ impl World {
 
 /// The script that starts Apache Kafka. Java compiles for a quick start, which halves the CPU time of a short test; for a
 /// long run where a test compares speeds.
-pub(crate) fn peers() -> Command {
+pub fn peers() -> Command {
     let mut command = Command::new(repository().join("tests/peers/kafka"));
     command.env("START_SECONDS", wait::HANG.as_secs().to_string());
     if ["STRAIT_MM2", "STRAIT_BESIDE", "STRAIT_VERIFY_RECORDS", "STRAIT_JOINED_SPEED"]

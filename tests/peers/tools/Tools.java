@@ -2,6 +2,9 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.lang.invoke.MethodHandleProxies;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
 import java.lang.reflect.InvocationTargetException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -51,6 +54,30 @@ public final class Tools {
 
     private Tools() {}
 
+    /** Lets a tool's exit end only that tool. Kafka 4.4 moved the class Exit to another package. */
+    private static void interceptExits() throws ReflectiveOperationException {
+        Class<?> exit;
+        try {
+            exit = Class.forName("org.apache.kafka.common.utils.internals.Exit");
+        } catch (ClassNotFoundException older) {
+            exit = Class.forName("org.apache.kafka.common.utils.Exit");
+        }
+        Class<?> procedure = Class.forName(exit.getName() + "$Procedure");
+        var end = MethodHandles.lookup().findStatic(Tools.class, "end", MethodType.methodType(void.class, int.class, String.class));
+        for (String setter : new String[] {"setExitProcedure", "setHaltProcedure"}) {
+            exit.getMethod(setter, procedure).invoke(null, MethodHandleProxies.asInterfaceInstance(procedure, end));
+        }
+    }
+
+    /** Finds a tool under its name in Kafka 4.3. Kafka 4.4 moved ConfigCommand out of the package kafka.admin. */
+    private static Class<?> toolClass(String name) throws ClassNotFoundException {
+        try {
+            return Class.forName(name);
+        } catch (ClassNotFoundException moved) {
+            return Class.forName(name.replace("kafka.admin.", "org.apache.kafka.tools."));
+        }
+    }
+
     public static void main(String[] arguments) throws Exception {
         Path folder = Path.of(arguments[0]);
         long seconds = Long.parseLong(arguments[1]);
@@ -58,8 +85,7 @@ public final class Tools {
         PrintStream terminal = System.err;
         System.setOut(new PrintStream(PRINTED, true));
         System.setErr(new PrintStream(PRINTED, true));
-        org.apache.kafka.common.utils.Exit.setExitProcedure((status, message) -> end(status, message));
-        org.apache.kafka.common.utils.Exit.setHaltProcedure((status, message) -> end(status, message));
+        interceptExits();
         for (String step : new String(steps, StandardCharsets.UTF_8).split("\n")) {
             String[] parts = step.split("\t", -1);
             ByteArrayOutputStream printed = new ByteArrayOutputStream();
@@ -126,7 +152,7 @@ public final class Tools {
 
     private static String call(String tool, String[] arguments) {
         try {
-            Class.forName(tool).getMethod("main", String[].class).invoke(null, (Object) arguments);
+            toolClass(tool).getMethod("main", String[].class).invoke(null, (Object) arguments);
             return "0";
         } catch (InvocationTargetException thrown) {
             thrown.getCause().printStackTrace();

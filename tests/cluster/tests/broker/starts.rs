@@ -124,3 +124,21 @@ fn what_kafkas_tool_and_its_providers_prepared_is_there() {
     broker.restart().expect("started");
     assert_eq!(ask(&broker), ["admin"]);
 }
+
+#[test]
+fn users_of_kafka_4_4s_format_tool_exist_from_the_first_start() {
+    let world = World::enter();
+    let metadata = world.folder().join("a/data/__cluster_metadata-0");
+    fs::create_dir_all(&metadata).expect("created");
+    let formatted = world::repository().join("broker/node/tests/golden/bootstrap-4.4.0.checkpoint");
+    fs::copy(formatted, metadata.join("00000000000000000000-0000000000.checkpoint")).expect("copied");
+    let mut broker = Broker::start(&world.folder().join("a"), &[]).expect("a broker");
+    let users = |broker: &Broker| {
+        let request = DescribeUserScramCredentialsRequest { users: None };
+        let answer = Wire::open(&broker.address(), "asks").and_then(|mut wire| wire.ask(&request, 0));
+        answer.expect("answered").results.into_iter().map(|user| user.user).collect::<Vec<_>>()
+    };
+    assert_eq!(users(&broker), ["admin"]);
+    broker.kill().and_then(|()| broker.restart()).expect("started again");
+    assert_eq!(users(&broker), ["admin"]);
+}

@@ -26,6 +26,8 @@ mod acknowledgements;
 // Members of groups, and what they commit.
 mod commits;
 mod groups;
+// Subnets in ACLs, and the topic configs of Kafka 4.4.
+mod kafka_4_4;
 
 use anyhow::Result;
 use strait_cluster_tests::golden::is_recording;
@@ -40,11 +42,15 @@ type Scenario = fn(&mut Peer) -> Result<Answers>;
 
 /// Asks our broker and compares with what Kafka 4.3.1 answered.
 fn compare(name: &str, properties: &[&str], scenario: Scenario) {
+    compare_with(CURRENT, name, properties, scenario);
+}
+
+fn compare_with(release: Release, name: &str, properties: &[&str], scenario: Scenario) {
     if is_recording() {
-        record(name, CURRENT, properties, scenario).expect("answers of a real Kafka");
+        record(name, release, properties, scenario).expect("answers of a real Kafka");
     }
     let ours = ask_ours(properties, scenario).expect("answers of our broker");
-    golden::assert_same(name, CURRENT, &ours);
+    golden::assert_same(name, release, &ours);
 }
 
 fn ask_ours(properties: &[&str], scenario: Scenario) -> Result<Answers> {

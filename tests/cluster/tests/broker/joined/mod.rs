@@ -1,4 +1,4 @@
-//! Strait in a cluster whose controllers are Apache Kafka's. `STRAIT_JOINED_KAFKA` names another version of Kafka 4.
+//! Strait in a cluster whose controllers are Apache Kafka's. `STRAIT_JOINED_KAFKA` names a version of Kafka 4 other than 4.4.0.
 
 // Commands of `strait`; leaders and replicas; applications with checks of their histories.
 mod command;

@@ -8,7 +8,9 @@ use strait_cluster_tests::wait::{self, Attempt};
 use strait_wire::message::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
-use strait_wire::message::create_topics::{CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest};
+use strait_wire::message::create_topics::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+};
 use strait_wire::message::elect_leaders::ElectLeadersRequest;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
 use strait_wire::message::metadata::{MetadataRequest, MetadataResponse, MetadataResponsePartition};
@@ -71,6 +73,18 @@ pub(crate) fn in_sync(cluster: &MixedCluster, topics: &[&str]) -> Result<()> {
 
 /// The brokers take turns as preferred leaders.
 pub(crate) fn create(cluster: &MixedCluster, name: &str, partitions: i32, brokers: &[i32]) -> Result<()> {
+    create_with(cluster, name, partitions, brokers, &[])
+}
+
+pub(crate) fn create_with(
+    cluster: &MixedCluster,
+    name: &str,
+    partitions: i32,
+    brokers: &[i32],
+    configs: &[(&str, &str)],
+) -> Result<()> {
+    let config =
+        |&(name, value): &(&str, &str)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) };
     let mut broker_ids = brokers.to_vec();
     let assignments = (0..partitions).map(|partition_index| {
         broker_ids.rotate_left(1);
@@ -81,7 +95,7 @@ pub(crate) fn create(cluster: &MixedCluster, name: &str, partitions: i32, broker
         num_partitions: -1,
         replication_factor: -1,
         assignments: assignments.collect(),
-        configs: Vec::new(),
+        configs: configs.iter().map(config).collect(),
     };
     let response =
         call(cluster.broker(STRAIT), &CreateTopicsRequest { topics: vec![topic], ..Default::default() })?;

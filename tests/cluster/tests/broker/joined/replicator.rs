@@ -10,7 +10,7 @@ use strait_cluster_tests::settings;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
 
-use crate::joined::load::{numbers, transactional_copy};
+use crate::joined::load::{java_numbers, numbers, transactional_copy};
 use crate::joined::{STRAIT, partitions, three_brokers};
 
 const PARTITIONS: i32 = 6;
@@ -24,7 +24,7 @@ fn each_record_is_copied_once_while_leaders_move() -> Result<()> {
     let world = World::enter();
     let (east, west, mut random) = (three_brokers()?, three_brokers()?, Random::announced("joined"));
     TOPICS.iter().try_for_each(|topic| partitions::create(&east, topic, PARTITIONS, &[1, 2, STRAIT]))?;
-    let mut producer = numbers::start(&east.addresses(), TOPICS[0], PARTITIONS);
+    let mut producer = java_numbers::start(&east.addresses(), TOPICS[0], PARTITIONS, numbers::rate());
     let mut copy = transactional_copy::start(&east.addresses(), TOPICS.into(), PARTITIONS, random.bits());
     let plan =
         Plan::one_flow(&east.broker(STRAIT).address(), &west.broker(STRAIT).address(), &TOPICS.join("|"));

@@ -2,8 +2,11 @@
 
 // Members of groups that commit what they read.
 pub(crate) mod member;
-// Numbered records of an idempotent producer.
+// Numbered records of an idempotent producer: of Kafka's Java client, or of librdkafka.
+pub(crate) mod java_numbers;
 pub(crate) mod numbers;
+// The repeats that librdkafka causes with any broker.
+mod resends;
 // A copy of them in transactions.
 pub(crate) mod transactional_copy;
 // A count of them by Kafka Streams.

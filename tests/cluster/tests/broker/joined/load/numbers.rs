@@ -1,22 +1,22 @@
 //! An idempotent producer with `acks=all` writes 0, 1, 2, ... to each partition. `STRAIT_JOINED_RATE` (100) is the
 //! number of records a second.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::producer::{BaseRecord, DeliveryResult, Producer, ProducerContext, ThreadedProducer};
 use rdkafka::{ClientContext, Message, Offset, TopicPartitionList};
 use strait_cluster_tests::kafka::Kafka;
-use strait_cluster_tests::{segment, settings, topic};
-use strait_wire::batch::{Entry, closed_batches};
+use strait_cluster_tests::{settings, topic};
 
+use super::resends::{self, EpochEnd};
 use super::{Application, Control, PATIENCE};
 
 /// Records that are sent at once.
@@ -30,8 +30,9 @@ pub(crate) struct History {
     /// When records were sent that were slow, and how long they took.
     delays: Vec<(Instant, Duration)>,
     faults: Vec<String>,
-    /// Partitions and offsets at which a new producer epoch begins.
-    epoch_starts: BTreeSet<(i32, u64)>,
+    epoch_ends: Vec<EpochEnd>,
+    /// By partition and offset: how many records may be repeated from there on.
+    excused: BTreeMap<(i32, u64), u64>,
     /// By partition: records that the log has beyond those that were sent.
     resent: BTreeMap<i32, u64>,
 }
@@ -45,7 +46,11 @@ struct Progress {
 
 struct Deliveries(Arc<Control>, Mutex<History>);
 
-impl ClientContext for Deliveries {}
+impl ClientContext for Deliveries {
+    fn log(&self, _: RDKafkaLogLevel, _: &str, line: &str) {
+        self.1.lock().expect("the history").epoch_ends.extend(EpochEnd::parse(line));
+    }
+}
 
 impl ProducerContext for Deliveries {
     type DeliveryOpaque = Box<Instant>;
@@ -54,18 +59,22 @@ impl ProducerContext for Deliveries {
         let mut history = self.1.lock().expect("the history");
         match result {
             Ok(_) => drop(self.0.done.fetch_add(1, Ordering::Relaxed)),
-            Err((error, record)) => history.faults.push(format!("partition {}: {error}", record.partition())),
+            Err((error, record)) => history.note_fault(format!("partition {}: {error}", record.partition())),
         }
-        if sent.elapsed() > Duration::from_millis(50) {
-            history.delays.push((*sent, sent.elapsed()));
-        }
+        history.note_delay(*sent, sent.elapsed());
     }
 }
 
+pub(crate) fn rate() -> u64 {
+    settings::number("STRAIT_JOINED_RATE", 100)
+}
+
+/// Starts librdkafka's producer.
 pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application<History> {
     let (mut config, topic) = (topic::client(bootstrap), name.to_owned());
     config.set("enable.idempotence", "true").set("linger.ms", "5");
-    let rate = settings::number("STRAIT_JOINED_RATE", 100) as f64;
+    config.set("debug", "eos").set_log_level(RDKafkaLogLevel::Debug);
+    let rate = rate() as f64;
     let (per_partition, pause) =
         (rate / f64::from(partitions), Duration::from_secs(BURST.into()).div_f64(rate));
     Application::spawn(&format!("the producer of {name}"), move |control| {
@@ -85,17 +94,32 @@ pub(crate) fn start(bootstrap: &str, name: &str, partitions: i32) -> Application
         }
         producer.flush(PATIENCE)?;
         let history = std::mem::take(&mut *producer.context().1.lock().expect("the history"));
-        ensure!(
-            history.faults.is_empty(),
-            "{} records failed, first {:?}",
-            history.faults.len(),
-            history.faults.first()
-        );
-        Ok(History { partitions, per_partition: number, ..history })
+        history.completed(partitions, number)
     })
 }
 
 impl History {
+    pub(super) fn note_fault(&mut self, fault: String) {
+        self.faults.push(fault);
+    }
+
+    pub(super) fn note_delay(&mut self, sent: Instant, delay: Duration) {
+        if delay > Duration::from_millis(50) {
+            self.delays.push((sent, delay));
+        }
+    }
+
+    /// The history of a producer that has ended. No send may have failed.
+    pub(super) fn completed(self, partitions: i32, per_partition: u64) -> Result<Self> {
+        ensure!(
+            self.faults.is_empty(),
+            "{} records failed, first {:?}",
+            self.faults.len(),
+            self.faults.first()
+        );
+        Ok(Self { partitions, per_partition, ..self })
+    }
+
     pub(crate) fn records(&self) -> u64 {
         self.per_partition * u64::from(self.partitions.unsigned_abs()) + self.resent()
     }
@@ -104,24 +128,26 @@ impl History {
         self.resent.values().sum()
     }
 
-    /// Lets records be repeated where, in the log of this replica, a new producer epoch begins. When one partition answers
-    /// `OUT_OF_ORDER_SEQUENCE_NUMBER` during a change of leader, librdkafka sends the unacknowledged batches of all
-    /// partitions again in a new epoch, where no broker can recognize them.
-    pub(crate) fn allow_resends(&mut self, replica: &Kafka, name: &str) -> Result<()> {
+    /// How many producer epochs librdkafka has ended.
+    pub(crate) fn epoch_ends(&self) -> usize {
+        self.epoch_ends.len()
+    }
+
+    /// Excuses the repeats that [`resends`] describes, in the epochs that ended while `is_election` holds. `replica` must have
+    /// the whole topic.
+    pub(crate) fn excuse_resends(
+        &mut self,
+        replica: &Kafka,
+        name: &str,
+        is_election: impl Fn(Instant) -> bool,
+    ) -> Result<()> {
+        let ends: Vec<&EpochEnd> = self.epoch_ends.iter().filter(|end| is_election(end.at)).collect();
         for partition in 0..self.partitions {
-            let segments = segment::segments(&replica.folder()?.join(format!("data/{name}-{partition}")))?;
-            let (mut epoch, mut end) = (0, 0);
-            for segment in segments {
-                for entry in closed_batches(fs::read(segment)?.into()).map_while(Result::ok) {
-                    let Entry::Closed(batch) = entry else { continue };
-                    let header = batch.header();
-                    if header.producer_epoch > epoch {
-                        self.epoch_starts.insert((partition, header.base_offset.try_into()?));
-                    }
-                    (epoch, end) = (header.producer_epoch, u64::try_from(header.next_offset())?);
-                }
-            }
-            self.resent.insert(partition, end.saturating_sub(self.per_partition));
+            let batches = resends::stored_batches(replica, name, partition)?;
+            let excused = resends::excused(&batches, &ends).into_iter();
+            self.excused.extend(excused.map(|(offset, records)| ((partition, offset), records)));
+            let stored: u64 = batches.iter().map(|batch| batch.records).sum();
+            self.resent.insert(partition, stored.saturating_sub(self.per_partition));
         }
         Ok(())
     }
@@ -161,10 +187,11 @@ impl History {
                     let number: u64 =
                         String::from_utf8_lossy(record.payload().unwrap_or_default()).parse()?;
                     let Progress { read, next } = &mut progress[usize::try_from(partition)?];
+                    let excused = self.excused.get(&(partition, *read)).copied().unwrap_or(0);
                     ensure!(
-                        number == *next
-                            || (number < *next && self.epoch_starts.contains(&(partition, *read))),
-                        "{name}-{partition} has {number} at offset {offset}, not {next}"
+                        number <= *next && *next - number <= excused,
+                        "{name}-{partition} has {number} at offset {offset}, not {next}; epochs that ended: {:?}",
+                        self.epoch_ends
                     );
                     (*read, *next) = (*read + 1, number + 1);
                 }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::process::{Child, Command};
+use std::process::Child;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use strait_cluster_tests::mixed::MixedCluster;
+use strait_cluster_tests::mixed::{self, MixedCluster};
 use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::{admin, numbered, topic, world};
 
@@ -160,7 +160,7 @@ pub(super) fn compare_with_snapshots_of_kafka(cluster: &MixedCluster, commands: 
 }
 
 pub(super) fn passes_all_levels(commands: &Commands) -> Result<()> {
-    let jars = Command::new(world::repository().join("tests/peers/kafka")).arg("jars").output()?.stdout;
+    let jars = world::peers().env("VERSION", mixed::release().version).arg("jars").output()?.stdout;
     let rows = commands.rows(&format!(
         "metadata verify --from saved --command-config backup --kafka {}",
         String::from_utf8(jars)?

@@ -2,6 +2,8 @@
 //!
 //! `STRAIT_JOINED_ROUNDS` (0) switches the long scenarios on, and is how often each repeats its fault.
 //! `STRAIT_JOINED_SCENARIOS` names some of them, separated by commas. `STRAIT_JOINED_MINUTES` (3) is the length of `endurance`.
+//! `STRAIT_JOINED_ELECTIONS` (50 a round) and `STRAIT_JOINED_KILLS` (2 a round) are the sizes of `elections` and `kills`, and
+//! `STRAIT_JOINED_SECONDS` ends either of them early.
 
 // The applications of a scenario.
 mod workload;

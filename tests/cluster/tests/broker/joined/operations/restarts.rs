@@ -6,49 +6,91 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use strait_cluster_tests::mixed::MixedCluster;
 use strait_cluster_tests::random::Random;
 use strait_cluster_tests::{admin, settings};
 
 use super::workload::{PARTITIONS, Workload};
 use super::{Run, STRAIT};
-use crate::joined::load::{numbers, streams};
+use crate::joined::load::numbers::History;
+use crate::joined::load::{Application, java_numbers, numbers, streams};
 use crate::joined::partitions::{self, INTERNAL};
 
-/// A broker that leads all partitions is killed, Strait and Kafka in turn.
-pub(super) fn kills(run: &mut Run) -> Result<()> {
-    let (mut load, mut spans) = (Workload::start(run, "kills")?, Vec::new());
-    for _ in 0..run.rounds {
-        for id in [STRAIT, i32::try_from(run.random.between(1, 3))?] {
-            partitions::lead(&run.cluster, &load.all_topics(), id)?;
-            load.advance()?;
-            eprintln!("kills: broker {id}");
-            let killed = Instant::now();
-            run.cluster.broker(id).kill()?;
-            run.cluster.broker(id).restart()?;
-            spans.push((id, killed..Instant::now()));
-            partitions::in_sync(&run.cluster, &[])?;
-        }
-    }
-    let history = load.finish(&run.cluster)?.history;
-    let gaps: Vec<_> = spans.iter().map(|(id, span)| (id, history.longest_delay(span))).collect();
-    eprintln!("kills: gaps of writes by killed broker {gaps:.1?}");
+/// The Java producer's records a second during elections: enough to keep several batches in flight.
+const ELECTION_RATE: u64 = 1_000;
+
+/// Counts up to the number in `variable`, or until the seconds in `STRAIT_JOINED_SECONDS` have passed.
+fn repetitions(variable: &str, default: u64) -> impl Iterator<Item = u64> + use<> {
+    let (began, seconds) = (Instant::now(), settings::number("STRAIT_JOINED_SECONDS", u64::MAX));
+    (0..settings::number(variable, default)).take_while(move |_| began.elapsed().as_secs() < seconds)
+}
+
+/// Stops librdkafka's producer and checks its topic. It may repeat a batch only after an error during an election.
+fn finish_librdkafka(
+    mut producer: Application<History>,
+    cluster: &MixedCluster,
+    name: &str,
+    is_election: impl Fn(Instant) -> bool,
+) -> Result<()> {
+    let mut history = producer.stop()?;
+    partitions::in_sync(cluster, &[name])?;
+    history.excuse_resends(cluster.broker(1), name, is_election)?;
+    history.check(&cluster.addresses(), name)?;
+    let (records, resent, epochs) = (history.records(), history.resent(), history.epoch_ends());
+    eprintln!(
+        "{name}: {records} records, {resent} of them resent after {epochs} changes of the producer epoch"
+    );
     Ok(())
 }
 
-/// Leaders change 50 times in each round, under a producer that has several batches in flight.
-pub(super) fn elections(run: &mut Run) -> Result<()> {
-    const NAME: &str = "elections";
+/// A broker that leads all partitions is killed, Strait and Kafka in turn, under both producers.
+pub(super) fn kills(run: &mut Run) -> Result<()> {
+    const LIBRDKAFKA: &str = "kills-librdkafka";
+    let (mut load, mut spans) = (Workload::start(run, "kills")?, Vec::new());
     let cluster = &run.cluster;
-    partitions::create(cluster, NAME, PARTITIONS, &[1, 2, STRAIT])?;
-    let mut producer = numbers::start(&cluster.addresses(), NAME, PARTITIONS);
-    for (id, _) in [1, STRAIT, 2, 1, 2, STRAIT].into_iter().cycle().zip(0..50 * run.rounds) {
-        partitions::lead(cluster, &[NAME], id)?;
-        producer.reach(producer.done() + 60)?;
+    partitions::create(cluster, LIBRDKAFKA, PARTITIONS, &[1, 2, STRAIT])?;
+    let mut librdkafka = numbers::start(&cluster.addresses(), LIBRDKAFKA, PARTITIONS);
+    for kill in repetitions("STRAIT_JOINED_KILLS", 2 * run.rounds) {
+        let id = if kill.is_multiple_of(2) { STRAIT } else { i32::try_from(run.random.between(1, 3))? };
+        partitions::lead(cluster, &[&load.all_topics()[..], &[LIBRDKAFKA]].concat(), id)?;
+        load.advance()?;
+        librdkafka.reach(librdkafka.done() + 60)?;
+        eprintln!("kills: broker {id}");
+        let killed = Instant::now();
+        cluster.broker(id).kill()?;
+        cluster.broker(id).restart()?;
+        spans.push((id, killed..Instant::now()));
+        partitions::in_sync(cluster, &[])?;
     }
-    let mut history = producer.stop()?;
-    history.allow_resends(cluster.broker(1), NAME)?;
-    eprintln!("elections: {} records, {} resent in a new epoch", history.records(), history.resent());
-    history.check(&cluster.addresses(), NAME)
+    let history = load.finish(cluster)?.history;
+    let gaps: Vec<_> = spans.iter().map(|(id, span)| (id, history.longest_delay(span))).collect();
+    eprintln!(
+        "kills: {} in all; gaps of the Java producer's writes by killed broker {gaps:.1?}",
+        spans.len()
+    );
+    finish_librdkafka(librdkafka, cluster, LIBRDKAFKA, |at| spans.iter().all(|(_, span)| !span.contains(&at)))
+}
+
+/// The leaders of all partitions change again and again, under both producers.
+pub(super) fn elections(run: &mut Run) -> Result<()> {
+    const TOPICS: [&str; 2] = ["elections-java", "elections-librdkafka"];
+    let (cluster, mut count) = (&run.cluster, 0);
+    TOPICS.iter().try_for_each(|topic| partitions::create(cluster, topic, PARTITIONS, &[1, 2, STRAIT]))?;
+    let mut java = java_numbers::start(&cluster.addresses(), TOPICS[0], PARTITIONS, ELECTION_RATE);
+    java.reach(1)?;
+    let mut librdkafka = numbers::start(&cluster.addresses(), TOPICS[1], PARTITIONS);
+    let leaders = [1, STRAIT, 2, 1, 2, STRAIT].into_iter().cycle();
+    for (id, _) in leaders.zip(repetitions("STRAIT_JOINED_ELECTIONS", 50 * run.rounds)) {
+        partitions::lead(cluster, &TOPICS, id)?;
+        let (by_java, by_librdkafka) = (java.done(), librdkafka.done());
+        java.reach(by_java + 60)?;
+        librdkafka.reach(by_librdkafka + 30)?;
+        count += 1;
+    }
+    let history = java.stop()?;
+    history.check(&cluster.addresses(), TOPICS[0])?;
+    eprintln!("{}: {count} elections, {} records, each once", TOPICS[0], history.records());
+    finish_librdkafka(librdkafka, cluster, TOPICS[1], |_| true)
 }
 
 /// Each controller is killed in turn, so also the active one, and leaders move afterwards.

@@ -1,4 +1,4 @@
-//! A producer, a transactional copy of its topic, and a group of each kind.
+//! Kafka's Java producer, a transactional copy of its topic, and a group of each kind.
 
 use anyhow::Result;
 use strait_cluster_tests::mixed::MixedCluster;
@@ -6,7 +6,7 @@ use strait_cluster_tests::mixed::MixedCluster;
 use super::{Run, STRAIT};
 use crate::joined::load::numbers::{self, History};
 use crate::joined::load::transactional_copy::{self, Counts};
-use crate::joined::load::{Application, member};
+use crate::joined::load::{Application, java_numbers, member};
 use crate::joined::partitions::{self, INTERNAL};
 
 pub(super) const PARTITIONS: i32 = 6;
@@ -19,7 +19,7 @@ pub(super) struct Workload {
     members: Vec<Application<u64>>,
 }
 
-/// What the applications saw. No record and no commit was lost, and no broker repeated one.
+/// What the applications saw. No record and no commit was lost, and none was repeated.
 pub(super) struct Outcome {
     pub(super) history: History,
     pub(super) transactions: Counts,
@@ -36,7 +36,7 @@ impl Workload {
             member::start(&bootstrap, (name, PARTITIONS), &format!("{name}-{kind}"), setting)
         });
         let mut load = Self {
-            producer: numbers::start(&bootstrap, name, PARTITIONS),
+            producer: java_numbers::start(&bootstrap, name, PARTITIONS, numbers::rate()),
             copy: transactional_copy::start(&bootstrap, (name, &copy_topic), PARTITIONS, run.random.bits()),
             members: members.into(),
             topic: name.to_owned(),
@@ -64,18 +64,16 @@ impl Workload {
 
     pub(super) fn finish(mut self, cluster: &MixedCluster) -> Result<Outcome> {
         partitions::in_sync(cluster, &[])?;
-        let mut history = self.producer.stop()?;
-        history.allow_resends(cluster.broker(1), &self.topic)?;
+        let history = self.producer.stop()?;
         self.consume(history.records())?;
         let transactions = self.copy.stop()?;
         let revocations = self.members.iter_mut().map(Application::stop).collect::<Result<Vec<_>>>()?;
         history.check(&cluster.addresses(), &self.topic)?;
         history.check(&cluster.addresses(), &self.copy_topic)?;
         eprintln!(
-            "{}: {} records, {} resent in a new epoch, transactions {transactions:?}, revocations {revocations:?}",
+            "{}: {} records, transactions {transactions:?}, revocations {revocations:?}",
             self.topic,
-            history.records(),
-            history.resent()
+            history.records()
         );
         Ok(Outcome { history, transactions, revocations })
     }

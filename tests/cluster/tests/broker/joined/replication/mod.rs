@@ -8,6 +8,9 @@ mod isr;
 mod new_replicas;
 mod racks;
 mod sites;
+// Short scenarios in a cluster of their own, which every run of the tier `full` includes.
+mod acknowledgements;
+mod membership;
 // What they use.
 mod topic;
 mod writers;
@@ -15,7 +18,7 @@ mod writers;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use strait_cluster_tests::mixed::{Layout, MixedCluster};
+use strait_cluster_tests::mixed::{self, Layout, MixedCluster};
 
 const KAFKA: i32 = 1;
 const OTHER_KAFKA: i32 = 2;
@@ -75,9 +78,30 @@ fn replicas_of_kafka_and_strait_agree() -> Result<()> {
     Ok(())
 }
 
+/// Three Strait brokers, whose sessions and ISR memberships outlast any pause that a scenario makes.
+#[test]
+fn strait_brokers_answer_as_kafkas_do() -> Result<()> {
+    let properties = &[
+        "broker.session.timeout.ms=600000",
+        "replica.lag.time.max.ms=600000",
+        "auto.leader.rebalance.enable=false",
+    ];
+    let mut cluster = MixedCluster::start(Layout { brokers: &[], properties, ..Layout::default() })?;
+    for id in 1..=3 {
+        // These keys affect only the brokers; the controller keeps its long session.
+        cluster.add_strait(id, &["broker.session.timeout.ms=4000", "offsets.commit.timeout.ms=500"])?;
+    }
+    acknowledgements::a_former_leader_leaves_one_batch_in_doubt(&cluster)?;
+    acknowledgements::a_replicated_batch_stays_acknowledged(&cluster)?;
+    if mixed::release().version >= "4.4" {
+        membership::an_unregistered_controller_stops_nothing(&cluster)?;
+    }
+    membership::an_unenforced_config_is_reported(&cluster)?;
+    membership::readiness_follows_the_session(&cluster)?;
+    acknowledgements::a_commit_below_the_minimum_isr_only_times_out(&cluster)
+}
+
 /// Runs `meanwhile` while the process of a broker stands still.
 fn paused<T>(cluster: &MixedCluster, id: i32, meanwhile: impl FnOnce() -> Result<T>) -> Result<T> {
-    cluster.broker(id).signal("STOP")?;
-    let outcome = meanwhile();
-    cluster.broker(id).signal("CONT").and(outcome)
+    cluster.broker(id).paused(meanwhile)
 }

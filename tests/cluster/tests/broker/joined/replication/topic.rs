@@ -193,6 +193,14 @@ impl<'a> Topic<'a> {
         segment::segments(&self.folder(broker)?)
     }
 
+    /// The contents of a replica's segments.
+    pub(super) fn stored_bytes(&self, broker: i32) -> Result<Vec<u8>> {
+        let mut bytes = self.segments(broker)?.iter().map(fs::read).collect::<Result<Vec<_>, _>>()?.concat();
+        // An active segment can end with zeros for a while.
+        bytes.truncate(bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1));
+        Ok(bytes)
+    }
+
     /// Waits until all replicas are in sync and their segments have the same bytes. Returns the batches.
     pub(super) fn equal_logs(&self) -> Result<Vec<ClosedBatch>> {
         let state =
