@@ -126,9 +126,13 @@ fn coordinators_follow_their_topics() {
     assert_eq!(groups(&consumer).expect("listed"), ["runs"]);
 
     // Recreated by hand, with other numbers of partitions.
-    delete(&address, &[GROUPS, TRANSACTIONS]).expect("deleted again");
     for name in [GROUPS, TRANSACTIONS] {
-        client::create(&address, name, 2, &["cleanup.policy=compact"]).expect("recreated");
+        // The running consumer can have the broker create the topic first.
+        let recreate = || {
+            delete(&address, &[name])?;
+            client::create(&address, name, 2, &["cleanup.policy=compact"]).map(Attempt::Done)
+        };
+        wait::until("the topic is recreated", LIMIT, recreate).expect("recreated");
     }
     keeps_reading(&consumer, &address).expect("the same consumer continues");
     for name in [GROUPS, TRANSACTIONS] {
