@@ -16,7 +16,8 @@ pub enum Bug {
     CopiesAborted,
     /// What came from the target is copied back.
     CopiesReturning,
-    /// Records that are older than the target remembers producers are written without a transaction.
+    /// Records that are older than the target remembers producers are written without a transaction. Their age is still known,
+    /// so only one batch of them is in flight.
     OldWithoutTransaction,
     /// Offsets in a chunk of the offset map that was lost are answered by where the next chunk begins.
     NeighbouringChunk,

@@ -9,7 +9,7 @@ use strait_broker_core::topic_partition::TopicPartition;
 use strait_broker_core::transactions::ProducerIdentity;
 use strait_replicator_core::copy::{Loss, PartitionLedger, Sequence};
 use strait_replicator_core::rewrite::AbortedTransactions;
-use strait_replicator_core::state_record::{Key, State, Value};
+use strait_replicator_core::state_record::{Isolation, Key, State, Value};
 use strait_wire::batch::{BatchBuilder, Compression, DecompressionLimit, Entry, Stamp, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
@@ -24,15 +24,6 @@ const FETCH_BYTES: usize = 1 << 20;
 /// A write is repeated for so long.
 const WRITE_DEADLINE_MS: u64 = 60_000;
 const WRITE_BACKOFF_MS: u64 = 200;
-
-/// Which records count.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Isolation {
-    /// All that are written outside of transactions; open ones are not waited for.
-    OutsideTransactions,
-    /// All but those of aborted transactions; open ones are waited for.
-    Committed,
-}
 
 /// What one reader knows of the topic.
 #[derive(Default)]
@@ -154,7 +145,7 @@ pub(crate) fn stored_state(cluster: &Cluster) -> State {
     view.state
 }
 
-/// A flow's ledger for one partition.
+/// A flow's ledger for one partition, as the check of a run reads it.
 pub(crate) fn ledger_of(state: &State, flow: &str, place: &TopicPartition) -> PartitionLedger {
     let mut ledger = PartitionLedger::default();
     for entry in state.iter() {
@@ -172,15 +163,11 @@ pub(crate) fn ledger_of(state: &State, flow: &str, place: &TopicPartition) -> Pa
 }
 
 fn take_in(view: &mut StateView, data: PartitionData, isolation: Isolation) {
-    let listed = data.aborted_transactions.iter().flatten();
-    let mut aborted = AbortedTransactions::new(listed.map(|found| (found.producer_id, found.first_offset)));
+    let mut aborted = AbortedTransactions::of(&data);
     let bytes = data.records.map_or_else(Bytes::new, |records| records.into_bytes());
     for entry in closed_batches(bytes) {
         let Ok(Entry::Closed(batch)) = entry else { panic!("the state topic has whole batches") };
-        let is_aborted = aborted.covers(&batch).expect("a marker can be read");
-        let attributes = batch.header().attributes;
-        let is_left_out = attributes.is_transactional() && isolation == Isolation::OutsideTransactions;
-        if !attributes.is_control() && !is_aborted && !is_left_out {
+        if isolation.counts(&batch, &mut aborted).expect("a marker can be read") {
             let records = open(&batch, OPEN_LIMIT).expect("the state topic has whole batches");
             for record in records.into_iter().filter(|record| record.offset >= view.next_offset) {
                 let key = Key::decode(record.key.unwrap_or_default()).expect("a key of ours");

@@ -1,5 +1,12 @@
 //! The producer ids under which batches are written: one producer id for each cluster that records come from first.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+/// No cluster allocates producer ids with more bits.
+const ALLOCATED_BITS: u32 = 40;
+/// How many numbers may stand above them, so that JSON has the whole id.
+const ABOVE_ALLOCATED: u64 = (1 << 12) - 1;
+
 /// The cluster that a record was first produced to, as the flow numbers them. Batches that other flows wrote to the
 /// source keep their origin, so that no replication cycle copies a record back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -15,6 +22,20 @@ impl Origin {
 pub struct Identity {
     pub producer_id: i64,
     pub producer_epoch: i16,
+}
+
+impl Identity {
+    /// A flow's identity, made from one that a cluster has allocated.
+    ///
+    /// Clusters count their producer ids from 0, and a producer keeps its id when its client bootstraps at another cluster (KIP-899).
+    /// With the id of a flow there, its records would be taken for copies. So the ids of flows are far from all that clusters allocate;
+    /// brokers take any id from a producer without transactions.
+    pub fn set_apart(self, cluster_id: &str) -> Self {
+        let mut hasher = DefaultHasher::new();
+        cluster_id.hash(&mut hasher);
+        let above = i64::try_from(hasher.finish() % ABOVE_ALLOCATED).unwrap_or(0) + 1;
+        Self { producer_id: (above << ALLOCATED_BITS) | self.producer_id, ..self }
+    }
 }
 
 /// The producer ids of a flow.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::state_name::StateName;
+use crate::rewrite::LeftOut;
 use crate::state_record::{Key, Value};
 use crate::topic_partition::TopicPartition;
 
@@ -38,11 +39,47 @@ impl Loss {
     }
 }
 
+/// An entry as it was read from the state topic. Its reason need not be the name of a state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredLoss {
+    pub name: TopicPartition,
+    pub reason: String,
+    /// The first and the last offset.
+    pub range: (i64, i64),
+    pub at_ms: i64,
+}
+
 /// The losses of one partition. As in the state topic, an entry replaces an earlier one with the same first offset.
 #[derive(Clone, Debug, Default)]
 pub struct PartitionLedger(BTreeMap<i64, (Loss, i64)>);
 
 impl PartitionLedger {
+    /// The ledger of each partition that has entries. No decision depends on an entry whose reason is not the name of a state.
+    pub fn restore(stored: &[StoredLoss]) -> BTreeMap<TopicPartition, Self> {
+        let mut ledgers: BTreeMap<TopicPartition, Self> = BTreeMap::new();
+        for StoredLoss { name, reason, range, at_ms } in stored {
+            if let Ok(reason) = reason.parse() {
+                ledgers.entry(name.clone()).or_default().add(Loss::new(reason, *range), *at_ms);
+            }
+        }
+        ledgers
+    }
+
+    /// Changes a range in which records *may* be missing so that its entry replaces none of these. It begins earlier if it can, and
+    /// otherwise behind the offsets that have entries of their own.
+    pub fn without_replacing(&self, (first, last): (i64, i64)) -> (i64, i64) {
+        let mut candidates = (0..=first).rev().chain(first + 1..i64::MAX);
+        let free = candidates.find(|offset| !self.0.contains_key(offset)).unwrap_or(first);
+        (free, last.max(free))
+    }
+
+    /// What a partition's rewriter leaves out when it begins: records that the target refused are not tried again.
+    pub fn left_out(&self) -> LeftOut {
+        let mut left_out = LeftOut::default();
+        self.refused().for_each(|(first, last)| left_out.add(first, last));
+        left_out
+    }
+
     /// Adds an entry with its time. Returns false if the ledger already had it.
     pub fn add(&mut self, loss: Loss, at_ms: i64) -> bool {
         let is_new = self.0.get(&loss.first_offset).is_none_or(|(known, _)| *known != loss);
@@ -69,5 +106,23 @@ impl PartitionLedger {
     /// Whether the partition's topic was recreated after it had been copied.
     pub fn is_recreated(&self) -> bool {
         self.losses().any(|loss| loss.reason == StateName::Recreated)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_of_possible_losses_replaces_no_entry() {
+        let mut ledger = PartitionLedger::default();
+        for offset in [0, 1, 20, 21] {
+            ledger.add(Loss::new(StateName::Refused, (offset, offset)), 0);
+        }
+        for (range, expected) in
+            [((10, 30), (10, 30)), ((21, 30), (19, 30)), ((0, 30), (2, 30)), ((1, 1), (2, 2))]
+        {
+            assert_eq!(ledger.without_replacing(range), expected);
+        }
     }
 }

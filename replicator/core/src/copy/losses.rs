@@ -247,6 +247,7 @@ impl LossRules<'_> {
         let policy = match self.replicator.state() {
             _ if self.replicator.is_held() => LossPolicy::Stop,
             PartitionState::RetentionGap { .. } => self.policies.on_retention_gap,
+            PartitionState::Recreated { .. } => self.policies.on_recreated,
             PartitionState::Truncated { .. } => self.policies.on_truncated,
             PartitionState::Diverged { .. } => self.policies.on_diverged,
             _ => LossPolicy::Stop,

@@ -1,8 +1,9 @@
 //! The decisions of the copy task, as pure state machines: events go in, requests come out, and time is a parameter.
 //!
 //! [`PartitionReplicator`] takes one partition's batches from fetched to acknowledged, and [`LossRules`] decides what it does when records
-//! are lost or refused. [`TransactionCycle`] and [`PositionPublisher`] serve all partitions of a shard. The daemon drives them with
-//! real connections, and the simulation with its model of two clusters.
+//! are lost or refused. [`TransactionCycle`] and [`PositionPublisher`] serve all partitions of a shard. [`StartUp`] comes before
+//! all of them, [`FlowProducers`] and [`Intake`] stand between a fetch and a partition, and [`EndSearch`] reads the target's end for it.
+//! The daemon drives them with real connections, and the simulation with its model of two clusters.
 
 // Under whose producer ids batches are written.
 pub mod identity;
@@ -30,24 +31,42 @@ mod publishing;
 // How the machines of a shard reach its partitions.
 mod slot;
 // The cycle of a shard's transaction.
+mod transaction;
+// A flow's names at its target.
+mod route;
+// From a claim on a shard to its copy.
+mod start;
+// Where a partition begins.
+mod beginning;
+// Whose batch this is.
+mod provenance;
+// What a fetch response means, and the way of its batches to a partition.
+mod fetch_response;
+// What the target holds beyond a position.
+mod end_search;
 #[cfg(test)]
 mod testing;
-mod transaction;
 
 pub use acknowledgement_pace::AcknowledgementPace;
+pub use beginning::Beginning;
+pub use end_search::{EndQuestion, EndSearch};
+pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
 pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
-pub use ledger::{Loss, PartitionLedger};
+pub use ledger::{Loss, PartitionLedger, StoredLoss};
 pub use losses::{EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch};
 pub use partition::TargetRecord;
 pub use partition::{
-    BatchOutcome, Delivery, Outgoing, PartitionReplicator, Progress, RefusedRecord, RequestRoom, Settings,
-    TransactionUse, Wants, WriteRules,
+    BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,
+    Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, Wants, WriteRules, old_after_ms,
 };
 pub use position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
+pub use provenance::{BatchProducer, FlowProducers, OtherWriters, UnpublishedOrigin, Verdict, Verdicts};
 pub use publishing::{AfterWrite, PositionPublisher, PositionToStore, Publication, WriteResult};
 pub use request_limit::RequestLimit;
+pub use route::Route;
 pub use slot::PartitionSlot;
+pub use start::{ProducerIdLost, Restored, StartStep, StartUp};
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;
 pub use transaction::{

@@ -7,10 +7,21 @@ use strait_wire::ids::Uuid;
 use super::identity::{Identities, Identity};
 use super::partition::{BatchOutcome, Delivery, PartitionReplicator, Settings};
 use super::position::{Position, Sequences, TargetEnd};
+use super::route::Route;
 use super::slot::PartitionSlot;
 use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
 
 pub(super) const TRANSACTIONAL: Identity = Identity { producer_id: 9, producer_epoch: 0 };
+
+pub(super) fn identity(producer_id: i64) -> Identity {
+    Identity { producer_id, producer_epoch: 0 }
+}
+
+/// A flow between two clusters whose ids are their aliases.
+pub(super) fn route(source: &str, target: &str) -> Route {
+    let flow = format!("{source}--{target}");
+    Route { flow, source_cluster_id: source.to_owned(), target_cluster_id: target.to_owned() }
+}
 
 impl PartitionSlot for PartitionReplicator {
     fn replicator(&self) -> Option<&PartitionReplicator> {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use strait_wire::batch::{ClosedBatch, ControlKind, control_record};
+use strait_wire::message::fetch::PartitionData;
 
 use super::Poison;
 
@@ -22,6 +23,12 @@ impl AbortedTransactions {
             listed.into_iter().map(|(producer_id, first_offset)| (first_offset, producer_id)).collect();
         ahead.sort_unstable();
         Self { ahead: ahead.into(), producers: BTreeSet::new() }
+    }
+
+    /// Those that a partition's part of a response lists.
+    pub fn of(data: &PartitionData) -> Self {
+        let listed = data.aborted_transactions.iter().flatten();
+        Self::new(listed.map(|aborted| (aborted.producer_id, aborted.first_offset)))
     }
 
     /// Whether a batch is data of an aborted transaction. Each batch of the answer must be shown once, in order.

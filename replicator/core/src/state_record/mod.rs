@@ -4,6 +4,7 @@
 
 mod acl;
 pub(crate) mod codec;
+mod isolation;
 mod key;
 mod principal;
 mod remote_topic;
@@ -11,6 +12,7 @@ mod setting;
 mod state;
 mod value;
 
+pub use isolation::Isolation;
 pub use key::Key;
 pub use remote_topic::RemoteTopic;
 pub use setting::Setting;

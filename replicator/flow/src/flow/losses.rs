@@ -5,7 +5,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use strait_replicator_core::copy::{Loss, PartitionLedger, StateName};
+use strait_replicator_core::copy::{Loss, PartitionLedger, StateName, StoredLoss};
+use strait_replicator_core::rewrite::LeftOut;
 use strait_replicator_core::topic_partition::TopicPartition;
 
 use crate::clock::unix_ms;
@@ -19,36 +20,26 @@ pub(super) struct Losses {
     lost: Rc<RefCell<BTreeMap<TopicPartition, PartitionLedger>>>,
 }
 
+/// An entry of the state topic as the status shows it.
+pub(super) fn shown(StoredLoss { name, reason, range, at_ms }: StoredLoss) -> LedgerEntry {
+    let (TopicPartition { topic, partition }, (first_offset, last_offset)) = (name, range);
+    LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms }
+}
+
 impl Losses {
     /// Continues from what was lost before.
-    pub(super) fn new(flow: String, status: DaemonStatus, before: &[LedgerEntry]) -> Self {
-        let mut lost: BTreeMap<TopicPartition, PartitionLedger> = BTreeMap::new();
-        for entry in before {
-            let reason = LOSS_REASONS.into_iter().find(|reason| reason.as_str() == entry.reason);
-            // A later version may know more reasons.
-            let Some(reason) = reason else { continue };
-            let name = TopicPartition { topic: entry.topic.clone(), partition: entry.partition };
-            let loss = Loss::new(reason, (entry.first_offset, entry.last_offset));
-            lost.entry(name).or_default().add(loss, entry.at_ms);
-        }
-        Self { flow, status, lost: Rc::new(RefCell::new(lost)) }
+    pub(super) fn new(flow: String, status: DaemonStatus, before: &[StoredLoss]) -> Self {
+        Self { flow, status, lost: Rc::new(RefCell::new(PartitionLedger::restore(before))) }
     }
 
     /// Takes in a range; false when it was known. -1 stands for an end that is not known.
     pub(super) fn record(&self, name: &TopicPartition, reason: StateName, range: (i64, i64)) -> bool {
-        let (first_offset, last_offset) = range;
+        debug_assert!(LOSS_REASONS.contains(&reason), "the status does not count losses for {reason}");
         let at_ms = unix_ms();
         if !self.lost.borrow_mut().entry(name.clone()).or_default().add(Loss::new(reason, range), at_ms) {
             return false;
         }
-        let entry = LedgerEntry {
-            topic: name.topic.clone(),
-            partition: name.partition,
-            reason: reason.to_string(),
-            first_offset,
-            last_offset,
-            at_ms,
-        };
+        let entry = shown(StoredLoss { name: name.clone(), reason: reason.to_string(), range, at_ms });
         self.status.record_loss(&self.flow, entry);
         true
     }
@@ -63,8 +54,8 @@ impl Losses {
     }
 
     /// Ranges that the target refused and that are left out.
-    pub(super) fn refused(&self, name: &TopicPartition) -> Vec<(i64, i64)> {
-        self.with_ledger(name, |ledger| ledger.refused().collect())
+    pub(super) fn left_out(&self, name: &TopicPartition) -> LeftOut {
+        self.with_ledger(name, PartitionLedger::left_out)
     }
 
     /// The partition's topic was recreated after it was copied.
@@ -77,19 +68,16 @@ impl Losses {
 mod tests {
     use super::*;
 
+    fn refused(losses: &Losses, name: &TopicPartition) -> Vec<(i64, i64)> {
+        losses.with_ledger(name, |ledger| ledger.refused().collect())
+    }
+
     #[test]
     fn decisions_know_all_losses_and_each_counts_once() {
         let status = DaemonStatus::default();
         status.add("a--b", "a", "b");
         let name = |partition| TopicPartition { topic: "orders".to_owned(), partition };
-        let before = LedgerEntry {
-            topic: "orders".to_owned(),
-            partition: 0,
-            reason: "refused".to_owned(),
-            first_offset: 5,
-            last_offset: 6,
-            at_ms: 0,
-        };
+        let before = StoredLoss { name: name(0), reason: "refused".to_owned(), range: (5, 6), at_ms: 0 };
         let losses = Losses::new("a--b".to_owned(), status.clone(), &[before]);
         assert!(!losses.record(&name(0), StateName::Refused, (5, 6)));
         for first in (10..30_000).step_by(2) {
@@ -97,7 +85,7 @@ mod tests {
         }
         assert!(losses.record(&name(1), StateName::Recreated, (7, -1)));
         assert!(!losses.record(&name(1), StateName::Recreated, (7, -1)));
-        let refused = losses.refused(&name(0));
+        let refused = refused(&losses, &name(0));
         assert_eq!((refused.len(), refused[0], refused[1]), (14_996, (5, 6), (10, 10)));
         assert!(losses.is_recreated(&name(1)) && !losses.is_recreated(&name(0)));
         let shown = status.flow("a--b").expect("the flow");
@@ -107,17 +95,15 @@ mod tests {
 
     #[test]
     fn what_was_refused_of_an_earlier_topic_is_not_left_out_of_the_next() {
-        let entry = |reason: &str, first_offset, last_offset, at_ms| LedgerEntry {
-            topic: "orders".to_owned(),
-            partition: 0,
+        let name = TopicPartition::new("orders", 0);
+        let entry = |reason: &str, first, last, at_ms| StoredLoss {
+            name: name.clone(),
             reason: reason.to_owned(),
-            first_offset,
-            last_offset,
+            range: (first, last),
             at_ms,
         };
         let before = [entry("refused", 5, 6, 1), entry("recreated", 9, -1, 2), entry("refused", 1, 1, 3)];
         let losses = Losses::new("a--b".to_owned(), DaemonStatus::default(), &before);
-        let name = TopicPartition { topic: "orders".to_owned(), partition: 0 };
-        assert_eq!(losses.refused(&name), [(1, 1)]);
+        assert_eq!(refused(&losses, &name), [(1, 1)]);
     }
 }

@@ -2,28 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use strait_replicator_core::copy::{Identities, Identity, Origin, Position};
+use strait_replicator_core::copy::{FlowProducers, Position, Restored, StartStep, StartUp, StoredLoss};
 use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Key, RemoteTopic, State, StoredPosition, Value};
+use strait_replicator_core::state_record::{Key, RemoteTopic, State, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{error, warn};
 
 use super::acls::MadeAcls;
+use super::copy::{TransactionError, coordinator, initialize};
 use super::principals::MadePrincipals;
-use super::provenance::{FlowClusters, new_producer, producer_entry};
+use super::provenance::{FlowClusters, publish_producer_id};
 use crate::configuration::{Delivery, Flow};
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
-use crate::status::LedgerEntry;
 
 /// What the state topic has of a flow.
 pub(super) struct Loaded {
-    pub(super) identities: Identities,
-    /// Cluster ids by number; the first is the source's.
-    pub(super) origins: Vec<String>,
+    pub(super) producers: FlowProducers,
     pub(super) positions: BTreeMap<TopicPartition, Position>,
-    pub(super) losses: Vec<LedgerEntry>,
+    pub(super) losses: Vec<StoredLoss>,
     pub(super) acls: MadeAcls,
     pub(super) principals: MadePrincipals,
     pub(super) remote_topics: BTreeMap<String, RemoteTopic>,
@@ -40,67 +38,85 @@ pub(super) async fn load(
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
 ) -> Result<Loaded, StateError> {
-    let mut view = StateView::default();
-    state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
-    fence_transactions(&view.state, shard, ends, state).await?;
-    let mut view = StateView::default();
-    state.catch_up(&mut view, Isolation::Committed).await?;
-    check(&view, state, flow, shard)?;
-    if view.is_bridged {
-        let known = view.state.iter().filter(|(key, _)| key.is_of(shard));
-        state.write(known.map(|(key, value)| (key.clone(), value.clone())).collect()).await?;
-    }
-    state.keep_copy(&view);
-    let (identities, origins) = identities(&mut view, state, flow, ends).await?;
-    if shard.share.is_some() {
-        // What an earlier owner of a partition, perhaps in another share, still writes is older from now on.
-        state.write(renewed(&view.state, shard, ends, generation)).await?;
+    let (Restored { producers, positions, losses }, view) =
+        start_up(state, flow, (shard, generation), ends).await?;
+    for (name, position) in &positions {
+        say_unreadable_map(&flow.id(), name, &position.map);
     }
     let mut chunks = chunks(map_topic, flow).await;
     chunks.retain(|name, _| shard.has(&name.topic, name.partition));
     let (acls, principals) = made_of(&view.state, shard, ends);
-    let mut loaded = Loaded {
-        identities,
-        origins,
-        positions: BTreeMap::new(),
-        losses: Vec::new(),
+    let remote_topics = remote_topics_of(&view.state, shard, ends);
+    Ok(Loaded {
+        producers,
+        positions,
+        losses,
         acls,
         principals,
-        remote_topics: BTreeMap::new(),
+        remote_topics,
         chunks,
         has_lost_positions: view.has_gap,
-    };
-    for (key, value) in view.state.iter().filter(|(key, _)| key.is_of(shard)) {
-        match (key, value) {
-            (Key::Position { flow: of, source_cluster_id, topic, partition }, Value::Position(stored))
-                if *of == flow.id() && *source_cluster_id == ends.source_cluster_id =>
-            {
-                let name = TopicPartition { topic: topic.clone(), partition: *partition };
-                say_unreadable_map(&flow.id(), &name, &stored.map);
-                loaded.positions.insert(name, Position::from_stored(stored, &loaded.origins));
+    })
+}
+
+/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic.
+async fn start_up(
+    state: &StateTopic,
+    flow: &Flow,
+    (shard, generation): (&Shard, i64),
+    ends: &FlowClusters,
+) -> Result<(Restored, StateView), StateError> {
+    let (route, mut view) = (ends.route(flow), StateView::default());
+    let mut start = StartUp::new(route.clone(), shard.clone(), generation, flow.delivery.into());
+    loop {
+        let step = start.next_step(&view.state);
+        match step.map_err(|lost| StateError::Lost { topic: state.name(), reason: lost.to_string() })? {
+            StartStep::Read(isolation) => {
+                view = StateView::default();
+                state.catch_up(&mut view, isolation).await?;
+                if isolation == Isolation::Committed {
+                    check(&view, state, flow, shard)?;
+                    keep(&view, state, shard).await?;
+                }
             }
-            (
-                Key::Loss { flow: of, source_cluster_id, topic, partition, first_offset },
-                Value::Loss { reason, last_offset, at_ms },
-            ) if *of == flow.id() && *source_cluster_id == ends.source_cluster_id => {
-                loaded.losses.push(LedgerEntry {
-                    topic: topic.clone(),
-                    partition: *partition,
-                    reason: reason.clone(),
-                    first_offset: *first_offset,
-                    last_offset: *last_offset,
-                    at_ms: *at_ms,
-                });
+            StartStep::EndTransactions(shards) => {
+                for of in &shards {
+                    let coordinator = coordinator(&ends.target, &route, of);
+                    initialize(&coordinator, state, &route, of)
+                        .await
+                        .map_err(TransactionError::into_state)?;
+                }
             }
-            (Key::RemoteTopic { flow: of, source_cluster_id, remote_topic }, Value::RemoteTopic(remote))
-                if *of == flow.id() && *source_cluster_id == ends.source_cluster_id =>
-            {
-                loaded.remote_topics.insert(remote_topic.clone(), remote.clone());
+            StartStep::PublishProducerId => {
+                publish_producer_id(&route, &route.source_cluster_id, &ends.target, state).await?;
+                state.catch_up(&mut view, Isolation::Committed).await?;
             }
-            _ => {}
+            StartStep::Write(records) => state.write(records).await?,
+            StartStep::Done(restored) => return Ok((restored, view)),
         }
     }
-    Ok(loaded)
+}
+
+/// Writes back what only the local copy of the state topic still had, and brings that copy up to date.
+async fn keep(view: &StateView, state: &StateTopic, shard: &Shard) -> Result<(), StateError> {
+    if view.is_bridged {
+        let known = view.state.iter().filter(|(key, _)| key.is_of(shard));
+        state.write(known.map(|(key, value)| (key.clone(), value.clone())).collect()).await?;
+    }
+    state.keep_copy(view);
+    Ok(())
+}
+
+fn remote_topics_of(state: &State, shard: &Shard, ends: &FlowClusters) -> BTreeMap<String, RemoteTopic> {
+    let topics = state.iter().filter(|(key, _)| key.is_of(shard)).filter_map(|entry| match entry {
+        (Key::RemoteTopic { source_cluster_id, remote_topic, .. }, Value::RemoteTopic(remote))
+            if *source_cluster_id == ends.source_cluster_id =>
+        {
+            Some((remote_topic.clone(), remote.clone()))
+        }
+        _ => None,
+    });
+    topics.collect()
 }
 
 /// The ACLs, quotas and users that a flow created at its target, read again while it runs.
@@ -132,19 +148,6 @@ fn made_of(state: &State, shard: &Shard, ends: &FlowClusters) -> (MadeAcls, Made
         }
     }
     (acls, principals)
-}
-
-/// Positions of a part's partitions as its new owner writes them.
-fn renewed(state: &State, shard: &Shard, ends: &FlowClusters, generation: i64) -> Vec<(Key, Value)> {
-    let positions = state.iter().filter_map(|(key, value)| match (key, value) {
-        (Key::Position { source_cluster_id, .. }, Value::Position(position))
-            if key.is_of(shard) && *source_cluster_id == ends.source_cluster_id =>
-        {
-            Some((key.clone(), Value::Position(StoredPosition { generation, ..position.clone() })))
-        }
-        _ => None,
-    });
-    positions.collect()
 }
 
 /// Without its producer id or a position a flow would copy again what is at the target.
@@ -184,77 +187,4 @@ async fn chunks(map_topic: &ChunkTopic, flow: &Flow) -> StoredChunks {
         warn!(flow = %flow.id(), %error, "chunks of offset maps can't be read, their offsets are not translated");
         StoredChunks::new()
     })
-}
-
-/// A part that ever used transactions may have left one open: it is ended, so that positions can be read. The first
-/// share ends those of parts that the flow no longer has.
-async fn fence_transactions(
-    known: &State,
-    shard: &Shard,
-    ends: &FlowClusters,
-    state: &StateTopic,
-) -> Result<(), StateError> {
-    for (key, _) in known.iter() {
-        let Key::Producer { flow: name, origin_cluster_id: origin, transactional: true } = key else {
-            continue;
-        };
-        let Ok(of) = name.parse::<Shard>() else { continue };
-        let is_gone = shard.is_first() && shard.excludes(&of);
-        if *origin != ends.source_cluster_id || !(of == *shard || is_gone) {
-            continue;
-        }
-        let coordinator = super::copy::coordinator(&ends.target, &of, &ends.source_cluster_id);
-        let fenced = super::copy::initialize(&coordinator, state, &of, origin, &ends.target_cluster_id);
-        fenced.await.map_err(super::copy::TransactionError::into_state)?;
-    }
-    Ok(())
-}
-
-/// The flow's producer ids: asked from the target once, kept forever.
-async fn identities(
-    view: &mut StateView,
-    state: &StateTopic,
-    flow: &Flow,
-    ends: &FlowClusters,
-) -> Result<(Identities, Vec<String>), StateError> {
-    let mut origins = vec![ends.source_cluster_id.clone()];
-    if flow.delivery == Delivery::AtLeastOnce {
-        // No batch carries a producer.
-        return Ok((Identities::default(), origins));
-    }
-    let mut stored = published(&view.state, flow, ends);
-    if !stored.contains_key(&ends.source_cluster_id) {
-        let identity = new_producer(&ends.target).await?;
-        let (origin, target) = (&ends.source_cluster_id, &ends.target_cluster_id);
-        // The id is on the target before it is used, and of several that shares publish at once the first counts.
-        state.write(vec![producer_entry(&flow.id(), origin, false, identity, target)]).await?;
-        state.catch_up(view, Isolation::Committed).await?;
-        stored = published(&view.state, flow, ends);
-        tracing::debug!(flow = %flow.id(), producer_id = identity.producer_id, "producer id is published");
-    }
-    let missing =
-        || StateError::Lost { topic: state.name(), reason: "a producer id just written".to_owned() };
-    let own = stored.remove(&ends.source_cluster_id).ok_or_else(missing)?;
-    let mut identities = Identities::new(own);
-    for (origin, identity) in stored.into_iter().take(usize::from(u16::MAX)) {
-        let number = u16::try_from(origins.len()).unwrap_or(u16::MAX);
-        identities.set(Origin(number), identity);
-        origins.push(origin);
-    }
-    Ok((identities, origins))
-}
-
-/// Published producer ids of the flow at this target, by origin.
-fn published(state: &State, flow: &Flow, ends: &FlowClusters) -> BTreeMap<String, Identity> {
-    let published = state.iter().filter_map(|(key, value)| match (key, value) {
-        (
-            Key::Producer { flow: of, origin_cluster_id, transactional: false },
-            Value::Producer { producer_id, producer_epoch, target_cluster_id },
-        ) if *of == flow.id() && *target_cluster_id == ends.target_cluster_id => {
-            let identity = Identity { producer_id: *producer_id, producer_epoch: *producer_epoch };
-            Some((origin_cluster_id.clone(), identity))
-        }
-        _ => None,
-    });
-    published.collect()
 }

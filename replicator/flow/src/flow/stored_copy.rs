@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use strait_client::Cluster;
-use strait_replicator_core::copy::Identities;
+use strait_replicator_core::copy::FlowProducers;
 use strait_replicator_core::group::ByPartition;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -53,7 +53,8 @@ impl StoredCopy {
         let source_cluster_id = ends.source_cluster_id.clone();
         let chunks = ChunkTopic::new(target.clone(), state.offset_map(), -1, id.clone(), source_cluster_id);
         let offsets = PeerOffsets::of_all(&Shard::whole(&id), &ends, state.clone(), chunks.clone());
-        let provenance = Mutex::new(Provenance::new(flow, ends, state, Identities::default(), Vec::new()));
+        let producers = FlowProducers::new(ends.route(flow), flow.delivery.into());
+        let provenance = Mutex::new(Provenance::new(producers, ends, state));
         let translator = Translator::of_stored(chunks, offsets.clone());
         Ok(Some(Self { offsets, translator, provenance }))
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use strait_replicator_core::rewrite::AbortedTransactions;
+pub use strait_replicator_core::state_record::Isolation;
 use strait_replicator_core::state_record::{Key, State, StateRecordError, Value};
 use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
@@ -32,15 +33,6 @@ const TOPIC_ID_VERSION: i16 = 13;
 /// What ListOffsets takes for a time to give the ends of the log.
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
-
-/// Which records count.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Isolation {
-    /// All that are written outside of transactions; open ones are not waited for.
-    OutsideTransactions,
-    /// All but those of aborted transactions; open ones are waited for.
-    Committed,
-}
 
 /// Records of others that are logged one by one.
 const SAID_RECORDS: u32 = 10;
@@ -251,9 +243,7 @@ fn take_in(
     isolation: Isolation,
 ) -> Result<(), StateError> {
     let bytes = data.records.as_ref().map_or_else(Bytes::new, |records| records.clone().into_bytes());
-    let listed = data.aborted_transactions.iter().flatten();
-    let mut aborted =
-        AbortedTransactions::new(listed.map(|aborted| (aborted.producer_id, aborted.first_offset)));
+    let mut aborted = AbortedTransactions::of(data);
     for entry in closed_batches(bytes) {
         let offset = view.next_offset;
         let Entry::Closed(batch) = entry.map_err(|source| StateError::Batch { topic, offset, source })?
@@ -261,11 +251,8 @@ fn take_in(
             continue;
         };
         batch.verify_crc().map_err(|source| StateError::Batch { topic, offset, source: source.into() })?;
-        let is_aborted =
-            aborted.covers(&batch).map_err(|source| StateError::Unreadable { topic, offset, source })?;
-        let attributes = batch.header().attributes;
-        let is_left_out = attributes.is_transactional() && isolation == Isolation::OutsideTransactions;
-        if !attributes.is_control() && !is_aborted && !is_left_out {
+        let counts = isolation.counts(&batch, &mut aborted);
+        if counts.map_err(|source| StateError::Unreadable { topic, offset, source })? {
             apply(topic, view, &batch, offset)?;
         }
         view.next_offset = offset.max(batch.header().next_offset());

@@ -1,27 +1,25 @@
-//! The copy task: fetches, produces, and gives each answer to the partition's machine (`flow/copy/mod.rs`, `fetch.rs`,
-//! `produce.rs`).
+//! The copy task: its loop, and its produce requests (`flow/copy/mod.rs`, `flow/copy/produce.rs`).
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::copy::{
-    BatchOutcome, EpochEnd, Identities, Outgoing, Policies, PositionPublisher, TransactionCycle, Wants,
+    BatchOutcome, FlowProducers, Identities, Outgoing, Policies, PositionPublisher, TransactionCycle,
+    Verdicts, Wants, old_after_ms,
 };
 use strait_replicator_core::offset_map::ChunkPlace;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::fetch::PartitionData;
 
-use super::partition::{CopiedPartition, OLD_AFTER_MS};
+use super::partition::CopiedPartition;
 use super::positions::{Chunk, place_name};
-use super::provenance::{Verdict, classify};
 use super::{FlowContext, Shown};
 use crate::bug::Bug;
+use crate::cluster::PRODUCER_EXPIRATION_MS;
 use crate::executor::Signal;
 use crate::network::Lost;
-use crate::state_topic::{Isolation, StateView};
+use crate::state_topic::StateView;
 
 const TICK_MS: u64 = 100;
 /// Ticks between publications of positions.
@@ -30,8 +28,6 @@ const POSITION_TICKS: u64 = 10;
 const DRAIN_MS: u64 = 2_000;
 /// Produce requests on their way.
 const MOST_IN_FLIGHT: usize = 5;
-/// Bytes of a partition in an answer to a fetch.
-const FETCH_BYTES: usize = 3_000;
 
 /// Why a copy task ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,8 +56,9 @@ pub(super) struct Copy {
     pub(super) unstored: RefCell<Vec<Chunk>>,
     pub(super) end: Cell<Option<CopyEnd>>,
     pub(super) news: Signal,
-    verdicts: RefCell<BTreeMap<i64, Verdict>>,
-    source_view: RefCell<StateView>,
+    pub(super) producers: FlowProducers,
+    pub(super) verdicts: RefCell<Verdicts>,
+    pub(super) source_view: RefCell<StateView>,
     in_flight: Cell<usize>,
     pub(super) is_stopping: Cell<bool>,
 }
@@ -71,13 +68,14 @@ impl Copy {
         context: &Rc<FlowContext>,
         generation: i64,
         partitions: Vec<CopiedPartition>,
-        identities: Identities,
+        producers: FlowProducers,
     ) -> Self {
         Self {
             context: context.clone(),
             generation,
             partitions: RefCell::new(partitions),
-            identities: RefCell::new(identities),
+            identities: RefCell::new(producers.identities().clone()),
+            producers,
             transaction: RefCell::default(),
             publisher: RefCell::default(),
             policies: Cell::new(context.flow.policies.get()),
@@ -189,84 +187,8 @@ impl Copy {
         act(&mut self.partitions.borrow_mut()[index])
     }
 
-    fn fetch(self: &Rc<Self>) {
-        for index in self.indexes() {
-            let (place, offset, epoch) = {
-                let copied = &mut self.partitions.borrow_mut()[index];
-                let Some(offset) = copied.replicator.fetch_offset() else { continue };
-                let has_reset = self.context.flow.resets.borrow().contains_key(&copied.place);
-                if copied.is_asking || copied.is_fetching || has_reset {
-                    continue;
-                }
-                copied.is_fetching = true;
-                (copied.place.clone(), offset, copied.replicator.fetched_epoch())
-            };
-            let (copy, from) = (self.clone(), place.clone());
-            let fetched = self.context.fetches.submit(move |cluster, reply| {
-                let data = cluster.fetch(&from, offset, epoch, true, FETCH_BYTES);
-                reply.send((data, cluster.partition(&from).leader_epoch));
-            });
-            self.context.spawn(async move {
-                let data = fetched.await;
-                copy.on_fetched(index, offset, data).await;
-            });
-        }
-    }
-
-    async fn on_fetched(
-        self: &Rc<Self>,
-        index: usize,
-        offset: i64,
-        data: Result<(PartitionData, i32), Lost>,
-    ) {
-        let is_stale =
-            |copied: &CopiedPartition| copied.is_asking || copied.replicator.fetch_offset() != Some(offset);
-        let has_news =
-            data.as_ref().is_ok_and(|(data, _)| data.records.as_ref().is_some_and(|found| !found.is_empty()));
-        if !has_news {
-            // A broker holds a fetch open while there is nothing.
-            self.context.executor.sleep(20).await;
-        }
-        let Ok((data, leader_epoch)) = data else {
-            self.with(index, |copied| copied.is_fetching = false);
-            return;
-        };
-        if is_stale(&self.partitions.borrow()[index]) {
-            self.with(index, |copied| copied.is_fetching = false);
-            return;
-        }
-        if data.error_code == ErrorCode::OFFSET_OUT_OF_RANGE.0 {
-            self.ask_source_range(index, offset, None).await;
-        } else if data.diverging_epoch.epoch >= 0 {
-            let end =
-                EpochEnd { epoch: data.diverging_epoch.epoch, end_offset: data.diverging_epoch.end_offset };
-            self.ask_source_range(index, offset, Some(end)).await;
-        } else {
-            self.with(index, |copied| copied.source_epoch = leader_epoch);
-            self.take_in(index, offset, &data).await;
-        }
-        self.with(index, |copied| copied.is_fetching = false);
-    }
-
-    async fn take_in(self: &Rc<Self>, index: usize, offset: i64, data: &PartitionData) {
-        let at = (self.context.executor.unix_ms(), self.context.flow.bug);
-        let taken = self.with(index, |copied| copied.take_in(data, offset, &self.verdicts.borrow(), at));
-        if let Err(unknown) = taken {
-            self.with(index, |copied| copied.is_asking = true);
-            self.learn(&unknown).await;
-            self.with(index, |copied| copied.is_asking = false);
-        }
-    }
-
-    /// Asks whose producers these are; the partition is fetched again afterwards.
-    async fn learn(&self, unknown: &BTreeSet<i64>) {
-        let mut view = std::mem::take(&mut *self.source_view.borrow_mut());
-        if self.context.source_state.catch_up(&mut view, Isolation::OutsideTransactions).await.is_ok() {
-            let flow = &self.context.flow;
-            let found = classify(&view.state, (&flow.source_id, &flow.target_id), unknown);
-            self.verdicts.borrow_mut().extend(found);
-            *self.source_view.borrow_mut() = view;
-        }
+    pub(super) fn old_before_ms(&self) -> i64 {
+        self.context.executor.unix_ms() - old_after_ms(PRODUCER_EXPIRATION_MS)
     }
 
     fn produce(self: &Rc<Self>) {
@@ -284,14 +206,8 @@ impl Copy {
     fn produce_one(self: &Rc<Self>, index: usize) -> bool {
         let mut partitions = self.partitions.borrow_mut();
         let replicator = &mut partitions[index].replicator;
-        let ignores_age = [Bug::TrustsExpiredProducer, Bug::OldWithoutTransaction]
-            .into_iter()
-            .any(|bug| self.context.flow.has(bug));
-        replicator.set_old_before(if ignores_age {
-            i64::MIN
-        } else {
-            self.context.executor.unix_ms() - OLD_AFTER_MS
-        });
+        let ignores_age = self.context.flow.has(Bug::TrustsExpiredProducer);
+        replicator.set_old_before(if ignores_age { i64::MIN } else { self.old_before_ms() });
         let (wants, generation) = (replicator.wants(), replicator.generation());
         let in_transaction = self.transaction.borrow().takes(index, generation);
         if wants == Wants::Transaction && !in_transaction {
@@ -313,8 +229,8 @@ impl Copy {
         let copy = self.clone();
         self.context.spawn(async move {
             let outcome = match produced.await {
-                Ok(Ok(base_offset)) => BatchOutcome::Acked { base_offset },
-                Ok(Err(code)) => BatchOutcome::Refused { code },
+                Ok(Ok(base_offset)) => BatchOutcome::of(ErrorCode::NONE, base_offset),
+                Ok(Err(code)) => BatchOutcome::of(code, -1),
                 Err(Lost) => BatchOutcome::Ambiguous,
             };
             copy.in_flight.set(copy.in_flight.get() - 1);

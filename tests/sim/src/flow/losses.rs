@@ -7,11 +7,10 @@ use strait_replicator_core::copy::{
     EpochEnd, Loss, LossAction, LossRules, PartitionState, RejectedFetch, TargetRecord,
 };
 use strait_replicator_core::state_record::{Key, Value};
-use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::DecompressionLimit;
 
 use super::copy::Copy;
-use super::positions::place_name;
+use super::positions::{name_of, place_name};
 use crate::bug::Bug;
 use crate::network::Lost;
 
@@ -71,7 +70,7 @@ impl Copy {
     fn ledger_entry(&self, index: usize, loss: Loss) -> (Key, Value) {
         let (flow, place, at_ms) = (&self.context.flow, self.place(index), self.context.executor.unix_ms());
         self.with(index, |copied| copied.ledger.add(loss, at_ms));
-        loss.record(&flow.id, &flow.source_id, &TopicPartition::new(&place.topic, place.partition), at_ms)
+        loss.record(&flow.id, &flow.source_id, &name_of(&place), at_ms)
     }
 
     async fn set_aside(self: &Rc<Self>, index: usize, loss: Loss, to_dead_letter_topic: bool) {
@@ -153,9 +152,9 @@ impl Copy {
             }
             let (place, is_free, refused) = {
                 let copied = &self.partitions.borrow()[index];
-                let is_busy =
-                    copied.is_asking || copied.is_setting_aside || copied.replicator.awaits_stored_position();
-                (copied.place.clone(), copied.replicator.is_idle() && !is_busy, copied.replicator.refused())
+                let is_free =
+                    !copied.is_asking && !copied.is_setting_aside && copied.replicator.takes_requests();
+                (copied.place.clone(), is_free, copied.replicator.refused())
             };
             if !is_free || !self.owns_flow() {
                 continue;

@@ -13,8 +13,8 @@ mod ownership;
 mod partition;
 // Positions and chunks of offset maps.
 mod positions;
-// Whose batches are copies.
-mod provenance;
+// The intake of fetch responses.
+mod fetch;
 // What the flow left, and where its partitions begin.
 mod start;
 // The end of remote partitions.
@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::copy::{Policies, StateName};
+use strait_replicator_core::copy::{Policies, Route, StateName};
 use strait_replicator_core::lease::Lease;
 
 use crate::bug::Bug;
@@ -106,6 +106,7 @@ impl Flow {
 /// A flow in one instance.
 pub(crate) struct FlowContext {
     pub(crate) flow: Rc<Flow>,
+    route: Route,
     instance: String,
     executor: Executor,
     scope: Scope,
@@ -131,6 +132,11 @@ impl FlowContext {
         let to = |cluster: &ClusterRef| Link::new(executor, network, cluster);
         Rc::new(Self {
             flow: flow.clone(),
+            route: Route {
+                flow: flow.id.clone(),
+                source_cluster_id: flow.source_id.clone(),
+                target_cluster_id: flow.target_id.clone(),
+            },
             instance: instance.to_owned(),
             executor: executor.clone(),
             scope: executor.scope(process),

@@ -3,16 +3,16 @@
 use strait_replicator_core::lease::{Lease, LeaseTerms, ReadTime};
 use strait_replicator_core::ownership::{OwnerLeases, TakeOver, living_owner};
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::Owner;
+use strait_replicator_core::state_record::{Isolation, Owner};
 
 use super::FlowContext;
 use crate::network::Lost;
-use crate::state_topic::{Isolation, StateView};
+use crate::state_topic::StateView;
 
 const RENEWAL_INTERVAL_MS: u64 = LeaseTerms::FLOW.renewal_interval.as_millis() as u64;
 
 impl FlowContext {
-    fn shard(&self) -> Shard {
+    pub(super) fn shard(&self) -> Shard {
         Shard::whole(&self.flow.id)
     }
 

@@ -6,7 +6,8 @@ use std::rc::Rc;
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::copy::{AfterWrite, Position, PositionToStore, Publication, WriteResult};
 use strait_replicator_core::offset_map::{ChunkPlace, SealedChunk};
-use strait_replicator_core::state_record::{Key, StoredPosition, Value};
+use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::topic_partition;
 
 use super::copy::{Copy, CopyEnd};
 use super::{FlowContext, partition::CopiedPartition};
@@ -20,16 +21,12 @@ pub(super) fn place_name(place: &TopicPartition) -> String {
     format!("{}-{}", place.topic, place.partition)
 }
 
-impl FlowContext {
-    pub(super) fn position_key(&self, place: &TopicPartition) -> Key {
-        Key::Position {
-            flow: self.flow.id.clone(),
-            source_cluster_id: self.flow.source_id.clone(),
-            topic: place.topic.clone(),
-            partition: place.partition,
-        }
-    }
+/// The same partition as the replicator's core names it.
+pub(super) fn name_of(place: &TopicPartition) -> topic_partition::TopicPartition {
+    topic_partition::TopicPartition::new(&place.topic, place.partition)
+}
 
+impl FlowContext {
     /// A position as the state topic keeps it.
     pub(super) fn position_record(
         &self,
@@ -37,12 +34,16 @@ impl FlowContext {
         position: &Position,
         generation: i64,
     ) -> Record {
-        let stored = position.to_stored(std::slice::from_ref(&self.flow.source_id), generation);
         self.note(|| {
-            let StoredPosition { source_offset, target_offset, sequences, .. } = &stored;
+            let Position { source_offset, target_offset, sequences, .. } = position;
             format!("{} position {source_offset} -> {target_offset}, next {sequences:?}", place_name(place))
         });
-        (self.position_key(place), Value::Position(stored))
+        self.route.position_record(
+            &name_of(place),
+            position,
+            std::slice::from_ref(&self.flow.source_id),
+            generation,
+        )
     }
 }
 
@@ -62,8 +63,9 @@ impl Copy {
             records.clear();
         }
         for stored in &mut positions {
-            stored.position =
-                self.with_bugs(&mut self.partitions.borrow_mut()[stored.index], stored.position.clone());
+            let copied = &mut self.partitions.borrow_mut()[stored.index];
+            copied.rewriter.left_out().forget_below(stored.position.source_offset);
+            stored.position = self.with_bugs(copied, stored.position.clone());
         }
         records.extend(self.position_records(positions));
         records

@@ -1,54 +1,39 @@
-//! What the flow left in the state topic, and where new partitions begin (`flow/restore.rs`, `flow/planner/positions.rs`).
+//! Carries out the steps of the core's `StartUp`, and begins the partitions (`flow/restore.rs`, `flow/planner/positions.rs`).
 //! Not modelled: remote partitions of which the position was lost.
 
 use std::rc::Rc;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::copy::{Identities, Identity, Position};
+use strait_replicator_core::copy::{
+    Beginning, Identity, PartitionLedger, Position, Restored, StartStep, StartUp,
+};
 use strait_replicator_core::offset_map::{Chunk, StoredChunk};
-use strait_replicator_core::state_record::{Key, State, Value};
+use strait_replicator_core::state_record::Isolation;
 use strait_wire::ids::Uuid;
 
 use super::FlowContext;
 use super::copy::Copy;
-use super::partition::CopiedPartition;
-use super::positions::place_name;
-use crate::bug::Bug;
+use super::partition::{CopiedPartition, SETTINGS};
+use super::positions::{name_of, place_name};
 use crate::network::Lost;
-use crate::state_topic::{Isolation, StateView, ledger_of};
+use crate::state_topic::StateView;
 
 const REFRESH_MS: u64 = 300;
 
 impl Copy {
     /// Continues from the state topic.
     pub(super) async fn start(context: &Rc<FlowContext>, generation: i64) -> Result<Rc<Self>, Lost> {
-        let mut view = StateView::default();
-        context.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
-        let transactional = context.producer_key(true);
-        if view.state.get(&transactional).is_some() {
-            // It may have left a transaction open.
-            context.initialize().await?;
-        }
-        let mut view = StateView::default();
-        context.state.catch_up(&mut view, Isolation::Committed).await?;
-        let identities = context.identities(&mut view).await?;
-        let mut partitions = Vec::new();
+        let Restored { producers, mut positions, losses } = context.start_up(generation).await?;
+        let (mut partitions, mut ledgers) = (Vec::new(), PartitionLedger::restore(&losses));
         for (place, is_compacted) in &context.flow.places {
-            let (position, adopts) = context.begin(&view.state, place, generation).await?;
-            let mut copied = CopiedPartition::new(
-                place.clone(),
-                position,
-                adopts,
-                *is_compacted && !context.flow.has(Bug::CountsCompactedRecords),
-            );
+            let beginning = context.begin(place, positions.remove(&name_of(place)), generation).await?;
+            let ledger = ledgers.remove(&name_of(place)).unwrap_or_default();
+            let mut copied =
+                CopiedPartition::new((place.clone(), *is_compacted), beginning, ledger, context.flow.bug);
             copied.replicator.restore_chunks(context.stored_chunks(place).await?);
-            copied.ledger = ledger_of(&view.state, &context.flow.id, place);
-            for (first, last) in copied.ledger.refused() {
-                copied.rewriter.left_out().add(first, last);
-            }
             partitions.push(copied);
         }
-        let copy = Rc::new(Self::new(context, generation, partitions, identities));
+        let copy = Rc::new(Self::new(context, generation, partitions, producers));
         let follower = copy.clone();
         context.spawn(async move { follower.follow_leaders().await });
         Ok(copy)
@@ -79,46 +64,52 @@ impl Copy {
 }
 
 impl FlowContext {
-    fn producer_key(&self, transactional: bool) -> Key {
-        let (flow, origin_cluster_id) = (self.flow.id.clone(), self.flow.source_id.clone());
-        Key::Producer { flow, origin_cluster_id, transactional }
-    }
-
-    /// The flow's producer id: asked from the target once, and on the target before it is used.
-    async fn identities(&self, view: &mut StateView) -> Result<Identities, Lost> {
-        let key = self.producer_key(false);
+    async fn start_up(&self, generation: i64) -> Result<Restored, Lost> {
+        let mut start = StartUp::new(self.route.clone(), self.shard(), generation, SETTINGS.delivery);
+        let mut view = StateView::default();
         loop {
-            if let Some(Value::Producer { producer_id, producer_epoch, .. }) = view.state.get(&key) {
-                let (producer_id, producer_epoch) = (*producer_id, *producer_epoch);
-                return Ok(Identities::new(Identity { producer_id, producer_epoch }));
+            match start.next_step(&view.state).expect("the state topic of the model loses nothing") {
+                StartStep::Read(isolation) => {
+                    view = StateView::default();
+                    self.state.catch_up(&mut view, isolation).await?;
+                }
+                StartStep::EndTransactions(shards) => {
+                    for shard in shards {
+                        assert_eq!(shard, self.shard(), "the model has one shard for each flow");
+                        self.initialize().await?;
+                    }
+                }
+                StartStep::PublishProducerId => {
+                    let producer_id = self.coordinator.call(|cluster| cluster.new_producer_id()).await?;
+                    let identity =
+                        Identity { producer_id, producer_epoch: 0 }.set_apart(&self.flow.target_id);
+                    self.state.write(&[self.route.producer_record(&self.flow.source_id, identity)]).await?;
+                    self.state.catch_up(&mut view, Isolation::Committed).await?;
+                }
+                StartStep::Write(records) => self.state.write(&records).await?,
+                StartStep::Done(restored) => return Ok(restored),
             }
-            let producer_id = self.coordinator.call(|cluster| cluster.new_producer_id()).await?;
-            let target_cluster_id = self.flow.target_id.clone();
-            let value = Value::Producer { producer_id, producer_epoch: 0, target_cluster_id };
-            self.state.write(&[(key.clone(), value)]).await?;
-            self.state.catch_up(view, Isolation::Committed).await?;
         }
     }
 
-    /// Where a partition continues; a new one begins at the source's beginning, which is on the target before anything else.
+    /// A partition without a stored position begins at the source's beginning, which is on the target before anything else.
     async fn begin(
         &self,
-        state: &State,
         place: &TopicPartition,
+        stored: Option<Position>,
         generation: i64,
-    ) -> Result<(Position, bool), Lost> {
-        if let Some(Value::Position(stored)) = state.get(&self.position_key(place)) {
-            let position = Position::from_stored(stored, std::slice::from_ref(&self.flow.source_id));
+    ) -> Result<Beginning, Lost> {
+        if let Some(position) = stored {
             self.note(|| format!("{} resumes at {}", place_name(place), position.source_offset));
-            let adopts = position.sequences.is_empty();
-            return Ok((position, adopts));
+            return Ok(Beginning::resumed(position, Uuid::ZERO, SETTINGS.delivery)
+                .expect("the model recreates no topics"));
         }
         let of = place.clone();
         let offset = self.fetches.call(move |cluster| cluster.partition(&of).start).await?;
         self.flow.history.first_offsets.borrow_mut().insert(place.clone(), offset);
-        let position = Position::beginning_at(Uuid::ZERO, offset);
-        self.state.write(&[self.position_record(place, &position, generation)]).await?;
-        Ok((position, true))
+        let beginning = Beginning::first(Position::beginning_at(Uuid::ZERO, offset), SETTINGS.delivery, None);
+        self.state.write(&[self.position_record(place, &beginning.position, generation)]).await?;
+        Ok(beginning)
     }
 
     async fn stored_chunks(&self, place: &TopicPartition) -> Result<Vec<StoredChunk>, Lost> {

@@ -7,7 +7,6 @@ use strait_broker_core::transactions::ProducerIdentity;
 use strait_replicator_core::copy::{
     Identity, TransactionConditions, TransactionEffect, TransactionEvent, TransactionRequest,
 };
-use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::error_code::ErrorCode;
 
 use super::FlowContext;
@@ -22,24 +21,16 @@ const CALL_BACKOFF_MS: u64 = 50;
 
 impl FlowContext {
     pub(super) fn transactional_id(&self) -> String {
-        format!("strait-{}-{}", self.flow.id, self.flow.source_id)
+        self.route.transactional_id(&self.shard())
     }
 
     /// Fences earlier instances, ends what they left open, and publishes the identity before it is used.
-    pub(super) async fn initialize(&self) -> Result<ProducerIdentity, Lost> {
+    pub(super) async fn initialize(&self) -> Result<Identity, Lost> {
         let id = self.transactional_id();
-        let identity = self.coordinate(move |cluster| cluster.init_producer(&id)).await?.map_err(|_| Lost)?;
-        let key = Key::Producer {
-            flow: self.flow.id.clone(),
-            origin_cluster_id: self.flow.source_id.clone(),
-            transactional: true,
-        };
-        let value = Value::Producer {
-            producer_id: identity.producer_id,
-            producer_epoch: identity.producer_epoch,
-            target_cluster_id: self.flow.target_id.clone(),
-        };
-        self.state.write(&[(key, value)]).await?;
+        let ProducerIdentity { producer_id, producer_epoch } =
+            self.coordinate(move |cluster| cluster.init_producer(&id)).await?.map_err(|_| Lost)?;
+        let identity = Identity { producer_id, producer_epoch };
+        self.state.write(&[self.route.transactional_producer_record(&self.shard(), identity)]).await?;
         Ok(identity)
     }
 
@@ -100,8 +91,7 @@ impl Copy {
         let (context, id) = (&self.context, self.context.transactional_id());
         Some(match request {
             TransactionRequest::Initialize => match context.initialize().await {
-                Ok(ProducerIdentity { producer_id, producer_epoch }) => {
-                    let identity = Identity { producer_id, producer_epoch };
+                Ok(identity) => {
                     self.identities.borrow_mut().set_transactional(identity);
                     TransactionEvent::Initialized(identity)
                 }

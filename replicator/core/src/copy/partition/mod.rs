@@ -39,7 +39,9 @@ use crate::rewrite::{Prepared, PreparedKind, SourceRun};
 pub use combining::RequestRoom;
 use last_record::Look;
 use late_requests::LateRequests;
+pub use recovery::EndEffect;
 use routing::Stretch;
+pub use routing::{DEFAULT_PRODUCER_EXPIRATION_MS, old_after_ms};
 use source_history::SourceHistory;
 pub use source_history::TargetRecord;
 pub(super) use source_history::{Truncation, TruncationKind};
@@ -102,6 +104,21 @@ pub enum BatchOutcome {
     },
     /// It is unknown whether it was written.
     Ambiguous,
+}
+
+impl BatchOutcome {
+    /// The meaning of a partition's part of a produce response.
+    pub fn of(code: ErrorCode, base_offset: i64) -> Self {
+        match code {
+            ErrorCode::NONE if base_offset >= 0 => Self::Acked { base_offset },
+            // With these errors the broker may have written the batch.
+            ErrorCode::NONE
+            | ErrorCode::REQUEST_TIMED_OUT
+            | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND
+            | ErrorCode::UNKNOWN_SERVER_ERROR => Self::Ambiguous,
+            code => Self::Refused { code },
+        }
+    }
 }
 
 /// What an acknowledgement moved.
@@ -190,6 +207,8 @@ pub struct PartitionReplicator {
     state: PartitionState,
     /// A position without history: the tail's sequences are taken over.
     adopt_sequences: bool,
+    /// Nothing was ever written for the position, so the target's log is not searched for records beyond it.
+    is_new_at_target: bool,
     position: Position,
     /// The position means nothing: it is never stored.
     is_held: bool,
@@ -257,6 +276,7 @@ impl PartitionReplicator {
             phase: Phase::Recovering { retry_at_ms: 0, reading: false },
             state: PartitionState::Waiting,
             adopt_sequences,
+            is_new_at_target: adopt_sequences,
             is_held: false,
             position_changed: false,
             fetch_offset: position.source_offset,
@@ -346,6 +366,22 @@ impl PartitionReplicator {
         self.queue.is_empty() && self.in_flight.is_empty() && self.uncommitted.is_none()
     }
 
+    /// Whether records wait for their turn to be sent, in the queue or below `source_end` at the source.
+    pub fn has_unsent_records(&self, source_end: i64) -> bool {
+        let is_behind = self.next_offset().is_some_and(|next| next < source_end);
+        !self.holds_last_record && (self.queued_bytes > 0 || is_behind)
+    }
+
+    /// Whether an operator's reset or skip can be carried out now.
+    pub fn takes_requests(&self) -> bool {
+        self.is_idle() && !self.awaits_stored_position() && !self.is_held
+    }
+
+    /// Whether the sequences of the target have still to be taken over.
+    pub fn adopts_sequences(&self) -> bool {
+        self.adopt_sequences
+    }
+
     /// The position if it moved since the last call, and chunks of its map that must be stored before it.
     pub fn take_changed_position(&mut self) -> Option<(Position, Vec<SealedChunk>)> {
         std::mem::take(&mut self.position_changed).then(|| self.position_to_store())
@@ -368,7 +404,12 @@ impl PartitionReplicator {
 
     /// The position as it is stored, and chunks of its map that must be stored before it.
     pub fn position_to_store(&mut self) -> (Position, Vec<SealedChunk>) {
-        self.with_map_of(self.position.clone())
+        let mut position = self.position.clone();
+        if self.adopt_sequences {
+            // Whoever continues from here must take the target's sequences over too, and not count them as copied records.
+            position.sequences = Sequences::default();
+        }
+        self.with_map_of(position)
     }
 
     /// The next batch to send.

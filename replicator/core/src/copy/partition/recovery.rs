@@ -1,6 +1,7 @@
 //! Reading the target's end after a start or a failure, and what follows losses on either side.
 
 use super::{Delivery, PartitionReplicator, Phase, Stretch, TargetEnd};
+use crate::copy::end_search::EndQuestion;
 use crate::copy::identity::Origin;
 use crate::copy::position::{Beyond, Position, Sequence, Sequences, beyond, skipped_sequences};
 use crate::copy::state::{PartitionState, Side};
@@ -11,8 +12,49 @@ use crate::rewrite::{Poison, SourceRun};
 /// Milliseconds between a failure and the next look at the target's end: doubled from the first to the last.
 const BACKOFF_MS: (u64, u64) = (50, 5_000);
 
+/// What the caller of [`PartitionReplicator::on_end_found`] must do. If the partition has stopped, it also calls
+/// [`LossRules::on_target_end`](crate::copy::LossRules::on_target_end).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EndEffect {
+    /// The partition took the target's sequences over, so a restart could not count from the stored position. The caller passes it to
+    /// [`PositionPublisher::store_position`](crate::copy::PositionPublisher::store_position).
+    pub must_store_position: bool,
+    /// The caller warns that up to so many records are written twice.
+    pub repeated: u64,
+}
+
 impl PartitionReplicator {
-    /// Whether the target's end shall be read now; the caller answers with `on_tail` or `on_tail_failed`.
+    /// The question for an [`EndSearch`](crate::copy::EndSearch), if the target's end is to be read now. The caller answers with
+    /// [`Self::on_end_found`] or [`Self::on_end_not_found`].
+    pub fn poll_end_question(&mut self, now_ms: u64) -> Option<EndQuestion> {
+        self.poll_target_end(now_ms).then(|| EndQuestion {
+            generation: self.generation,
+            from: self.position.target_offset,
+            needs_sequences: !self.is_new_at_target && !self.needs_log_end_only(),
+            needs_batches: self.searches_batches,
+        })
+    }
+
+    /// Takes in the result of a search. Returns `None` if the partition was reset since it asked.
+    pub fn on_end_found(&mut self, question: EndQuestion, end: &TargetEnd, now_ms: u64) -> Option<EndEffect> {
+        if question.generation != self.generation {
+            return None;
+        }
+        let (adopted, repeated_before) = (self.adopt_sequences, self.repeated);
+        self.on_target_end(end, now_ms);
+        self.is_new_at_target = false;
+        let must_store_position = adopted && !self.adopt_sequences;
+        Some(EndEffect { must_store_position, repeated: self.repeated - repeated_before })
+    }
+
+    /// A search has failed. The partition shows `state`, and asks again after a backoff.
+    pub fn on_end_not_found(&mut self, question: EndQuestion, state: PartitionState, now_ms: u64) {
+        if question.generation == self.generation {
+            self.on_target_end_failed(now_ms, state);
+        }
+    }
+
+    /// Whether the target's end is to be read now.
     pub fn poll_target_end(&mut self, now_ms: u64) -> bool {
         let is_due = match &mut self.phase {
             Phase::Recovering { retry_at_ms, reading }

@@ -11,6 +11,15 @@
 use super::{Origin, PartitionReplicator, Position, TransactionUse};
 use crate::rewrite::{Prepared, PreparedKind, SkipReason};
 
+/// Kafka's default of `producer.id.expiration.ms`.
+pub const DEFAULT_PRODUCER_EXPIRATION_MS: i64 = 24 * 60 * 60 * 1_000;
+
+/// The age from which on sequences no longer protect a record, because the target expires a producer by the timestamp of its last
+/// batch. It is half of the target's expiration, and at most half a day.
+pub fn old_after_ms(producer_expiration_ms: i64) -> i64 {
+    producer_expiration_ms.min(DEFAULT_PRODUCER_EXPIRATION_MS) / 2
+}
+
 /// The consecutive source offsets from the position on that are written outside of transactions.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stretch {

@@ -1,11 +1,10 @@
 //! New, moved and ended partitions.
 
-use strait_replicator_core::copy::{Loss, PartitionState, Sequences, StateName};
+use strait_replicator_core::copy::{Beginning, Loss, PartitionState, StateName};
 use tracing::info;
 
 use super::CopyTask;
 use super::partition::CopiedPartition;
-use crate::configuration::Delivery;
 use crate::flow::assignment::Assignment;
 
 impl CopyTask {
@@ -61,14 +60,16 @@ impl CopyTask {
     /// A partition that was here before continues where it was, or tells where the old one of its name ended.
     fn unpark(&mut self, assignment: Assignment) -> Assignment {
         let Some(parked) = self.parked.remove(&assignment.name) else { return assignment };
-        if parked.source_topic_id == assignment.source.topic_id {
-            let adopt_sequences =
-                parked.sequences.is_empty() && self.context.flow.delivery != Delivery::AtLeastOnce;
-            return Assignment { position: parked, adopt_sequences, ..assignment };
+        match Beginning::resumed(parked, assignment.source.topic_id, self.context.flow.delivery.into()) {
+            Ok(Beginning { position, adopt_sequences, .. }) => {
+                Assignment { position, adopt_sequences, ..assignment }
+            }
+            Err(stopped_at) => {
+                // What of the old topic was not copied has no known end.
+                self.record_loss(&assignment.name, Loss::new(StateName::Recreated, (stopped_at, -1)));
+                Assignment { recreated_at: Some(stopped_at), ..assignment }
+            }
         }
-        // What of the old topic was not copied has no known end.
-        self.record_loss(&assignment.name, Loss::new(StateName::Recreated, (parked.source_offset, -1)));
-        Assignment { recreated_at: Some(parked.source_offset), ..assignment }
     }
 
     /// A known partition, perhaps led by others now.
@@ -79,6 +80,7 @@ impl CopyTask {
             let (_, source) = self.sources.get(copied.assignment.source.leader);
             copied.on_answered(source.answered_at_ms);
             source.want(index, None);
+            copied.is_end_followed = false;
             if std::mem::take(&mut copied.is_listed_behind) {
                 source.behind.retain(|behind| *behind != index);
             }
@@ -115,10 +117,7 @@ impl CopyTask {
         let chunks = self.context.chunks.remove(&copied.assignment.name).unwrap_or_default();
         let of_topic = chunks.into_iter().filter(|(of, _)| *of == topic_id).map(|(_, chunk)| chunk);
         copied.replicator.restore_chunks(of_topic.collect());
-        // What the target refused is not tried again, where the flow continues without it.
-        for (first, last) in self.context.losses.refused(&copied.assignment.name) {
-            copied.rewriter.left_out().add(first, last);
-        }
+        *copied.rewriter.left_out() = self.context.losses.left_out(&copied.assignment.name);
         if self.transaction.is_unavailable() {
             copied.without_transactions();
         }
@@ -138,11 +137,7 @@ impl CopyTask {
 
     fn remove(&mut self, index: usize) {
         let Some(copied) = self.copied[index].as_mut() else { return };
-        let (mut position, chunks) = copied.replicator.position_to_store();
-        if copied.assignment.adopt_sequences {
-            // The target's end was never read, so its sequences must still be taken over.
-            position.sequences = Sequences::default();
-        }
+        let (position, chunks) = copied.replicator.position_to_store();
         self.keep_chunks(index, chunks);
         let Some(copied) = self.copied[index].take() else { return };
         let (name, topic_id) = (copied.assignment.name.clone(), copied.assignment.source.topic_id);

@@ -8,13 +8,14 @@ mod request;
 mod sessions;
 
 use strait_client::ConnectionError;
-use strait_replicator_core::copy::PartitionState;
+use strait_replicator_core::copy::{BatchProducer, Intake, IntakeError, PartitionState};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use tracing::{error, warn};
 
-use super::partition::{Intake, IntakeError, record_bytes};
+use super::partition::record_bytes;
+use super::produce::largest_batch;
 use super::{CopyTask, Event};
 use crate::clock::unix_ms;
 use crate::flow::provenance::Classified;
@@ -64,11 +65,22 @@ impl CopyTask {
         let verdicts = std::mem::take(&mut self.verdicts);
         let leader = self.copied[index].as_ref().map(|copied| copied.assignment.target.leader);
         let request_limit = leader.and_then(|id| self.targets.get(id).1.request_limit.reported());
-        let intake = Intake { verdicts: &verdicts, old_before_ms, request_limit };
-        let mut repeated = 0;
+        let (mut repeated, mut unknown) = (0, Vec::new());
         let taken = self.with_partition(index, |copied| {
             let before = copied.replicator.repeated();
-            let taken = copied.take_in(data, offset, intake);
+            let largest_batch =
+                request_limit.map(|bytes| largest_batch(bytes, &copied.assignment.target.topic));
+            let intake = Intake {
+                verdicts: &verdicts,
+                old_before_ms,
+                source_end: copied.source.end,
+                largest_batch,
+                refills_until: copied.assignment.refills_until,
+            };
+            let taken = intake.take_in(data, offset, &mut copied.rewriter, &mut copied.replicator);
+            if matches!(taken, Err(IntakeError::UnknownProducers)) {
+                unknown = copied.unknown_producers(data, intake);
+            }
             repeated = copied.replicator.repeated() - before;
             copied.note_progress(now_ms);
             taken
@@ -83,7 +95,7 @@ impl CopyTask {
         }
         match taken {
             None | Some(Ok(())) => {}
-            Some(Err(IntakeError::UnknownProducers(unknown))) => self.classify(index, unknown),
+            Some(Err(IntakeError::UnknownProducers)) => self.classify(index, unknown),
             Some(Err(IntakeError::Poison(poison))) => self.on_poison(index, &poison),
             Some(Err(IntakeError::Batch(error))) => {
                 let state = PartitionState::Poisoned { detail: error.to_string() };
@@ -94,7 +106,7 @@ impl CopyTask {
     }
 
     /// Asks who some producers are; ranges wait meanwhile, and a session fetches the partition again.
-    fn classify(&mut self, index: usize, unknown: Vec<i64>) {
+    fn classify(&mut self, index: usize, unknown: Vec<BatchProducer>) {
         self.with_partition(index, |copied| copied.is_asking = true);
         let provenance = self.context.provenance.clone();
         self.events.push(Box::pin(async move {

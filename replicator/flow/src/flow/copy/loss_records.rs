@@ -78,6 +78,6 @@ impl CopyTask {
                 "records of the source are not at the target"
             );
         }
-        loss.record(&flow, &self.context.source_cluster_id, name, unix_ms())
+        loss.record(&flow, &self.context.route.source_cluster_id, name, unix_ms())
     }
 }

@@ -1,10 +1,9 @@
 //! Gives lost and refused records to the core's [`LossRules`], and carries out what those ask for.
 
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
-pub(super) use strait_replicator_core::copy::EpochEnd;
 use strait_replicator_core::copy::{
-    Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy, RejectedFetch,
-    TargetRecord,
+    EpochEnd, Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy,
+    RejectedFetch, TargetRecord,
 };
 use strait_replicator_core::rewrite::Poison;
 use strait_wire::batch::DecompressionLimit;
@@ -98,17 +97,8 @@ impl CopyTask {
         }
     }
 
-    /// The fetch offset is outside the source's log. The answer does not report the log's ends, so they are asked for.
-    pub(super) fn on_out_of_range(&mut self, index: usize) {
-        self.ask_source_range(index, None);
-    }
-
-    /// The leader epoch of the last fetched batch ended earlier at the source: the log was truncated, and may have grown since.
-    pub(super) fn on_epoch_ended(&mut self, index: usize, end: EpochEnd) {
-        self.ask_source_range(index, Some(end));
-    }
-
-    fn ask_source_range(&mut self, index: usize, epoch_end: Option<EpochEnd>) {
+    /// The source rejected a fetch. Its answer does not report the ends of the log, so they are asked for.
+    pub(super) fn ask_source_range(&mut self, index: usize, epoch_end: Option<EpochEnd>) {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let Some(fetch_offset) = copied.replicator.next_offset() else { return };
         copied.is_asking = true;
@@ -173,14 +163,6 @@ impl CopyTask {
                     copied.replicator.on_target_record_failed(generation, state, now_ms);
                 });
             }
-        }
-    }
-
-    /// Called after the target's end was read.
-    pub(super) fn on_target_truncated(&mut self, index: usize) {
-        let stopped = self.copied[index].as_ref().filter(|copied| copied.replicator.state().is_stopped());
-        if let Some(end) = stopped.map(|copied| copied.last_target_end.clone()) {
-            self.apply_loss_rules(index, |rules| rules.on_target_end(&end));
         }
     }
 

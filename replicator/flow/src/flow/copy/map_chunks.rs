@@ -95,7 +95,7 @@ impl CopyTask {
         }
         let mut forgotten = Vec::new();
         for copied in self.copied.iter_mut().flatten() {
-            let firsts = copied.replicator.forget_below(copied.source_begin);
+            let firsts = copied.replicator.forget_below(copied.source.begin);
             forgotten.extend(firsts.into_iter().map(|first| (copied.assignment.name.clone(), first)));
         }
         forgotten

@@ -63,8 +63,8 @@ use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
-    Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Settings, Side,
-    TransactionCycle, Wants,
+    Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings, Side,
+    TransactionCycle, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
@@ -81,7 +81,7 @@ use super::assignment::Assignment;
 use super::live::LiveFlow;
 use super::losses::Losses;
 use super::ownership::Lease;
-use super::provenance::{Provenance, Verdicts};
+use super::provenance::Provenance;
 use super::settings::Request;
 use crate::configuration::Flow;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
@@ -124,8 +124,7 @@ pub(super) struct CopyContext {
     pub(super) shard: Shard,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
-    pub(super) source_cluster_id: String,
-    pub(super) target_cluster_id: String,
+    pub(super) route: Route,
     pub(super) settings: Settings,
     pub(super) identities: Identities,
     /// Cluster ids of origins by number.
@@ -475,7 +474,11 @@ impl CopyTask {
             std::mem::replace(&mut copied.counted_range_bytes, range_bytes.unwrap_or(0));
         self.usage.out_of_order += copied.counted_range_bytes;
         let wanted = copied.wanted();
-        if source.wanted(index) != wanted {
+        let wanted_before = source.wanted(index);
+        if wanted_before != wanted {
+            if wanted_before.is_some() != wanted.is_some() {
+                copied.on_session_changed(wanted.is_some(), source.sent_at_ms);
+            }
             source.want(index, wanted);
         }
         let (_, target) = self.targets.get(copied.assignment.target.leader);
@@ -537,7 +540,7 @@ impl PartitionSlot for CopiedPartition {
     }
 
     fn is_behind(&self) -> bool {
-        self.has_unsent_records()
+        self.replicator.has_unsent_records(self.source.end)
     }
 }
 

@@ -26,8 +26,8 @@ pub(super) struct OpenTransaction {
 impl CopiedPartition {
     /// Everything readable is copied, and an open transaction hides what follows.
     fn is_behind_transaction(&self) -> bool {
-        self.source_end < self.high_watermark
-            && self.replicator.position().source_offset >= self.source_end
+        self.source.end < self.source.high_watermark
+            && self.replicator.position().source_offset >= self.source.end
             && matches!(self.replicator.state(), PartitionState::Running)
     }
 
@@ -58,7 +58,7 @@ impl CopyTask {
                 copied.blocked_since_ms.is_some_and(|since_ms| now_ms >= since_ms + BLOCKED_AFTER_MS);
             if is_due && copied.blocked.is_none() {
                 let name = &copied.assignment.name;
-                let asked = (index, name.topic.clone(), name.partition, copied.source_end);
+                let asked = (index, name.topic.clone(), name.partition, copied.source.end);
                 by_leader.entry(copied.assignment.source.leader).or_default().push(asked);
             }
         }

@@ -4,24 +4,19 @@ use std::sync::Arc;
 
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
-    FetchPosition, PartitionReplicator, PartitionState, Settings, StateName, TargetEnd, TransactionUse,
-    WriteRules,
+    BatchProducer, FetchPosition, Intake, PartitionReplicator, PartitionState, Settings, SourceLog,
+    StateName, TransactionUse, WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
-use strait_replicator_core::rewrite::{
-    AbortedTransactions, Poison, Prepared, RewriteRules, Rewriter, Timestamps,
-};
-use strait_wire::batch::{BatchError, BatchIter, Entry, closed_batches};
+use strait_replicator_core::rewrite::{RewriteRules, Rewriter, Timestamps};
 use strait_wire::message::fetch::PartitionData;
 use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
 use super::caught_up::CaughtUp;
-use super::produce::largest_batch;
 use crate::configuration;
 use crate::configuration::{Delivery, Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
-use crate::flow::provenance::{Verdict, Verdicts};
 use crate::flow::settings::Request;
 use crate::status::{BehindTransaction, FlowTraffic, PartitionStatus, PartitionTraffic, SourceEnd};
 
@@ -34,14 +29,13 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) assignment: Assignment,
     pub(in crate::flow) replicator: PartitionReplicator,
     pub(in crate::flow) rewriter: Rewriter,
-    /// Where the source's log begins.
-    pub(in crate::flow) source_begin: i64,
-    /// End of what the flow reads at the source as of the last fetch: before an open transaction, where it reads committed
-    /// records.
-    pub(in crate::flow) source_end: i64,
-    /// When the source told that last, milliseconds of the copy task's clock.
+    pub(in crate::flow) source: SourceLog,
+    /// When the source last told its end, in milliseconds of the copy task's clock.
     told_at_ms: Option<u64>,
-    pub(in crate::flow) high_watermark: i64,
+    /// The leader's session knows the partition, so a response that does not name it means that its end is the same.
+    pub(super) is_end_followed: bool,
+    /// When the last request before the partition left its session was sent.
+    left_session_after_ms: u64,
     /// Stands in its target's list of partitions to produce.
     pub(in crate::flow) ready: bool,
     /// Which connection to its target's leader it uses.
@@ -69,8 +63,6 @@ pub(in crate::flow) struct CopiedPartition {
     /// What a person asked for; nothing is fetched until it is done.
     pub(in crate::flow) request: Option<Request>,
     write_rules: WriteRules,
-    /// What the target last said, when the partition stopped for it.
-    pub(in crate::flow) last_target_end: TargetEnd,
     caught_up: CaughtUp,
     /// Since when an open transaction is all that is ahead, and the state that says so.
     pub(in crate::flow) blocked_since_ms: Option<u64>,
@@ -97,28 +89,6 @@ pub(in crate::flow) struct Refusal {
     pub(in crate::flow) offset: i64,
 }
 
-/// Why a fetched partition can't be taken in.
-#[derive(Debug, thiserror::Error)]
-pub(in crate::flow) enum IntakeError {
-    #[error(transparent)]
-    Batch(#[from] BatchError),
-    #[error(transparent)]
-    Poison(#[from] Poison),
-    /// Not an error: these producers must be asked about first.
-    #[error("producers {0:?} are not known yet")]
-    UnknownProducers(Vec<i64>),
-}
-
-/// What taking in a fetch depends on.
-#[derive(Clone, Copy)]
-pub(in crate::flow) struct Intake<'a> {
-    pub(in crate::flow) verdicts: &'a Verdicts,
-    /// Batches whose newest record is older go into a transaction, milliseconds since 1970.
-    pub(in crate::flow) old_before_ms: i64,
-    /// The largest request that the leader of the remote partition accepts, if it has told it.
-    pub(in crate::flow) request_limit: Option<usize>,
-}
-
 impl CopiedPartition {
     pub(in crate::flow) fn new(
         assignment: Assignment,
@@ -132,10 +102,10 @@ impl CopiedPartition {
         let mut replicator = PartitionReplicator::new(settings, position.clone(), assignment.adopt_sequences);
         replicator.set_rules(write_rules);
         Self {
-            source_begin: 0,
-            source_end: position.source_offset,
+            source: SourceLog::reaching(position.source_offset),
             told_at_ms: None,
-            high_watermark: position.source_offset,
+            is_end_followed: false,
+            left_session_after_ms: 0,
             rewriter: Rewriter::new(rules),
             replicator,
             ready: false,
@@ -152,7 +122,6 @@ impl CopiedPartition {
             poison: None,
             request: None,
             write_rules,
-            last_target_end: TargetEnd::default(),
             caught_up: CaughtUp::new(now_ms),
             blocked_since_ms: None,
             blocked: None,
@@ -167,9 +136,7 @@ impl CopiedPartition {
     /// Follows what the planner found.
     pub(in crate::flow) fn update(&mut self, assignment: Assignment, flow: &Flow) {
         self.follow(&assignment, flow);
-        // Whether there is history is known better here since the target was looked at.
-        let adopt_sequences = self.assignment.adopt_sequences;
-        self.assignment = Assignment { adopt_sequences, ..assignment };
+        self.assignment = assignment;
     }
 
     /// Follows settings of the flow.
@@ -236,117 +203,22 @@ impl CopiedPartition {
         }
         ahead.next_range(
             self.replicator.next_offset()?,
-            self.source_end,
+            self.source.end,
             budget.range_bytes(ahead.batch_bytes()),
         )
     }
 
-    pub(super) fn has_unsent_records(&self) -> bool {
-        let is_behind = self.replicator.next_offset().is_some_and(|next| next < self.source_end);
-        !self.replicator.holds_last_record() && (self.replicator.queued_bytes() > 0 || is_behind)
-    }
-
-    /// Takes in where the source's log begins and ends. Only a response that `is_current` can move the end back:
-    /// others may have been overtaken.
+    /// Takes in where the source's log begins and ends.
     pub(super) fn on_source_ends(&mut self, data: &PartitionData, is_current: bool, now_ms: u64) {
-        let end = match self.rewriter.rules().read_committed && data.last_stable_offset >= 0 {
-            true => data.last_stable_offset,
-            false => data.high_watermark,
-        };
-        self.source_begin = self.source_begin.max(data.log_start_offset);
-        if is_current || end >= self.source_end {
-            (self.source_end, self.high_watermark, self.told_at_ms) =
-                (end, data.high_watermark, Some(now_ms));
+        if self.source.on_response(data, self.rewriter.rules(), is_current) {
+            (self.told_at_ms, self.is_end_followed) = (Some(now_ms), true);
         }
     }
 
-    /// Takes in the records of a response from `fetch_offset` on.
-    pub(in crate::flow) fn take_in(
-        &mut self,
-        data: &PartitionData,
-        fetch_offset: i64,
-        intake: Intake<'_>,
-    ) -> Result<(), IntakeError> {
-        let mut read = Ok(());
-        let mut entries = Vec::new();
-        for entry in entries_of(data) {
-            match entry {
-                Ok(entry) if is_data_below(&entry, fetch_offset) => {}
-                Ok(entry) => entries.push(entry),
-                Err(error) => read = Err(error.into()),
-            }
-        }
-        if entries.iter().any(|entry| unknown_producer(entry, intake.verdicts).is_some()) {
-            return Err(IntakeError::UnknownProducers(self.unknown_producers(data, intake.verdicts)));
-        }
-        let aborted = data.aborted_transactions.iter().flatten();
-        self.rewriter.begin_fetch(AbortedTransactions::new(
-            aborted.map(|aborted| (aborted.producer_id, aborted.first_offset)),
-        ));
-        let of_topic = *self.rewriter.rules();
-        let largest = intake.request_limit.map(|bytes| largest_batch(bytes, &self.assignment.target.topic));
-        if let Some(target_max_message_bytes) =
-            largest.filter(|bytes| *bytes < of_topic.target_max_message_bytes)
-        {
-            // A record that no request can carry is refused here, as the broker would only close the connection.
-            self.rewriter.set_rules(RewriteRules {
-                target_max_message_bytes,
-                is_limit_assumed: false,
-                ..of_topic
-            });
-        }
-        let mut prepared: Vec<Prepared> = Vec::with_capacity(entries.len());
-        for entry in entries {
-            if let Err(poison) = self.prepare(entry, fetch_offset, intake, &mut prepared) {
-                read = Err(poison.into());
-                break;
-            }
-        }
-        self.rewriter.set_rules(of_topic);
-        prepared.retain(|item| item.source_next > fetch_offset);
-        let next = prepared.last().map_or(fetch_offset, |last| last.source_next);
-        self.replicator.set_old_before(intake.old_before_ms);
-        self.replicator.set_source_end(self.source_end);
-        self.replicator.on_fetched(prepared, next);
-        read
-    }
-
-    /// With those of ranges that wait, since each question takes a round trip.
-    fn unknown_producers(&self, data: &PartitionData, verdicts: &Verdicts) -> Vec<i64> {
+    /// The producers to ask about, with those of ranges that wait, since each question takes a round trip.
+    pub(super) fn unknown_producers(&self, data: &PartitionData, intake: Intake<'_>) -> Vec<BatchProducer> {
         let waiting = self.ranges.iter().flat_map(|ranges| ranges.ahead.responses());
-        let entries = waiting.chain([data]).flat_map(entries_of).flatten();
-        let mut unknown: Vec<i64> = entries.filter_map(|entry| unknown_producer(&entry, verdicts)).collect();
-        unknown.sort_unstable();
-        unknown.dedup();
-        unknown
-    }
-
-    fn prepare(
-        &mut self,
-        entry: Entry,
-        position: i64,
-        intake: Intake<'_>,
-        out: &mut Vec<Prepared>,
-    ) -> Result<(), Poison> {
-        let begin = out.len();
-        let producer_id = match &entry {
-            Entry::Closed(batch) if batch.header().next_offset() > self.assignment.refills_until => {
-                batch.header().producer_id
-            }
-            Entry::Closed(_) | Entry::Legacy(_) => -1,
-        };
-        let verdict = intake.verdicts.of(producer_id).unwrap_or(Verdict::Copy(Default::default()));
-        let rewritten = match (verdict, entry) {
-            (Verdict::Return, Entry::Closed(batch)) => {
-                return self.rewriter.skip_returning(&batch, position, out);
-            }
-            (_, entry) => self.rewriter.rewrite(entry, position, out),
-        };
-        let Verdict::Copy(origin) = verdict else { return rewritten };
-        for item in &mut out[begin..] {
-            item.origin = origin;
-        }
-        rewritten
+        intake.unknown_producers(waiting.chain([data]))
     }
 
     /// What a person sees: a blocked partition runs, but nothing comes, and a refused one is tried again.
@@ -361,33 +233,43 @@ impl CopiedPartition {
 
     /// The source's leader answered a fetch of the partition at this time. What it did not report of has not changed.
     pub(in crate::flow) fn on_answered(&mut self, at_ms: u64) {
-        if let Some(told_at_ms) = self.told_at_ms.as_mut() {
+        if let Some(told_at_ms) = self.told_at_ms.as_mut().filter(|_| self.is_end_followed) {
             *told_at_ms = at_ms.max(*told_at_ms);
         }
         self.update_caught_up();
     }
 
+    /// The partition joins or leaves the session with its leader, whose last request was sent at `sent_at_ms`.
+    pub(super) fn on_session_changed(&mut self, is_in_session: bool, sent_at_ms: u64) {
+        if is_in_session {
+            // A request in between made the leader forget the partition, so it will report the partition once it is asked again.
+            self.is_end_followed &= sent_at_ms == self.left_session_after_ms;
+        } else {
+            self.left_session_after_ms = sent_at_ms;
+        }
+    }
+
     pub(super) fn update_caught_up(&mut self) {
         if let Some(told_at_ms) = self.told_at_ms {
-            self.caught_up.update(self.replicator.position().source_offset, (self.source_end, told_at_ms));
+            self.caught_up.update(self.replicator.position().source_offset, (self.source.end, told_at_ms));
         }
     }
 
     pub(in crate::flow) fn lag_records(&self) -> i64 {
-        (self.source_end - self.replicator.position().source_offset).max(0)
+        (self.source.end - self.replicator.position().source_offset).max(0)
     }
 
     /// As it is shown; `at` makes an instant of a time of the copy task's clock.
     pub(in crate::flow) fn status(&self, at: impl Fn(u64) -> Instant) -> PartitionStatus {
         let (name, state) = (&self.assignment.name, self.state());
-        let end = self.told_at_ms.map(|told_at_ms| SourceEnd { offset: self.source_end, at: at(told_at_ms) });
+        let end = self.told_at_ms.map(|told_at_ms| SourceEnd { offset: self.source.end, at: at(told_at_ms) });
         let position = Some(self.replicator.position().source_offset);
         let level_at = at(self.caught_up.at_ms);
         let place = (name.topic.as_str(), name.partition);
         let mut status = PartitionStatus::new(place, &self.assignment.target.topic, position, end, level_at);
         status.target_offset = Some(self.replicator.position().target_offset);
         if let PartitionState::BlockedByTransaction { since_ms, .. } = state {
-            let hidden_records = (self.high_watermark - self.source_end).max(0);
+            let hidden_records = (self.source.high_watermark - self.source.end).max(0);
             status.behind_transaction = Some(BehindTransaction { since_ms: *since_ms, hidden_records });
         }
         let status = if self.is_paused && !state.is_stopped() {
@@ -399,7 +281,9 @@ impl CopiedPartition {
         } else {
             status.in_state(state.name(), state.to_string())
         };
-        status.fetched_from(self.wanted().map(|_| self.assignment.source.leader))
+        status.fetched_from(
+            self.wanted().filter(|_| self.is_end_followed).map(|_| self.assignment.source.leader),
+        )
     }
 }
 
@@ -440,21 +324,4 @@ fn rules(assignment: &Assignment, flow: &Flow) -> RewriteRules {
 
 pub(super) fn record_bytes(data: &PartitionData) -> usize {
     data.records.as_ref().map_or(0, RecordData::len)
-}
-
-fn entries_of(data: &PartitionData) -> BatchIter {
-    closed_batches(data.records.clone().unwrap_or_default().into_bytes())
-}
-
-/// Markers below the offset are still needed: they end aborted transactions. A damaged header proves nothing.
-fn is_data_below(entry: &Entry, offset: i64) -> bool {
-    let Entry::Closed(batch) = entry else { return false };
-    batch.header().next_offset() <= offset
-        && !batch.header().attributes.is_control()
-        && batch.verify_crc().is_ok()
-}
-
-fn unknown_producer(entry: &Entry, verdicts: &Verdicts) -> Option<i64> {
-    let Entry::Closed(batch) = entry else { return None };
-    Some(batch.header().producer_id).filter(|id| verdicts.of(*id).is_none())
 }

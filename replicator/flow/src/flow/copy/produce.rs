@@ -312,7 +312,7 @@ impl<'a> Outcomes<'a> {
         let mut outcomes = BTreeMap::new();
         for topic in &response.responses {
             for partition in &topic.partition_responses {
-                let outcome = outcome_of(ErrorCode(partition.error_code), partition.base_offset);
+                let outcome = BatchOutcome::of(ErrorCode(partition.error_code), partition.base_offset);
                 outcomes.insert((topic.name.as_str(), topic.topic_id, partition.index), outcome);
             }
         }
@@ -327,24 +327,4 @@ impl<'a> Outcomes<'a> {
         let found = by_name.or_else(|| self.0.get(&("", target.topic_id, index)));
         found.copied().unwrap_or(BatchOutcome::Ambiguous)
     }
-}
-
-fn outcome_of(code: ErrorCode, base_offset: i64) -> BatchOutcome {
-    if code.is_ok() && base_offset >= 0 {
-        BatchOutcome::Acked { base_offset }
-    } else if code.is_ok() || is_ambiguous(code) {
-        BatchOutcome::Ambiguous
-    } else {
-        BatchOutcome::Refused { code }
-    }
-}
-
-/// The broker may have written the batch although it answers with an error.
-fn is_ambiguous(code: ErrorCode) -> bool {
-    [
-        ErrorCode::REQUEST_TIMED_OUT,
-        ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND,
-        ErrorCode::UNKNOWN_SERVER_ERROR,
-    ]
-    .contains(&code)
 }

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster};
-use tracing::warn;
+use strait_replicator_core::copy::{self, DEFAULT_PRODUCER_EXPIRATION_MS};
+use tracing::{debug, warn};
 
 use crate::configuration::{Delivery, Flow};
 
 /// Since Kafka 3.4; before, producers were forgotten with transactional ids.
 const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 const TRANSACTIONAL_EXPIRATION: &str = "transactional.id.expiration.ms";
-/// Kafka's default of the first.
-const DEFAULT_EXPIRATION_MS: i64 = 24 * 60 * 60 * 1_000;
 /// Bound of the questions: a broker that is down must not hold up the flow.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -23,8 +22,7 @@ enum ProbeError {
     Timeout(#[from] tokio::time::error::Elapsed),
 }
 
-/// The age in milliseconds from which on sequences no longer protect a record, because the target expires a producer
-/// by the timestamp of its last batch. It is half of the shortest expiration of any broker, and at most half a day.
+/// The age in milliseconds from which on sequences no longer protect a record, by the shortest expiration of any broker.
 /// A flow that copies at least once has no producer id, and gets 0.
 pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 {
     if flow.delivery == Delivery::AtLeastOnce {
@@ -32,17 +30,17 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
     }
     let flow = flow.id();
     let expiration_ms = match expiration_ms(target).await {
-        Ok(found) => found.unwrap_or(DEFAULT_EXPIRATION_MS),
+        Ok(found) => found.unwrap_or(DEFAULT_PRODUCER_EXPIRATION_MS),
         Err(error) => {
             warn!(
-                flow, %error, assumed_ms = DEFAULT_EXPIRATION_MS,
+                flow, %error, assumed_ms = DEFAULT_PRODUCER_EXPIRATION_MS,
                 "the target does not tell {PRODUCER_EXPIRATION}: where it is shorter, a restart may copy records twice"
             );
-            DEFAULT_EXPIRATION_MS
+            DEFAULT_PRODUCER_EXPIRATION_MS
         }
     };
-    let old_after_ms = expiration_ms.min(DEFAULT_EXPIRATION_MS) / 2;
-    tracing::debug!(flow, expiration_ms, old_after_ms, "older records go in transactions");
+    let old_after_ms = copy::old_after_ms(expiration_ms);
+    debug!(flow, expiration_ms, old_after_ms, "older records go in transactions");
     old_after_ms
 }
 

@@ -163,16 +163,8 @@ impl CopyTask {
             let Some(name) = self.copied[index].as_ref().map(|copied| &copied.assignment.name) else {
                 continue;
             };
-            let key = Key::Position {
-                flow: self.context.flow.id(),
-                source_cluster_id: self.context.source_cluster_id.clone(),
-                topic: name.topic.clone(),
-                partition: name.partition,
-            };
-            records.push((
-                key,
-                Value::Position(position.to_stored(&self.context.origins, self.context.generation)),
-            ));
+            let (origins, generation) = (&self.context.origins, self.context.generation);
+            records.push(self.context.route.position_record(name, &position, origins, generation));
             self.keep_chunks(index, chunks);
         }
         records

@@ -55,9 +55,8 @@ impl CopyTask {
 }
 
 fn due_request(copied: &CopiedPartition) -> Option<Request> {
-    let (request, replicator) = (copied.request.as_ref()?, &copied.replicator);
-    let is_busy = copied.is_asking || copied.is_setting_aside || replicator.awaits_stored_position();
-    (replicator.is_idle() && !is_busy && !replicator.is_held()).then(|| request.clone())
+    let is_free = !copied.is_asking && !copied.is_setting_aside && copied.replicator.takes_requests();
+    copied.request.as_ref().filter(|_| is_free).cloned()
 }
 
 /// The records at which a partition has stopped; `None` if it has resumed meanwhile.

@@ -54,18 +54,13 @@ impl CopyTask {
                 if copied.assignment.target.leader != id || !copied.replicator.is_recovering() {
                     return false;
                 }
-                if asked.len() == TAILS_AT_ONCE || !copied.replicator.poll_target_end(now_ms) {
+                if asked.len() == TAILS_AT_ONCE {
                     return true;
                 }
-                asked.push(EndRequest {
-                    index: *index,
-                    generation: copied.replicator.generation(),
-                    target: copied.assignment.target.clone(),
-                    partition: copied.assignment.name.partition,
-                    from: copied.replicator.position().target_offset,
-                    search: !copied.assignment.adopt_sequences && !copied.replicator.needs_log_end_only(),
-                    batches: copied.replicator.searches_batches(),
-                });
+                let Some(question) = copied.replicator.poll_end_question(now_ms) else { return true };
+                let (target, partition) =
+                    (copied.assignment.target.clone(), copied.assignment.name.partition);
+                asked.push(EndRequest { index: *index, target, partition, question });
                 false
             });
             if asked.is_empty() {
@@ -104,9 +99,7 @@ impl CopyTask {
                 for asked in &read.asked {
                     let state = PartitionState::Unreachable { detail: detail.clone() };
                     self.with_partition(asked.index, |copied| {
-                        if copied.replicator.generation() == asked.generation {
-                            copied.replicator.on_target_end_failed(now_ms, state);
-                        }
+                        copied.replicator.on_end_not_found(asked.question, state, now_ms);
                     });
                 }
                 self.report(detail);
@@ -140,57 +133,39 @@ impl CopyTask {
     fn on_target_end(
         &mut self,
         asked: &EndRequest,
-        tail: Result<TargetEnd, EndError>,
+        end: Result<TargetEnd, EndError>,
     ) -> Result<(), EndError> {
-        let now_ms = self.now_ms();
-        let Some(copied) = self.copied[asked.index].as_mut() else { return Ok(()) };
-        if copied.replicator.generation() != asked.generation {
-            return Ok(());
+        let (index, question, now_ms) = (asked.index, asked.question, self.now_ms());
+        let end = end.inspect_err(|error| {
+            let state = match error.code() {
+                Some(code @ ErrorCode::TOPIC_AUTHORIZATION_FAILED) => PartitionState::Unauthorized { code },
+                _ => PartitionState::Unreachable { detail: error.to_string() },
+            };
+            self.with_partition(index, |copied| copied.replicator.on_end_not_found(question, state, now_ms));
+        })?;
+        let effect =
+            self.with_partition(index, |copied| copied.replicator.on_end_found(question, &end, now_ms));
+        let (Some(effect), Some(copied)) = (effect.flatten(), &self.copied[index]) else { return Ok(()) };
+        let (name, position) = (&copied.assignment.name, copied.replicator.position());
+        debug!(topic = %name.topic, partition = name.partition, ?end, ?position, "the target's end is read");
+        if effect.repeated > 0 {
+            warn!(
+                flow = self.context.flow.id(), topic = %name.topic, partition = name.partition, repeated = effect.repeated,
+                "records may be written twice, at most this many"
+            );
         }
-        match tail {
-            Ok(tail) => {
-                let flow = self.context.flow.id();
-                // A restart could not count what is written from now on with the sequences that are stored.
-                let is_outdated = !tail.sequences.is_empty()
-                    || copied.assignment.recreated_at.is_some()
-                    || copied.replicator.position().sequences.is_empty();
-                if copied.assignment.adopt_sequences && is_outdated {
-                    self.publisher.store_position(asked.index, &mut self.copied);
-                }
-                self.with_partition(asked.index, |copied| {
-                    let before = copied.replicator.repeated();
-                    copied.replicator.on_target_end(&tail, now_ms);
-                    let repeated = copied.replicator.repeated() - before;
-                    if repeated > 0 {
-                        let name = &copied.assignment.name;
-                        warn!(flow, topic = %name.topic, partition = name.partition, repeated, "records may be written twice, at most this many");
-                    }
-                    copied.assignment.adopt_sequences = false;
-                    let (name, position) = (&copied.assignment.name, copied.replicator.position());
-                    debug!(topic = %name.topic, partition = name.partition, ?tail, ?position, "target's tail is read");
-                    copied.last_target_end = tail;
-                });
-                let copied = self.copied[asked.index].as_ref();
-                if let Some(PartitionState::Diverged { .. }) = copied.map(|copied| copied.replicator.state())
-                {
-                    self.say_stopped(asked.index, "the target skipped records");
-                }
-                self.on_target_truncated(asked.index);
-                Ok(())
-            }
-            Err(error) => {
-                let state = match error.code() {
-                    Some(code) if code == ErrorCode::TOPIC_AUTHORIZATION_FAILED => {
-                        PartitionState::Unauthorized { code }
-                    }
-                    _ => PartitionState::Unreachable { detail: error.to_string() },
-                };
-                self.with_partition(asked.index, |copied| {
-                    copied.replicator.on_target_end_failed(now_ms, state)
-                });
-                Err(error)
-            }
+        let is_stopped = copied.replicator.state().is_stopped();
+        if let PartitionState::Diverged { .. } = copied.replicator.state() {
+            self.say_stopped(index, "the target skipped records");
         }
+        if effect.must_store_position {
+            self.publisher.store_position(index, &mut self.copied);
+            self.touch(index);
+        }
+        if is_stopped {
+            self.apply_loss_rules(index, |rules| rules.on_target_end(&end));
+        }
+        Ok(())
     }
 
     /// Shows that a partition stopped, and logs the reason once, however often it is tried again.

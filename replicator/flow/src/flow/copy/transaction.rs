@@ -37,8 +37,7 @@ pub(super) enum TransactionAnswer {
 
 impl TransactionClient {
     pub(super) fn new(context: &CopyContext) -> Self {
-        let coordinator =
-            coordinator::coordinator(&context.target, &context.shard, &context.source_cluster_id);
+        let coordinator = coordinator::coordinator(&context.target, &context.route, &context.shard);
         Self { coordinator: Rc::new(coordinator), stored_chunks: None }
     }
 
@@ -82,10 +81,10 @@ impl CopyTask {
         debug!(flow = %self.context.flow.id(), "asking for a new producer epoch, which aborts an open transaction");
         self.recount_held_bytes();
         self.touch_all();
-        let (shard, origin) = (self.context.shard.clone(), self.context.source_cluster_id.clone());
-        let (state, target) = (self.context.state.clone(), self.context.target_cluster_id.clone());
+        let (shard, route) = (self.context.shard.clone(), self.context.route.clone());
+        let state = self.context.state.clone();
         self.send_to_coordinator(|coordinator| async move {
-            TransactionAnswer::Initialized(initialize(&coordinator, &state, &shard, &origin, &target).await)
+            TransactionAnswer::Initialized(initialize(&coordinator, &state, &route, &shard).await)
         });
     }
 

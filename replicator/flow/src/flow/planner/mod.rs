@@ -39,13 +39,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster, Topic};
-use strait_replicator_core::copy::Position;
+use strait_replicator_core::copy::{Beginning, Position};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_core::topic_plan::{TopicRules, UnmadeChanges};
-use strait_wire::ids::Uuid;
 use tokio::sync::{Mutex, Notify, mpsc, watch};
 use tokio::time::Instant;
 use tracing::warn;
@@ -131,21 +130,6 @@ pub(super) struct PlannerContext {
     pub(super) status: DaemonStatus,
 }
 
-/// Where a partition begins.
-#[derive(Clone, Debug)]
-struct Begun {
-    position: Position,
-    adopt_sequences: bool,
-    recreated_at: Option<i64>,
-}
-
-impl Begun {
-    /// For a partition that is shown and not copied.
-    fn not_yet(topic_id: Uuid) -> Self {
-        Self { position: Position::beginning_at(topic_id, 0), adopt_sequences: true, recreated_at: None }
-    }
-}
-
 /// A listing that was planned by.
 struct Planned {
     listing: Arc<Listing>,
@@ -167,7 +151,7 @@ pub(super) struct Planner {
     /// What was planned last.
     planned: Option<Planned>,
     /// Positions given to the copy task, so that each partition is begun once.
-    begun: BTreeMap<TopicPartition, Begun>,
+    begun: BTreeMap<TopicPartition, Beginning>,
     /// Remote topics that can't be, and why.
     conflicts: BTreeMap<String, String>,
     /// Remote topics that the target does not make.
@@ -390,7 +374,7 @@ impl Planner {
                 let name = TopicPartition { topic: topic.name.clone(), partition: *index };
                 let remote_partition = remote_topic.and_then(|topic| topic.partitions.get(index));
                 let held = self.held.get(&name).map(|held| held.state.clone());
-                let not_begun = held.as_ref().map(|_| Begun::not_yet(topic.id));
+                let not_begun = held.as_ref().map(|_| self.held_beginning(topic.id));
                 let (Some(begun), Some(remote_topic), Some(remote_partition)) =
                     (self.begun.get(&name).or(not_begun.as_ref()), remote_topic, remote_partition)
                 else {

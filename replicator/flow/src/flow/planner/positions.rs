@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::copy::{Position, Sequences, StateName};
-use strait_replicator_core::selection::full_match;
+use strait_replicator_core::copy::{Beginning, Loss, Position, Route, StateName};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tracing::error;
 
 use super::listing::Listing;
-use super::{Begun, PlanError, Planner, Selected};
+use super::{PlanError, Planner, Selected};
 use crate::clock::unix_ms;
-use crate::configuration::{Delivery, OnLoss, Start};
+use crate::configuration::{Delivery, Start};
 use crate::flow::copy_end::Resumed;
 
 /// A partition without a position of its own topic.
@@ -94,37 +93,28 @@ impl Planner {
         else {
             return Ok(Some(Fresh { topic_id, recreated_at: None }));
         };
-        if position.source_topic_id == topic_id {
-            // What was copied at least once left no sequences.
-            let adopt_sequences =
-                self.context.flow.delivery != Delivery::AtLeastOnce && position.sequences.is_empty();
-            let begun = Begun { position, adopt_sequences, recreated_at: None };
-            self.begun.insert(name.clone(), begun);
-            return Ok(None);
-        }
-        let stopped_at = position.source_offset;
+        let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.delivery.into()) {
+            Ok(beginning) => {
+                self.begun.insert(name.clone(), beginning);
+                return Ok(None);
+            }
+            Err(stopped_at) => stopped_at,
+        };
         self.record_recreated(name, stopped_at).await?;
-        if self.context.flow.loss_policies(&name.topic).on_recreated == OnLoss::Stop {
-            let begun = Begun { position, adopt_sequences: false, recreated_at: Some(stopped_at) };
-            self.begun.insert(name.clone(), begun);
-            return Ok(None);
-        }
         Ok(Some(Fresh { topic_id, recreated_at: Some(stopped_at) }))
+    }
+
+    /// For a partition that is shown and not copied.
+    pub(super) fn held_beginning(&self, topic_id: Uuid) -> Beginning {
+        Beginning::first(Position::beginning_at(topic_id, 0), self.context.flow.delivery.into(), None)
     }
 
     async fn record_recreated(&self, name: &TopicPartition, first_offset: i64) -> Result<(), PlanError> {
         let flow = self.context.flow.id();
-        let (reason, last_offset, at_ms) = (StateName::Recreated, -1, unix_ms());
-        let key = Key::Loss {
-            flow: flow.clone(),
-            source_cluster_id: self.context.source_cluster_id.clone(),
-            topic: name.topic.clone(),
-            partition: name.partition,
-            first_offset,
-        };
-        let value = Value::Loss { reason: reason.to_string(), last_offset, at_ms };
-        self.context.state.write(vec![(key, value)]).await?;
-        if self.context.losses.record(name, reason, (first_offset, last_offset)) {
+        let (reason, range) = (StateName::Recreated, (first_offset, -1));
+        let entry = Loss::new(reason, range).record(&flow, &self.context.source_cluster_id, name, unix_ms());
+        self.context.state.write(vec![entry]).await?;
+        if self.context.losses.record(name, reason, range) {
             error!(
                 %flow, topic = %name.topic, partition = name.partition, first_offset,
                 "source topic was recreated: records of the old one from this offset on are not at the target"
@@ -143,28 +133,22 @@ impl Planner {
         let mut begun = Vec::new();
         for (name, offset) in self.start_offsets(&fresh).await? {
             let Some(found) = fresh.get(&name) else { continue };
-            let mut position = match resumed.remove(&name) {
+            let position = match resumed.remove(&name) {
                 Some(Resumed { source_offset, target_offset, .. }) => {
                     Position::resuming_at(found.topic_id, source_offset, target_offset)
                 }
                 None => Position::beginning_at(found.topic_id, offset),
             };
-            if self.context.flow.delivery == Delivery::AtLeastOnce {
-                position.sequences = Sequences::default();
+            let beginning = Beginning::first(position, self.context.flow.delivery.into(), found.recreated_at);
+            if !self.was_begun(&name, &fresh) {
+                records.push(self.record(&name, &beginning.position));
             }
-            let mut stored = position.clone();
-            if self.was_begun(&name, &fresh) {
-                // The target has the sequences of the old topic. After a crash they must be taken over, and not be
-                // counted as records of the new one.
-                stored.sequences = Sequences::default();
-            }
-            records.push(self.record(&name, &stored));
-            begun.push((name, Begun { position, adopt_sequences: true, recreated_at: found.recreated_at }));
+            begun.push((name, beginning));
         }
         let flow = self.context.flow.id();
         let notes = begun.iter().filter_map(|(name, _)| self.succession.note_key(&flow, &self.remote(name)));
         self.context.state.write_and_remove(&records, &notes.collect::<Vec<_>>()).await?;
-        for (name, Begun { position, .. }) in &begun {
+        for (name, Beginning { position, .. }) in &begun {
             self.succession.on_taken_back(&self.remote(name));
             self.tombstones.begin(
                 name,
@@ -190,8 +174,11 @@ impl Planner {
     ) -> Result<Vec<(TopicPartition, i64)>, PlanError> {
         let mut by_start: BTreeMap<i64, Vec<(String, i32)>> = BTreeMap::new();
         for name in fresh.keys() {
-            let start =
-                if self.was_begun(name, fresh) { Start::Earliest } else { self.start_of(&name.topic) };
+            let start = if self.was_begun(name, fresh) {
+                Start::Earliest
+            } else {
+                self.context.flow.start_of(&name.topic)
+            };
             let place = (name.topic.clone(), name.partition);
             by_start.entry(order_of(start)).or_default().push(place);
         }
@@ -226,26 +213,14 @@ impl Planner {
         Ok(listed.filter_map(|(place, found)| Some((place, found.ok()?.offset))).collect())
     }
 
-    fn start_of(&self, topic: &str) -> Start {
-        if let Some(start) = self.context.flow.initial_offset_of(topic) {
-            return start;
-        }
-        let starts = self.context.flow.topic_starts.iter();
-        let matching = starts.into_iter().find(|(pattern, _)| {
-            full_match(pattern).is_ok_and(|pattern| pattern.is_match(topic).unwrap_or(false))
-        });
-        matching.map_or(self.context.flow.start, |(_, start)| *start)
-    }
-
     fn record(&self, name: &TopicPartition, position: &Position) -> (Key, Value) {
-        let key = Key::Position {
+        let route = Route {
             flow: self.context.flow.id(),
             source_cluster_id: self.context.source_cluster_id.clone(),
-            topic: name.topic.clone(),
-            partition: name.partition,
+            target_cluster_id: self.context.target_cluster_id.clone(),
         };
-        let origins = std::slice::from_ref(&self.context.source_cluster_id);
-        (key, Value::Position(position.to_stored(origins, self.context.generation)))
+        let origins = std::slice::from_ref(&route.source_cluster_id);
+        route.position_record(name, position, origins, self.context.generation)
     }
 }
 

@@ -214,8 +214,10 @@ impl Planner {
     async fn record_missed_tombstones(
         &self,
         name: &TopicPartition,
-        (first_offset, last_offset): (i64, i64),
+        range: (i64, i64),
     ) -> Result<(), StateError> {
+        let (first_offset, last_offset) =
+            self.context.losses.with_ledger(name, |ledger| ledger.without_replacing(range));
         let (flow, topic, partition) = (self.context.flow.id(), name.topic.clone(), name.partition);
         let (reason, at_ms) = (MISSED_TOMBSTONES.to_owned(), unix_ms());
         let source_cluster_id = self.context.source_cluster_id.clone();

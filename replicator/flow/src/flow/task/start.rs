@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
-use strait_replicator_core::copy::{Identities, Position, Settings};
+use strait_replicator_core::copy::{FlowProducers, Position, Settings};
 use strait_replicator_core::distance::MOST_IN_FLIGHT;
 use strait_replicator_core::state_record::RemoteTopic;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -21,7 +21,7 @@ use crate::configuration::{Flow, OffsetSyncs};
 use crate::flow::assignment::Assignment;
 use crate::flow::copy::{CopyContext, CopyTask, producer_expiry};
 use crate::flow::live::LiveFlow;
-use crate::flow::losses::Losses;
+use crate::flow::losses::{self, Losses};
 use crate::flow::mm2::take_over::TakeOver;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::flow::offsets::peers::PeerOffsets;
@@ -58,12 +58,11 @@ pub(super) async fn start(
     let loaded = restore::load(&state, &chunk_topic, &flow, (&shard, generation), &clusters).await?;
     let take_over = TakeOver::read(&flow, &clusters.source, &clusters.target).await?.map(Rc::new);
     let losses = Losses::new(flow.id(), context.status.clone(), &loaded.losses);
-    context.status.set_ledger(&shard, loaded.losses);
+    context.status.set_ledger(&shard, loaded.losses.into_iter().map(losses::shown).collect());
     context.status.end_error(&shard, Subject::Start);
     // A copy task clears only the errors that it has reported itself.
     context.status.end_error(&shard, Subject::Copy);
-    let (identities, origins) = (loaded.identities.clone(), loaded.origins.clone());
-    let provenance = Provenance::new(&flow, clusters.clone(), state.clone(), identities, origins);
+    let provenance = Provenance::new(loaded.producers.clone(), clusters.clone(), state.clone());
     let settings = context.settings.borrow().clone();
     let (live, following) = watch::channel(Arc::new(LiveFlow::new(flow, &settings)?));
     let shared = Rc::new(Shared {
@@ -87,8 +86,7 @@ pub(super) async fn start(
         false => Box::pin(std::future::pending()),
     };
     let (assignments, assigned) = mpsc::channel(1);
-    let producers = (loaded.identities, loaded.origins);
-    let copy_task = shared.copy_task(producers, loaded.chunks, assigned, questions).await?;
+    let copy_task = shared.copy_task(&loaded.producers, loaded.chunks, assigned, questions).await?;
     let positions = (loaded.positions, loaded.has_lost_positions);
     let planner = shared.planner(positions, loaded.remote_topics, assignments);
     info!(flow = %shard, generation, "flow is started");
@@ -106,7 +104,7 @@ async fn with_former_names(flow: Flow, clusters: &FlowClusters) -> Result<Flow, 
 impl Shared {
     async fn copy_task(
         &self,
-        (identities, origins): (Identities, Vec<String>),
+        producers: &FlowProducers,
         chunks: StoredChunks,
         assignments: mpsc::Receiver<Vec<Assignment>>,
         questions: mpsc::Receiver<Question>,
@@ -114,7 +112,7 @@ impl Shared {
         let (live, limits) = (self.flow(), &self.context.limits);
         let flow = &live.flow;
         let bounds = limits.bounds(self.context.shard.share.map_or(1, |share| share.of.into()));
-        let FlowClusters { source, source_cluster_id, target, target_cluster_id } = self.clusters.clone();
+        let FlowClusters { source, target, .. } = self.clusters.clone();
         Ok(CopyTask::new(CopyContext {
             flow: flow.clone(),
             live: self.live(),
@@ -125,8 +123,9 @@ impl Shared {
                 decompression_limit: DECOMPRESSION_LIMIT,
                 delivery: flow.delivery.into(),
             },
-            identities,
-            origins,
+            route: producers.route().clone(),
+            identities: producers.identities().clone(),
+            origins: producers.origins().to_vec(),
             provenance: self.provenance.clone(),
             state: self.state.clone(),
             generation: self.generation,
@@ -144,8 +143,6 @@ impl Shared {
             status: self.context.status.clone(),
             source,
             target,
-            source_cluster_id,
-            target_cluster_id,
         }))
     }
 

@@ -37,7 +37,7 @@ impl CopyTask {
     pub(super) fn leave_session_if_behind(&mut self, index: usize, offset: i64, data: &PartitionData) {
         self.with_partition(index, |copied| {
             let Some(next) = copied.replicator.next_offset() else { return };
-            let needs_ranges = next < copied.source_end || record_bytes(data) >= BUSY_BYTES;
+            let needs_ranges = next < copied.source.end || record_bytes(data) >= BUSY_BYTES;
             if needs_ranges && copied.stalled_at != Some(next) {
                 copied.begin_ranges(ReadAhead::new(extent_of(offset, data)));
             }
@@ -203,7 +203,7 @@ impl CopyTask {
         self.take_in_ranges(index);
         let Some(copied) = self.copied[index].as_mut() else { return };
         let next = copied.replicator.next_offset();
-        let is_level = !is_busy && next >= Some(copied.source_end);
+        let is_level = !is_busy && next >= Some(copied.source.end);
         let Some(ahead) = copied.ranges() else { return };
         if ahead.is_empty() && is_level {
             self.return_to_session(index);

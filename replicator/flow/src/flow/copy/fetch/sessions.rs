@@ -8,15 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError};
-use strait_replicator_core::copy::{FetchPosition, FetchSession, PartitionState};
+use strait_replicator_core::copy::{FetchAnswer, FetchPosition, FetchSession, PartitionState};
 use strait_replicator_core::distance::{FetchKind, MOST_SESSIONS, session_count};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::error_code::ErrorCode;
-use strait_wire::message::fetch::{EpochEndOffset as DivergingEpoch, FetchResponse, PartitionData};
+use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use tracing::debug;
 
 use super::request::Fetch;
-use crate::flow::copy::losses::EpochEnd;
 use crate::flow::copy::partition::record_bytes;
 use crate::flow::copy::{CopyTask, Event};
 
@@ -40,7 +39,8 @@ pub(in crate::flow::copy) struct SourceSide {
     pub(in crate::flow::copy) answered_at_ms: u64,
     /// When an answer last told anything new.
     news_at_ms: u64,
-    sent_at_ms: u64,
+    /// When the last request was sent.
+    pub(in crate::flow::copy) sent_at_ms: u64,
     /// A timer wakes the copy task at this time.
     wakes_at_ms: u64,
     /// Of the last response.
@@ -253,29 +253,22 @@ impl CopyTask {
         now_ms: u64,
     ) -> Result<(), ErrorCode> {
         let Some(copied) = self.copied[index].as_mut() else { return Ok(()) };
-        let Some(offset) = copied.session_offset().filter(|offset| *offset >= asked.fetch_offset) else {
-            return Ok(());
-        };
         let source = &copied.assignment.source;
         if source.leader_epoch != asked.current_leader_epoch {
             return Ok(());
         }
-        let (code, leader, is_current) =
-            (ErrorCode(data.error_code), source.leader, offset == asked.fetch_offset);
-        let DivergingEpoch { epoch, end_offset, .. } = data.diverging_epoch;
-        match code {
-            ErrorCode::NONE if epoch < 0 => {
+        let leader = source.leader;
+        match FetchAnswer::of(data, asked.fetch_offset, copied.session_offset()) {
+            FetchAnswer::Records { offset, is_current } => {
                 copied.on_source_ends(data, is_current, now_ms);
                 self.take_in(index, offset, data);
                 if self.uses_ranges(leader) {
                     self.leave_session_if_behind(index, asked.fetch_offset, data);
                 }
             }
-            // It is about an earlier offset.
-            _ if !is_current => {}
-            ErrorCode::NONE => self.on_epoch_ended(index, EpochEnd { epoch, end_offset }),
-            ErrorCode::OFFSET_OUT_OF_RANGE => self.on_out_of_range(index),
-            _ => {
+            FetchAnswer::Outdated => {}
+            FetchAnswer::Rejected(epoch_end) => self.ask_source_range(index, epoch_end),
+            FetchAnswer::Refused(code) => {
                 self.on_partition_refused(index, code);
                 return Err(code);
             }

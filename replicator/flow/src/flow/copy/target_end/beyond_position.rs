@@ -1,7 +1,7 @@
 //! What a flow that does not run has copied after its last stored position.
 
 use strait_client::Cluster;
-use strait_replicator_core::copy::{Beyond, Identities, Identity, Position, beyond};
+use strait_replicator_core::copy::{Beyond, EndQuestion, Identities, Identity, Position, beyond};
 
 use super::reader::{EndReader, EndRequest};
 use crate::flow::assignment::End;
@@ -22,12 +22,14 @@ pub async fn records_beyond(
     };
     let request = EndRequest {
         index: 0,
-        generation: 0,
         target: End { topic, topic_id: leader.topic_id, leader: leader.id, leader_epoch: -1 },
         partition,
-        from: position.target_offset,
-        search: true,
-        batches: false,
+        question: EndQuestion {
+            generation: 0,
+            from: position.target_offset,
+            needs_sequences: true,
+            needs_batches: false,
+        },
     };
     let end = reader.read(&[request]).await?.pop().transpose()?;
     Ok(match end.map(|end| beyond(position, &end)) {

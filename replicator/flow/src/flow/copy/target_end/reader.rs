@@ -1,11 +1,11 @@
-//! Where the target stands: what it holds of ours beyond the positions of many partitions, in a few requests.
+//! Sends the requests of the core's [`EndSearch`] for many partitions at once.
 
 use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
 use strait_client::{Connection, ConnectionError, TopicPartition, UnsupportedApiError};
-use strait_replicator_core::copy::{Identities, Origin, Sequence, Sequences, TargetEnd, WrittenBatch};
-use strait_wire::batch::{BatchError, Entry, closed_batches};
+use strait_replicator_core::copy::{EndQuestion, EndSearch, Identities, TargetEnd};
+use strait_wire::batch::BatchError;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use strait_wire::message::describe_producers::{DescribeProducersRequest, ProducerState, TopicRequest};
@@ -17,8 +17,6 @@ use crate::flow::assignment::End;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const SCAN_BYTES: i32 = 1 << 20;
-/// So much of the log is searched for batches that do not simply follow the position.
-const MOST_SEARCHED_BYTES: usize = 64 << 20;
 
 /// Why a tail could not be read.
 #[derive(Debug, thiserror::Error)]
@@ -49,28 +47,15 @@ impl EndError {
 #[derive(Clone, Debug)]
 pub(in crate::flow) struct EndRequest {
     pub(in crate::flow) index: usize,
-    pub(in crate::flow) generation: u64,
     pub(in crate::flow) target: End,
     pub(in crate::flow) partition: i32,
-    /// Batches of ours beyond the position are at this offset or after it.
-    pub(in crate::flow) from: i64,
-    /// Whether the log is searched where the broker has forgotten our producer.
-    pub(in crate::flow) search: bool,
-    /// Whether our batches themselves are asked for.
-    pub(in crate::flow) batches: bool,
+    pub(in crate::flow) question: EndQuestion,
 }
 
 /// Reads the ends of partitions that one broker leads.
 pub(in crate::flow) struct EndReader {
     pub(in crate::flow) connection: Connection,
     pub(in crate::flow) identities: Identities,
-}
-
-/// What a search of the log found of ours.
-#[derive(Default)]
-struct Found {
-    sequences: Sequences,
-    batches: Vec<WrittenBatch>,
 }
 
 impl EndReader {
@@ -99,30 +84,30 @@ impl EndReader {
         let refused = |code| EndError::Refused { topic: place.0.clone(), partition: place.1, code };
         let missing = || EndError::Missing { topic: place.0.clone(), partition: place.1 };
         let log_end = ends.get(&place).ok_or_else(missing)?.map_err(refused)?;
-        let known = match producers.get(&place) {
-            Some(Ok(producers)) => self.sequences(producers),
+        let remembered = match producers.get(&place) {
+            Some(Ok(producers)) => producers.as_slice(),
             Some(Err(code)) => return Err(refused(*code)),
-            None => Sequences::default(),
+            None => &[],
         };
-        let is_known = |origin| known.iter().any(|(known, _)| known == origin);
-        let is_forgotten = self.identities.producer_ids().any(|(origin, _)| !is_known(origin));
-        let mut found = Found::default();
-        if (asked.batches || is_forgotten && asked.search) && log_end > asked.from {
-            found = self.search(asked, log_end, is_forgotten).await?;
+        let remembered: Vec<_> =
+            remembered.iter().map(|producer| (producer.producer_id, producer.last_sequence)).collect();
+        let mut search = EndSearch::new(asked.question, &self.identities, log_end, remembered);
+        while let Some(offset) = search.next_offset() {
+            match self.fetch(asked, offset).await {
+                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
+                    let starts = self.offsets(std::slice::from_ref(asked), EARLIEST).await?;
+                    if !starts.into_values().flatten().any(|start| search.on_log_start(start)) {
+                        return Err(error);
+                    }
+                }
+                fetched => search.on_records(fetched?).map_err(|source| EndError::Batch {
+                    topic: place.0.clone(),
+                    partition: place.1,
+                    source,
+                })?,
+            }
         }
-        let mut sequences = found.sequences;
-        for (origin, sequence) in known.iter() {
-            sequences.set(origin, sequence);
-        }
-        Ok(TargetEnd { sequences, log_end, batches: asked.batches.then_some(found.batches) })
-    }
-
-    fn sequences(&self, producers: &[ProducerState]) -> Sequences {
-        let ours = producers.iter().filter_map(|producer| {
-            let origin = self.identities.origin_of(producer.producer_id)?;
-            Some((origin, Sequence::new(producer.last_sequence)?.advance(1)))
-        });
-        ours.collect()
+        Ok(search.finish())
     }
 
     async fn offsets(
@@ -183,52 +168,6 @@ impl EndReader {
             }
         }
         Ok(producers)
-    }
-
-    /// What of ours is in the log from the position's end on. It is read to its end only if it must.
-    async fn search(&self, asked: &EndRequest, log_end: i64, to_the_end: bool) -> Result<Found, EndError> {
-        let mut found = Found::default();
-        let (mut offset, mut searched) = (asked.from, 0);
-        while offset < log_end && (to_the_end || searched < MOST_SEARCHED_BYTES) {
-            let bytes = match self.fetch(asked, offset).await {
-                // Retention deletes old records soon after they were copied.
-                Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {
-                    let starts = self.offsets(std::slice::from_ref(asked), EARLIEST).await?;
-                    offset = starts.into_values().flatten().find(|start| *start > offset).ok_or(error)?;
-                    continue;
-                }
-                fetched => fetched?,
-            };
-            let before = offset;
-            searched += bytes.len();
-            for entry in closed_batches(bytes) {
-                let wrong = |source| EndError::Batch {
-                    topic: asked.target.topic.clone(),
-                    partition: asked.partition,
-                    source,
-                };
-                let Entry::Closed(batch) = entry.map_err(wrong)? else { continue };
-                let header = batch.header();
-                offset = offset.max(header.next_offset());
-                if let Some((origin, base_sequence)) = self.written(header.producer_id, header.base_sequence)
-                {
-                    let records = header.next_offset() - header.base_offset;
-                    found.sequences.set(origin, base_sequence.advance(records));
-                    if asked.batches {
-                        let base_offset = header.base_offset;
-                        found.batches.push(WrittenBatch { origin, base_sequence, base_offset, records });
-                    }
-                }
-            }
-            if offset == before {
-                break;
-            }
-        }
-        Ok(found)
-    }
-
-    fn written(&self, producer_id: i64, base_sequence: i32) -> Option<(Origin, Sequence)> {
-        Some((self.identities.origin_of(producer_id)?, Sequence::new(base_sequence)?))
     }
 
     async fn fetch(&self, asked: &EndRequest, offset: i64) -> Result<Bytes, EndError> {

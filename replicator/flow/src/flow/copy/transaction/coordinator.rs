@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use strait_client::{ClientError, Cluster, ProducerIdentity, TransactionCoordinator};
-use strait_replicator_core::copy::Identity;
-use strait_replicator_core::shares::{Shard, Share};
+use strait_replicator_core::copy::{Identity, Route};
+use strait_replicator_core::shares::Shard;
 
-use crate::flow::provenance::producer_entry;
 use crate::state_topic::{StateError, StateTopic};
 
 /// After this time the coordinator aborts a transaction of a process that is gone; until then readers of committed
@@ -31,31 +30,20 @@ impl TransactionError {
 }
 
 /// The coordinator of a part's transactions.
-pub(in crate::flow) fn coordinator(
-    target: &Cluster,
-    shard: &Shard,
-    source_cluster_id: &str,
-) -> TransactionCoordinator {
-    let flow = &shard.flow;
-    // All of a flow begin alike, so that one ACL has them.
-    let id = match shard.share {
-        None => format!("strait-{flow}-{source_cluster_id}"),
-        Some(Share { index, of }) => format!("strait-{flow}-{index}-of-{of}-{source_cluster_id}"),
-    };
-    TransactionCoordinator::new(target.clone(), &id)
+pub(in crate::flow) fn coordinator(target: &Cluster, route: &Route, shard: &Shard) -> TransactionCoordinator {
+    TransactionCoordinator::new(target.clone(), &route.transactional_id(shard))
 }
 
 /// Fences earlier instances, ends what they left open, and publishes the identity before it is used.
 pub(in crate::flow) async fn initialize(
     coordinator: &TransactionCoordinator,
     state: &StateTopic,
+    route: &Route,
     shard: &Shard,
-    origin: &str,
-    target_cluster_id: &str,
 ) -> Result<Identity, TransactionError> {
     let ProducerIdentity { producer_id, producer_epoch } =
         coordinator.init_producer_id(TRANSACTION_TIMEOUT).await?;
     let identity = Identity { producer_id, producer_epoch };
-    state.write(vec![producer_entry(&shard.to_string(), origin, true, identity, target_cluster_id)]).await?;
+    state.write(vec![route.transactional_producer_record(shard, identity)]).await?;
     Ok(identity)
 }

@@ -1,0 +1,154 @@
+//! Finds what a remote partition holds of ours beyond a position: from the leader's producer state, or else from the log.
+
+use bytes::Bytes;
+use strait_wire::batch::{BatchError, Entry, closed_batches};
+
+use super::identity::Identities;
+use super::position::{Sequence, Sequences, TargetEnd, WrittenBatch};
+
+/// So much of the log is searched for batches that do not simply follow the position.
+const MOST_SEARCHED_BYTES: usize = 64 << 20;
+
+/// What is to be found out about a remote partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EndQuestion {
+    /// The generation of the partition that asks.
+    pub generation: u64,
+    /// Batches of ours beyond the position are at this offset or after it.
+    pub from: i64,
+    /// Whether the log is searched if the broker has forgotten one of our producers.
+    pub needs_sequences: bool,
+    /// Whether our batches themselves are asked for.
+    pub needs_batches: bool,
+}
+
+/// One search for the end of a remote partition. The caller asks the leader for the log's end and *then* for its producers, so that a
+/// batch that is written in between is beyond that end. It fetches at [`Self::next_offset`] for as long as there is one, and takes the
+/// result from [`Self::finish`]. If a request fails, it drops the search, and the partition asks again later.
+#[derive(Debug)]
+pub struct EndSearch<'a> {
+    identities: &'a Identities,
+    log_end: i64,
+    /// What the leader remembers. It is newer than anything that is found in the log.
+    remembered: Sequences,
+    found: Sequences,
+    batches: Option<Vec<WrittenBatch>>,
+    /// The last batch of a forgotten producer may be anywhere, so nothing but the log's end limits the search for it.
+    is_forgotten: bool,
+    next_offset: Option<i64>,
+    searched_bytes: usize,
+}
+
+impl<'a> EndSearch<'a> {
+    /// `producers` has the id and the last sequence of each producer that the leader remembers. It is empty if the leader cannot be asked.
+    pub fn new(
+        question: EndQuestion,
+        identities: &'a Identities,
+        log_end: i64,
+        producers: impl IntoIterator<Item = (i64, i32)>,
+    ) -> Self {
+        let ours = producers.into_iter().filter_map(|(producer_id, last_sequence)| {
+            Some((identities.origin_of(producer_id)?, Sequence::new(last_sequence)?.advance(1)))
+        });
+        let remembered: Sequences = ours.collect();
+        let is_forgotten =
+            identities.producer_ids().any(|(origin, _)| remembered.iter().all(|(known, _)| known != origin));
+        let reads_log = question.needs_batches || is_forgotten && question.needs_sequences;
+        Self {
+            identities,
+            log_end,
+            remembered,
+            found: Sequences::default(),
+            batches: question.needs_batches.then(Vec::new),
+            is_forgotten,
+            next_offset: reads_log.then_some(question.from),
+            searched_bytes: 0,
+        }
+    }
+
+    /// The offset at which to fetch next, including uncommitted records. `None` when the search is over.
+    pub fn next_offset(&self) -> Option<i64> {
+        let may_continue = self.is_forgotten || self.searched_bytes < MOST_SEARCHED_BYTES;
+        self.next_offset.filter(|offset| *offset < self.log_end && may_continue)
+    }
+
+    /// Takes in the records that the fetch returned.
+    pub fn on_records(&mut self, bytes: Bytes) -> Result<(), BatchError> {
+        let Some(asked) = self.next_offset else { return Ok(()) };
+        self.searched_bytes += bytes.len();
+        let mut next = asked;
+        for entry in closed_batches(bytes) {
+            let Entry::Closed(batch) = entry? else { continue };
+            let header = batch.header();
+            next = next.max(header.next_offset());
+            if let Some(origin) = self.identities.origin_of(header.producer_id)
+                && let Some(base_sequence) = Sequence::new(header.base_sequence)
+            {
+                let (base_offset, records) = (header.base_offset, header.next_offset() - header.base_offset);
+                self.found.set(origin, base_sequence.advance(records));
+                if let Some(batches) = &mut self.batches {
+                    batches.push(WrittenBatch { origin, base_sequence, base_offset, records });
+                }
+            }
+        }
+        self.next_offset = (next > asked).then_some(next);
+        Ok(())
+    }
+
+    /// The fetch was out of range, and the log begins at this offset: retention deletes old records soon after they were copied.
+    /// Returns false if that does not explain the error, in which case the search has failed.
+    pub fn on_log_start(&mut self, log_start: i64) -> bool {
+        let is_explained = self.next_offset.is_some_and(|asked| log_start > asked);
+        if is_explained {
+            self.next_offset = Some(log_start);
+        }
+        is_explained
+    }
+
+    pub fn finish(self) -> TargetEnd {
+        let mut sequences = self.found;
+        for (origin, sequence) in self.remembered.iter() {
+            sequences.set(origin, sequence);
+        }
+        TargetEnd { sequences, log_end: self.log_end, batches: self.batches }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strait_wire::batch::{BatchBuilder, Compression, Stamp};
+
+    use super::*;
+    use crate::copy::testing::identity;
+
+    const QUESTION: EndQuestion =
+        EndQuestion { generation: 0, from: 10, needs_sequences: true, needs_batches: false };
+
+    fn one_record(producer_id: i64, base_sequence: i32, offset: i64) -> Bytes {
+        let mut builder = BatchBuilder::new(Compression::None, 0);
+        builder.push(0, None, None, &[]);
+        let stamp = Stamp { producer_id, producer_epoch: 0, base_sequence, transactional: false };
+        builder.finish(stamp, offset).expect("a small batch").bytes().clone()
+    }
+
+    #[test]
+    fn the_log_is_not_read_while_the_leader_remembers_the_producer() {
+        let identities = Identities::new(identity(7));
+        let search = EndSearch::new(QUESTION, &identities, 20, [(3, 99), (7, 14)]);
+        assert_eq!(search.next_offset(), None);
+        assert_eq!(search.finish().sequences, Sequences::beginning_at(15));
+    }
+
+    #[test]
+    fn a_forgotten_producer_is_found_in_what_retention_has_left() {
+        let identities = Identities::new(identity(7));
+        let mut search = EndSearch::new(QUESTION, &identities, 20, [(3, 99)]);
+        assert_eq!(search.next_offset(), Some(10));
+        assert!(!search.on_log_start(10) && search.on_log_start(18));
+        search.on_records(one_record(7, 4, 18)).expect("readable");
+        assert_eq!(search.next_offset(), Some(19));
+        search.on_records(one_record(3, 99, 19)).expect("readable");
+        assert_eq!(search.next_offset(), None);
+        assert_eq!(search.finish().sequences, Sequences::beginning_at(5));
+    }
+}

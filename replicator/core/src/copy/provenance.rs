@@ -1,0 +1,282 @@
+//! Whose batch this is: which producer ids at the source are those of flows, and where their records were first produced.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::identity::{Identities, Identity, Origin};
+use super::partition::Delivery;
+use super::route::Route;
+use crate::shares::Shard;
+use crate::state_record::{Key, State, Value};
+
+/// Verdicts that are kept, before all are asked for again.
+const KNOWN_PRODUCERS: usize = 65_536;
+/// As many as an [`Origin`] can number.
+const MOST_ORIGINS: usize = 1 << u16::BITS;
+
+/// What becomes of a producer's batches.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// They are copied, under the producer id of this origin.
+    Copy(Origin),
+    /// They came from the target, and are dropped.
+    Return,
+}
+
+/// Who wrote a batch, as far as its header tells.
+///
+/// A flow's transactional id is one that the cluster allocated, and an idempotent producer that has moved here from another cluster can
+/// have the same one. Only the flag tells the two apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BatchProducer {
+    /// Negative if the batch has no producer.
+    pub producer_id: i64,
+    pub is_transactional: bool,
+}
+
+impl BatchProducer {
+    /// One number for both, as it is looked up for each batch.
+    fn key(self) -> i64 {
+        if self.is_transactional { !self.producer_id } else { self.producer_id }
+    }
+}
+
+/// The verdicts on the source's producers.
+#[derive(Debug, Default)]
+pub struct Verdicts(HashMap<i64, Verdict>);
+
+impl Verdicts {
+    /// `None` if the producer has not been classified yet.
+    pub fn of(&self, producer: BatchProducer) -> Option<Verdict> {
+        if producer.producer_id < 0 {
+            Some(Verdict::Copy(Origin::SOURCE))
+        } else {
+            self.0.get(&producer.key()).copied()
+        }
+    }
+
+    pub fn learn(&mut self, verdicts: Vec<(BatchProducer, Verdict)>) {
+        if self.0.len() + verdicts.len() > KNOWN_PRODUCERS {
+            self.0.clear();
+        }
+        self.0.extend(verdicts.into_iter().map(|(producer, verdict)| (producer.key(), verdict)));
+    }
+}
+
+/// The flow has no producer id yet for the records of this cluster. The caller gets one from the target, writes
+/// [`Route::producer_record`], reads the target's state topic into [`FlowProducers::learn_published`], and asks again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnpublishedOrigin(pub String);
+
+/// The producer ids of a flow at its target: one for each cluster to which records were first produced.
+///
+/// An id is known here only once it was read back from the target's state topic. So no batch is written under an id that a flow in the
+/// other direction could not find, and shards that publish ids at the same time all use the first one. An origin keeps its number for as
+/// long as this value lives.
+#[derive(Clone, Debug)]
+pub struct FlowProducers {
+    route: Route,
+    delivery: Delivery,
+    identities: Identities,
+    origins: Vec<String>,
+}
+
+impl FlowProducers {
+    /// Knows no producer id yet.
+    pub fn new(route: Route, delivery: Delivery) -> Self {
+        let origins = vec![route.source_cluster_id.clone()];
+        Self { route, delivery, identities: Identities::default(), origins }
+    }
+
+    pub fn route(&self) -> &Route {
+        &self.route
+    }
+
+    pub fn identities(&self) -> &Identities {
+        &self.identities
+    }
+
+    /// Cluster ids by their number. The first is the source's.
+    pub fn origins(&self) -> &[String] {
+        &self.origins
+    }
+
+    /// Whether the source's own records need a producer id that is not published yet.
+    pub fn lacks_own_id(&self) -> bool {
+        self.delivery == Delivery::Once && self.identities.of(Origin::SOURCE).is_none()
+    }
+
+    /// Whether further origins get no number, so that their records are copied as the source's own.
+    pub fn is_full(&self) -> bool {
+        self.origins.len() >= MOST_ORIGINS
+    }
+
+    /// Takes in the ids that the target's state topic has for this flow. A flow that copies at least once uses none.
+    pub fn learn_published(&mut self, target: &State) {
+        if self.delivery == Delivery::AtLeastOnce {
+            return;
+        }
+        for published in published_at(target, &self.route.target_cluster_id) {
+            if published.is_transactional || published.flow != self.route.flow {
+                continue;
+            }
+            if self.number_of(published.origin).is_none() && !self.is_full() {
+                self.origins.push(published.origin.to_owned());
+            }
+            let number = self.number_of(published.origin);
+            if let Some(origin) = number.filter(|origin| self.identities.of(*origin).is_none()) {
+                self.identities.set(origin, published.identity);
+            }
+        }
+    }
+
+    /// The verdict on each producer. A flow publishes its id before it first writes, so an id that the source's state topic does not name
+    /// is no flow's, provided that the topic was read after the batch was fetched.
+    pub fn classify(
+        &self,
+        source: &State,
+        producers: &[BatchProducer],
+    ) -> Result<Vec<(BatchProducer, Verdict)>, UnpublishedOrigin> {
+        let flows = published_at(source, &self.route.source_cluster_id).map(|published| {
+            let Published { identity, is_transactional, origin, .. } = published;
+            (BatchProducer { producer_id: identity.producer_id, is_transactional }, origin)
+        });
+        let flows: BTreeMap<BatchProducer, &str> = flows.collect();
+        producers
+            .iter()
+            .map(|producer| Ok((*producer, self.verdict(flows.get(producer).copied())?)))
+            .collect()
+    }
+
+    fn verdict(&self, origin: Option<&str>) -> Result<Verdict, UnpublishedOrigin> {
+        match origin {
+            Some(origin) if origin == self.route.target_cluster_id => Ok(Verdict::Return),
+            Some(origin) if self.delivery == Delivery::Once => match self.number_of(origin) {
+                Some(number) => Ok(Verdict::Copy(number)),
+                None if self.is_full() => Ok(Verdict::Copy(Origin::SOURCE)),
+                None => Err(UnpublishedOrigin(origin.to_owned())),
+            },
+            Some(_) | None => Ok(Verdict::Copy(Origin::SOURCE)),
+        }
+    }
+
+    fn number_of(&self, cluster_id: &str) -> Option<Origin> {
+        let index = self.origins.iter().position(|known| known == cluster_id)?;
+        u16::try_from(index).ok().map(Origin)
+    }
+}
+
+/// Who wrote the records that are no part of a flow's copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OtherWriters {
+    /// Flows that brought the target's records to the source.
+    pub at_source: BTreeSet<i64>,
+    /// Flows that brought records of other clusters to the target.
+    pub at_target: BTreeSet<i64>,
+    /// The flow's own producer ids at the target.
+    pub own: BTreeSet<i64>,
+}
+
+impl OtherWriters {
+    /// According to the state topics of both clusters.
+    pub fn of(route: &Route, source: &State, target: &State) -> Self {
+        let returning = published_at(source, &route.source_cluster_id)
+            .filter(|published| published.origin == route.target_cluster_id);
+        let is_own = |flow: &str| flow.parse::<Shard>().is_ok_and(|shard| shard.flow == route.flow);
+        let others = published_at(target, &route.target_cluster_id)
+            .filter(|published| !is_own(published.flow) && published.origin != route.source_cluster_id);
+        let own = published(target).filter(|published| is_own(published.flow));
+        let id = |published: Published<'_>| published.identity.producer_id;
+        Self {
+            at_source: returning.map(id).collect(),
+            at_target: others.map(id).collect(),
+            own: own.map(id).collect(),
+        }
+    }
+}
+
+/// A producer id in a state topic.
+struct Published<'a> {
+    /// The shard, if the id is transactional.
+    flow: &'a str,
+    origin: &'a str,
+    is_transactional: bool,
+    identity: Identity,
+    /// The cluster that allocated the id.
+    cluster_id: &'a str,
+}
+
+fn published(state: &State) -> impl Iterator<Item = Published<'_>> {
+    state.iter().filter_map(|entry| match entry {
+        (
+            Key::Producer { flow, origin_cluster_id, transactional },
+            Value::Producer { producer_id, producer_epoch, target_cluster_id },
+        ) => Some(Published {
+            flow,
+            origin: origin_cluster_id,
+            is_transactional: *transactional,
+            identity: Identity { producer_id: *producer_id, producer_epoch: *producer_epoch },
+            cluster_id: target_cluster_id,
+        }),
+        _ => None,
+    })
+}
+
+/// A state topic that was restored from another cluster names ids that mean nothing in this one.
+fn published_at<'a>(state: &'a State, cluster_id: &str) -> impl Iterator<Item = Published<'a>> {
+    published(state).filter(move |published| published.cluster_id == cluster_id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::copy::testing::{identity, route};
+
+    const OWN: Verdict = Verdict::Copy(Origin::SOURCE);
+
+    /// Flows from `west` and `north` have written to `east` as producers 1 and 2. Producer 3 is of another cluster.
+    fn east() -> State {
+        State::restored(vec![
+            route("west", "east").producer_record("west", identity(1)),
+            route("north", "east").producer_record("north", identity(2)),
+            route("west", "south").producer_record("west", identity(3)),
+        ])
+    }
+
+    fn classify(producers: &FlowProducers, ids: &[i64]) -> Result<Vec<Verdict>, UnpublishedOrigin> {
+        let asked: Vec<_> =
+            ids.iter().map(|id| BatchProducer { producer_id: *id, is_transactional: false }).collect();
+        Ok(producers.classify(&east(), &asked)?.into_iter().map(|(_, verdict)| verdict).collect())
+    }
+
+    #[test]
+    fn a_third_origin_is_copied_only_under_a_published_producer_id() {
+        let mut producers = FlowProducers::new(route("east", "west"), Delivery::Once);
+        assert_eq!(classify(&producers, &[1, 3, 4]), Ok(vec![Verdict::Return, OWN, OWN]));
+        assert_eq!(classify(&producers, &[1, 2]), Err(UnpublishedOrigin("north".to_owned())));
+        producers.learn_published(&State::restored(vec![
+            route("east", "west").producer_record("north", identity(8)),
+        ]));
+        assert_eq!(classify(&producers, &[2]), Ok(vec![Verdict::Copy(Origin(1))]));
+        assert_eq!(producers.identities().of(Origin(1)), Some(identity(8)));
+    }
+
+    #[test]
+    fn a_flow_without_producer_ids_still_drops_what_came_from_the_target() {
+        let producers = FlowProducers::new(route("east", "west"), Delivery::AtLeastOnce);
+        assert_eq!(classify(&producers, &[1, 2]), Ok(vec![Verdict::Return, OWN]));
+    }
+
+    #[test]
+    fn an_idempotent_producer_with_the_id_of_a_flows_transactions_is_copied() {
+        let back =
+            route("west", "east").transactional_producer_record(&Shard::whole("west--east"), identity(0));
+        let [application, flow] =
+            [false, true].map(|is_transactional| BatchProducer { producer_id: 0, is_transactional });
+        let (source, mut verdicts) = (State::restored(vec![back]), Verdicts::default());
+        let producers = FlowProducers::new(route("east", "west"), Delivery::Once);
+        verdicts.learn(producers.classify(&source, &[application]).expect("no third origin"));
+        assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), None));
+        verdicts.learn(producers.classify(&source, &[flow]).expect("no third origin"));
+        assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), Some(Verdict::Return)));
+    }
+}

@@ -1,0 +1,110 @@
+//! Fetches, and gives each response to the core's `Intake` (`flow/copy/fetch.rs`, `flow/provenance.rs`).
+
+use std::rc::Rc;
+
+use strait_replicator_core::copy::{BatchProducer, FetchAnswer, Intake, IntakeError, Origin, Verdict};
+use strait_replicator_core::state_record::Isolation;
+use strait_wire::message::fetch::PartitionData;
+
+use super::copy::Copy;
+use crate::bug::Bug;
+
+/// Bytes of a partition in an answer to a fetch.
+const FETCH_BYTES: usize = 3_000;
+
+impl Copy {
+    pub(super) fn fetch(self: &Rc<Self>) {
+        for index in self.indexes() {
+            let (place, offset, epoch) = {
+                let copied = &mut self.partitions.borrow_mut()[index];
+                let Some(offset) = copied.replicator.fetch_offset() else { continue };
+                let has_reset = self.context.flow.resets.borrow().contains_key(&copied.place);
+                if copied.is_asking || copied.is_fetching || has_reset {
+                    continue;
+                }
+                copied.is_fetching = true;
+                (copied.place.clone(), offset, copied.replicator.fetched_epoch())
+            };
+            let fetched = self.context.fetches.submit(move |cluster, reply| {
+                let data = cluster.fetch(&place, offset, epoch, true, FETCH_BYTES);
+                reply.send((data, cluster.partition(&place).leader_epoch));
+            });
+            let copy = self.clone();
+            self.context.spawn(async move {
+                let fetched = fetched.await;
+                let has_records =
+                    |data: &PartitionData| data.records.as_ref().is_some_and(|found| !found.is_empty());
+                if !fetched.as_ref().is_ok_and(|(data, _)| has_records(data)) {
+                    // A broker holds a fetch open while there is nothing.
+                    copy.context.executor.sleep(20).await;
+                }
+                if let Ok((data, leader_epoch)) = fetched {
+                    copy.on_fetched(index, offset, data, leader_epoch).await;
+                }
+                copy.with(index, |copied| copied.is_fetching = false);
+            });
+        }
+    }
+
+    async fn on_fetched(
+        self: &Rc<Self>,
+        index: usize,
+        asked: i64,
+        mut data: PartitionData,
+        leader_epoch: i32,
+    ) {
+        let wanted = self.partitions.borrow()[index].replicator.fetch_offset();
+        match FetchAnswer::of(&data, asked, wanted) {
+            FetchAnswer::Records { offset, is_current } => {
+                self.with(index, |copied| {
+                    copied.source.on_response(&data, copied.rewriter.rules(), is_current);
+                    if is_current {
+                        copied.source_epoch = leader_epoch;
+                    }
+                });
+                data.aborted_transactions.take_if(|_| self.context.flow.has(Bug::CopiesAborted));
+                if let Err(unknown) = self.take_in(index, offset, &data) {
+                    self.with(index, |copied| copied.is_asking = true);
+                    self.classify(&unknown).await;
+                    self.with(index, |copied| copied.is_asking = false);
+                }
+            }
+            FetchAnswer::Rejected(epoch_end) => self.ask_source_range(index, asked, epoch_end).await,
+            FetchAnswer::Refused(_) | FetchAnswer::Outdated => {}
+        }
+    }
+
+    /// The error has the producers that must be classified first.
+    fn take_in(&self, index: usize, offset: i64, data: &PartitionData) -> Result<(), Vec<BatchProducer>> {
+        let (verdicts, old_before_ms) = (self.verdicts.borrow(), self.old_before_ms());
+        self.with(index, |copied| {
+            let intake = Intake {
+                verdicts: &verdicts,
+                old_before_ms,
+                source_end: copied.source.end,
+                largest_batch: None,
+                refills_until: 0,
+            };
+            match intake.take_in(data, offset, &mut copied.rewriter, &mut copied.replicator) {
+                Ok(()) => Ok(()),
+                Err(IntakeError::UnknownProducers) => Err(intake.unknown_producers([data])),
+                Err(error) => panic!("the source has only batches that can be copied: {error}"),
+            }
+        })
+    }
+
+    /// Asks whose producers these are; the partition is fetched again afterwards.
+    async fn classify(&self, unknown: &[BatchProducer]) {
+        let mut view = self.source_view.take();
+        if self.context.source_state.catch_up(&mut view, Isolation::OutsideTransactions).await.is_err() {
+            return;
+        }
+        let mut verdicts =
+            self.producers.classify(&view.state, unknown).expect("the model has no third cluster");
+        if self.context.flow.has(Bug::CopiesReturning) {
+            verdicts.iter_mut().for_each(|(_, verdict)| *verdict = Verdict::Copy(Origin::SOURCE));
+        }
+        self.verdicts.borrow_mut().learn(verdicts);
+        self.source_view.replace(view);
+    }
+}
