@@ -193,7 +193,8 @@ impl LossRules<'_> {
         match self.replicator.accept_truncated_target(end, self.now_ms) {
             Some(first_offset) => {
                 self.leave_out_refused_below(i64::MAX);
-                vec![LossAction::ReportCopiedAgain { first_offset, last_offset }]
+                // A restart from the old position would misread what is copied again as a second loss.
+                vec![LossAction::ReportCopiedAgain { first_offset, last_offset }, LossAction::StorePosition]
             }
             None => {
                 let loss = Loss::new(StateName::Truncated, (-1, last_offset));

@@ -89,6 +89,13 @@ impl Partition {
         self.batches.last().is_some_and(|last| last.header().attributes.is_control())
     }
 
+    /// The latest offset as ListOffsets gives it. A new leader refuses until its high watermark has reached the log that it took over
+    /// (KIP-207).
+    pub(crate) fn listed_end(&self) -> Option<i64> {
+        let taken_over = self.epochs.last().map_or(0, |(_, first)| *first);
+        (self.high_watermark >= taken_over).then_some(self.high_watermark)
+    }
+
     pub(crate) fn last_stable(&self) -> i64 {
         self.producers.last_stable_offset(self.high_watermark)
     }

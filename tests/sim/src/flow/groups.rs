@@ -75,6 +75,11 @@ impl Copy {
         if offsets.is_empty() || !self.owns_flow() {
             return Ok(is_copied && offsets.is_empty() && matches!(target, TargetGroup::Idle { .. }));
         }
+        if self.context.flow.is_replaying.get() {
+            // The daemon limits these offsets by the map of the reverse flow, which is not modelled (README.md).
+            self.context.note(|| format!("{group} is not moved to {offsets:?} during the replay"));
+            return Ok(false);
+        }
         let (asked, commits) = (group.to_owned(), offsets.clone());
         let done =
             self.context.groups_at_target.call(move |cluster| cluster.commit(&asked, ("", -1), &commits));

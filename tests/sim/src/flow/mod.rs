@@ -69,6 +69,8 @@ pub(crate) struct Flow {
     pub(crate) is_wanted: Cell<bool>,
     /// Everything was copied before it was paused, and nothing was written since.
     pub(crate) is_drained: Cell<bool>,
+    /// It brings unsent records to a target at which groups read.
+    pub(crate) is_replaying: Cell<bool>,
     /// Of the newest owner that has written.
     pub(crate) newest_writer: Cell<i64>,
     /// An instance holds it, as far as instances say.

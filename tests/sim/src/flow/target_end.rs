@@ -35,7 +35,7 @@ impl Copy {
 
     async fn search(&self, place: &TopicPartition, question: EndQuestion) -> Result<TargetEnd, Lost> {
         let (target, of) = (&self.context.produces, place.clone());
-        let log_end = target.call(move |cluster| cluster.partition(&of).high_watermark).await?;
+        let log_end = target.call(move |cluster| cluster.partition(&of).listed_end()).await?.ok_or(Lost)?;
         let of = place.clone();
         let producers = target.call(move |cluster| {
             let known = cluster.partition(&of).producers.iter();

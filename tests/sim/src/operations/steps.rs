@@ -40,7 +40,10 @@ impl Operations {
             Step::AwaitGroupsBack => self.await_no_members(Side::Target, operation).await?,
             Step::PauseFlow => return self.pause(&self.forward, operation).await,
             Step::PauseReverse => return self.pause(&self.back, operation).await,
-            Step::RunFlow => return Ok(!self.forward.is_wanted.replace(true)),
+            Step::RunFlow => {
+                self.forward.is_replaying.set(false);
+                return Ok(!self.forward.is_wanted.replace(true));
+            }
             Step::RunReverse => return Ok(!self.back.is_wanted.replace(true)),
             Step::CountUnsent => self.count_unsent(operation).await?,
             Step::SettleUnsent => self.settle_unsent(operation).await?,
@@ -188,6 +191,7 @@ impl Operations {
             Unsent::Replay => {
                 // Up to here, and not to the last stable offset: the reverse flow may have a transaction open there.
                 let ends = self.ends(Side::Source);
+                self.forward.is_replaying.set(true);
                 self.forward.is_wanted.set(true);
                 self.until(operation, || {
                     let shown = self.forward.shown.borrow();

@@ -226,7 +226,10 @@ fn a_target_that_lost_records_gets_them_again_unless_the_policy_is_stop() {
     assert!(matches!(actions[..], [LossAction::ReportStop(_)]));
     partition.policy = LossPolicy::Continue;
     let actions = partition.apply(|rules| rules.on_target_end(&target_with(80)));
-    assert_eq!(actions, [LossAction::ReportCopiedAgain { first_offset: 80, last_offset: 99 }]);
+    assert_eq!(
+        actions,
+        [LossAction::ReportCopiedAgain { first_offset: 80, last_offset: 99 }, LossAction::StorePosition]
+    );
 }
 
 #[test]
