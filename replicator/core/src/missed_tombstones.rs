@@ -51,6 +51,13 @@ impl TombstoneWatch {
         now_ms.saturating_sub(self.caught_up_at_ms) > delete_retention_ms.max(SHORTEST_DELAY_MS)
     }
 
+    /// The topic's `delete.retention.ms` has changed. A longer one does not bring back what the cleaner removed under the `earlier` one.
+    pub fn on_retention_changed(&mut self, now_ms: i64, earlier_ms: i64) {
+        if self.is_overdue(now_ms, earlier_ms) {
+            (self.caught_up_at_ms, self.awaited) = (0, None);
+        }
+    }
+
     /// Takes in the progress of the copy. Returns the offsets that the flow read too late, if there are any. The caller
     /// searches them for a gap and answers with [`Self::on_complete`] or [`Self::on_gap`].
     pub fn observe(
@@ -187,6 +194,17 @@ mod tests {
             let mut watch = TombstoneWatch::new(20, 0);
             assert_eq!(observe(&mut watch, 20, 25, 1_000), None, "the partition is paused");
             assert_eq!(observe(&mut watch, 30, 40, resumed_at_ms), expected);
+        }
+    }
+
+    #[test]
+    fn a_retention_that_is_raised_too_late_does_not_help() {
+        let caught_up_at_ms = 100 * RETENTION_MS;
+        for (stopped_ms, expected) in [(5_000, None), (5_001, Some(20..30))] {
+            let (mut watch, now_ms) =
+                (TombstoneWatch::new(20, caught_up_at_ms), caught_up_at_ms + stopped_ms);
+            watch.on_retention_changed(now_ms, 5_000);
+            assert_eq!(observe(&mut watch, 30, 30, now_ms), expected);
         }
     }
 

@@ -33,6 +33,11 @@ pub(super) fn without_schema_ids(record: &Record) -> Fingerprint {
     hash((record.key.as_deref().map(payload), record.value.as_deref().map(payload), record.timestamp))
 }
 
+/// A hash that is also equal if a replicator changed the record's value.
+pub(super) fn key_and_timestamp(record: &Record) -> Fingerprint {
+    hash((&record.key, record.timestamp))
+}
+
 pub(super) fn hash(parts: impl Hash) -> Fingerprint {
     let mut hasher = DefaultHasher::new();
     parts.hash(&mut hasher);

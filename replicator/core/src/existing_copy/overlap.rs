@@ -7,7 +7,7 @@ use std::fmt;
 
 use strait_wire::batch::Record;
 
-use super::fingerprint::{Timestamps, fingerprint, hash, without_schema_ids};
+use super::fingerprint::{Timestamps, fingerprint, hash, key_and_timestamp, without_schema_ids};
 use crate::mirror_maker::Fingerprint;
 
 /// After this many consecutive source records that can't be in the window, the comparison is complete. Producers set
@@ -21,6 +21,8 @@ pub struct TargetWindow {
     records: Vec<(Fingerprint, usize)>,
     without_schema_ids: Vec<(Fingerprint, usize)>,
     keys: Vec<(Fingerprint, usize)>,
+    /// Only of records that have a key, since the others share timestamps by chance.
+    keys_and_timestamps: Vec<(Fingerprint, usize)>,
     time_range: Option<(i64, i64)>,
 }
 
@@ -35,6 +37,7 @@ impl TargetWindow {
         self.records.push((fingerprint(record, self.timestamps), index));
         self.without_schema_ids.push((without_schema_ids(record), index));
         self.keys.push((hash(&record.key), index));
+        self.keys_and_timestamps.extend(record.key.is_some().then(|| (key_and_timestamp(record), index)));
         let (oldest, newest) = self.time_range.unwrap_or((time, time));
         self.time_range = Some((oldest.min(time), newest.max(time)));
     }
@@ -72,6 +75,8 @@ pub struct OverlapEnd {
     pub source_offset: i64,
     /// The number of records behind the copy that the source does not have.
     pub surplus: usize,
+    /// The source has a record behind the copy that the target lacks. Until then it may still receive the surplus by another route.
+    pub has_parted: bool,
 }
 
 /// The reason why the end of a copy can't be proved.
@@ -124,6 +129,8 @@ pub struct Overlap {
     missing: Option<i64>,
     /// A source record after the last match that the target may have in another place or form.
     repeated: Option<i64>,
+    /// The source has records after the last match.
+    has_parted: bool,
     obstacle: Option<Obstacle>,
     has_compared: bool,
     beyond_window: u64,
@@ -131,7 +138,12 @@ pub struct Overlap {
 
 impl Overlap {
     pub fn new(mut window: TargetWindow, rules: OverlapRules) -> Self {
-        for list in [&mut window.records, &mut window.without_schema_ids, &mut window.keys] {
+        for list in [
+            &mut window.records,
+            &mut window.without_schema_ids,
+            &mut window.keys,
+            &mut window.keys_and_timestamps,
+        ] {
             list.sort_unstable();
         }
         Self {
@@ -141,6 +153,7 @@ impl Overlap {
             end: None,
             missing: None,
             repeated: None,
+            has_parted: false,
             obstacle: None,
             has_compared: false,
             beyond_window: 0,
@@ -150,7 +163,9 @@ impl Overlap {
     /// Compares the next record of the source.
     pub fn push(&mut self, record: &Record) {
         let print = fingerprint(record, self.window.timestamps);
-        match find(&self.window.records, print, self.next_index) {
+        let found = find(&self.window.records, print, self.next_index);
+        self.has_parted = found.is_none();
+        match found {
             Some(index) => self.on_match(record.offset, index),
             None => self.on_mismatch(record, print),
         }
@@ -180,6 +195,7 @@ impl Overlap {
         }
         if find(&window.records, print, 0)
             .or(find(&window.without_schema_ids, without_schema_ids(record), 0))
+            .or(find(&window.keys_and_timestamps, key_and_timestamp(record), self.next_index))
             .is_some()
         {
             self.repeated.get_or_insert(record.offset);
@@ -207,6 +223,10 @@ impl Overlap {
             return Err(obstacle);
         }
         let source_offset = self.end.ok_or(Obstacle::NoCommonRecord)?;
-        Ok(OverlapEnd { source_offset, surplus: self.window.records.len() - self.next_index })
+        Ok(OverlapEnd {
+            source_offset,
+            surplus: self.window.records.len() - self.next_index,
+            has_parted: self.has_parted,
+        })
     }
 }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use strait_wire::batch::Record;
 
-use super::fingerprint::{Timestamps, fingerprint, hash, without_schema_ids};
+use super::fingerprint::{Timestamps, fingerprint, hash, key_and_timestamp, without_schema_ids};
 use crate::mirror_maker::Fingerprint;
 
 /// Unrelated records can agree in some of their parts by chance, but not this many different ones of a small sample.
@@ -82,8 +82,4 @@ impl Sample {
         }
         (self.matched_contents.len() >= PARTIAL_MATCHES).then_some(Resemblance::ExceptTimestamps)
     }
-}
-
-fn key_and_timestamp(record: &Record) -> Fingerprint {
-    hash((&record.key, record.timestamp))
 }

@@ -96,9 +96,10 @@ fn a_copy_ends_where_the_target_has_all_earlier_records_and_no_later_one() {
 
 #[test]
 fn changed_records_behind_a_copy_leave_its_end_open() {
-    let target = log([record(1), with_other_schema(record(2))]);
-    let found = overlap(&numbered(1..4), &target, OverlapRules::default());
-    assert_eq!(found, Err(Obstacle::Repeated { source_offset: 1 }));
+    for changed in [with_other_schema(record(2)), Record { value: None, ..record(2) }] {
+        let found = overlap(&numbered(1..4), &log([record(1), changed]), OverlapRules::default());
+        assert_eq!(found, Err(Obstacle::Repeated { source_offset: 1 }));
+    }
 }
 
 #[test]

@@ -11,7 +11,9 @@ pub enum Poison {
     UnreadableBatch { base_offset: i64, last_offset: i64, source: BatchError },
     #[error("source batch at {base_offset} holds records out of order or outside of its range at {offset}")]
     MisplacedRecord { base_offset: i64, last_offset: i64, offset: i64 },
-    #[error("source record at {offset} needs a batch of {size} bytes, the target takes {limit}")]
+    #[error(
+        "source record at {offset} needs a batch of {size} bytes, the target takes {limit} by `max.message.bytes` or its limit on requests"
+    )]
     RecordTooLarge { offset: i64, size: usize, limit: usize },
     #[error("source records from {offset} can't be encoded: {source}")]
     Encoding { offset: i64, source: BatchError },

@@ -11,7 +11,7 @@ use strait_replicator_core::mirror_maker::{Aligner, Alignment, Fingerprint};
 use strait_wire::batch::Record;
 
 use crate::partition_reader::{Leader, PartitionError, PartitionReader};
-pub(super) use overlap::prove_end;
+pub(super) use overlap::{compare_newest, prove_end};
 
 /// Records at the copy's end that are looked for at the source.
 const TAIL: usize = 32;

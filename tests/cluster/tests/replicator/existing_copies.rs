@@ -111,6 +111,56 @@ fn a_third_cluster_follows_another_side_and_gets_each_record_once() -> Result<()
     assert_values(&mut strait, &north, "behind", &[all, expected("east", 150..160)].concat())
 }
 
+#[test]
+fn a_copy_with_a_hole_is_held_and_one_that_ends_with_a_replay_is_continued_behind_it() -> Result<()> {
+    let world = World::enter();
+    let (east, west) = (Kafka::start(OURS)?, Kafka::start(OURS)?);
+    for (name, first, (word, second)) in [
+        ("hole", 0..50, ("order", 55..60)),
+        ("changed", 0..50, ("changed", 50..60)),
+        ("replay", 0..150, ("order", 0..50)),
+    ] {
+        let remote = format!("east.{name}");
+        admin::create(&east, name, 1, &[])?;
+        admin::create(&west, &remote, 1, &[])?;
+        write(&east, name, "order", 0..200, None)?;
+        write(&west, &remote, "order", first, None)?;
+        write(&west, &remote, word, second, None)?;
+    }
+    let plan = Plan::one_flow(&east.address(), &west.address(), "hole|changed|replay");
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    for name in ["hole", "changed"] {
+        let held = strait.wait_partition(FLOW, (name, 0), "diverged", LIMIT)?;
+        assert!(held["detail"].to_string().contains("source offset 50"), "{held}");
+    }
+    let wanted = [0..150, 0..50, 150..200].map(|numbers| expected("order", numbers)).concat();
+    assert_values(&mut strait, &west, "east.replay", &wanted)
+}
+
+#[test]
+fn a_third_cluster_that_is_ahead_does_not_get_the_same_records_when_its_new_source_catches_up() -> Result<()>
+{
+    let world = World::enter();
+    let (east, west, north) = (Kafka::start(OURS)?, Kafka::start(OURS)?, Kafka::start(OURS)?);
+    admin::create(&east, "orders", 1, &[])?;
+    fill(&east, "orders", "east", 0..60);
+    let mut plan = Plan::one_flow(&east.address(), &west.address(), "orders").with(IDENTITY);
+    plan.clusters.push(("north".to_owned(), north.address()));
+    plan.flows.push(Flow { target: "north".to_owned(), ..plan.flows[0].clone() });
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    assert_values(&mut strait, &west, "orders", &expected("east", 0..60))?;
+    strait.change("POST", &format!("/v1/flows/{FLOW}/pause"), &json!({}))?;
+    strait.wait_state(FLOW, "paused", LIMIT)?;
+    fill(&east, "orders", "east", 60..100);
+    assert_values(&mut strait, &north, "orders", &expected("east", 0..100))?;
+    let follow = json!({ "source": "west", "target": "north", "rename": "identity", "topics": ["orders"] });
+    strait.change("POST", "/v1/flows", &follow)?;
+    strait.wait_log("waits for the source's next record", LIMIT)?;
+    strait.change("POST", &format!("/v1/flows/{FLOW}/resume"), &json!({}))?;
+    fill(&east, "orders", "east", 100..110);
+    assert_values(&mut strait, &north, "orders", &expected("east", 0..110))
+}
+
 /// Writes records with a key and a timestamp that follow from their numbers.
 fn write(kafka: &Kafka, topic: &str, word: &str, numbers: Range<i64>, header: Option<&str>) -> Result<()> {
     let mut writer = Writer::open(&kafka.address(), &[])?;

@@ -15,12 +15,32 @@ const MOST_RECORDS: u64 = 1_000_000;
 
 type Outcome = Result<OverlapEnd, Obstacle>;
 
-/// Proves where the copy in the remote partition ends.
+/// Proves where the copy in the remote partition ends, and that it has the source's beginning.
 pub(in crate::flow) async fn prove_end(
     source: &PartitionReader,
     target: &PartitionReader,
     remote: &RemoteLog,
     rules: OverlapRules,
+) -> Result<Outcome, PartitionError> {
+    find_end(source, target, remote, rules, true).await
+}
+
+/// The same for a copy that may have begun at any offset.
+pub(in crate::flow) async fn compare_newest(
+    source: &PartitionReader,
+    target: &PartitionReader,
+    remote: &RemoteLog,
+    rules: OverlapRules,
+) -> Result<Outcome, PartitionError> {
+    find_end(source, target, remote, rules, false).await
+}
+
+async fn find_end(
+    source: &PartitionReader,
+    target: &PartitionReader,
+    remote: &RemoteLog,
+    rules: OverlapRules,
+    needs_beginning: bool,
 ) -> Result<Outcome, PartitionError> {
     let mut outcome = Err(Obstacle::NoCommonRecord);
     for offsets in WINDOWS {
@@ -30,6 +50,7 @@ pub(in crate::flow) async fn prove_end(
         for source in [source.clone(), source.clone().committed()] {
             outcome = compare(&source, window.clone(), rules).await?;
             if outcome.is_ok()
+                && needs_beginning
                 && let Some(source_offset) = missing_beginning(&source, target, remote, rules).await?
             {
                 outcome = Err(Obstacle::Missing { source_offset });

@@ -12,7 +12,7 @@ use futures_util::StreamExt;
 use futures_util::stream;
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::PartitionState;
-use strait_replicator_core::existing_copy::{OverlapEnd, OverlapRules, Predecessors};
+use strait_replicator_core::existing_copy::{Obstacle, OverlapEnd, OverlapRules, Predecessors};
 use strait_replicator_core::mirror_maker::Alignment;
 use strait_replicator_core::state_record::State;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -35,7 +35,7 @@ use crate::state_topic::{Isolation, StateView};
 const MOST_RECORDS: u64 = 200_000;
 /// Partitions that are looked at concurrently.
 const AT_ONCE: usize = 8;
-/// If the target is ahead of the source, the end of the copy must stay the same for this long. Otherwise the source is still
+/// The end of a copy must stay the same for this long. Otherwise whoever wrote it is still writing, or the source is still
 /// receiving records that the target already has.
 const SETTLED_AFTER: Duration = Duration::from_secs(5);
 
@@ -46,15 +46,50 @@ pub(super) struct Held {
     pub(super) state: PartitionState,
     /// First and last offset of the remote partition at that time.
     remote: (i64, i64),
-    /// The source offset at which the copy ended when it was last looked at, and when it is looked at again.
-    unsettled: Option<(i64, Instant)>,
+    unsettled: Option<Unsettled>,
+}
+
+/// The end of a copy that may still move.
+#[derive(Clone, Copy, Debug)]
+struct Unsettled {
+    source_offset: i64,
+    look_again_at: Instant,
+    /// Nothing can be decided while the source still ends at this offset.
+    idle_at: Option<i64>,
+}
+
+/// What a comparison says about whether the end of a copy can still move.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Finality {
+    Final,
+    /// Whoever wrote the copy may still be writing.
+    MayGrow,
+    /// Another flow has brought the target further than the source, which ends at this offset. The source may yet get the same records,
+    /// and only its next record tells.
+    TargetIsAhead {
+        source_end: i64,
+    },
 }
 
 impl Held {
+    /// The source offset up to which the target is known to have a copy.
+    pub(super) fn copied_below(&self) -> i64 {
+        self.unsettled.map_or(0, |unsettled| unsettled.source_offset)
+    }
+
+    /// Whether it is time to see if the end of its copy has moved.
+    pub(super) fn needs_look(&self) -> bool {
+        self.unsettled.is_some_and(|unsettled| Instant::now() >= unsettled.look_again_at)
+    }
+
+    fn idle_at(&self) -> Option<i64> {
+        self.unsettled?.idle_at
+    }
+
     /// Whether the reason may be gone: a transaction ends, and records are deleted, by a person or with their topic.
     fn is_due(&self, (begin, end): (i64, i64)) -> bool {
         match self.unsettled {
-            Some((_, at)) => Instant::now() >= at,
+            Some(_) => self.needs_look(),
             None => !self.state.is_stopped() || begin == end || end < self.remote.1,
         }
     }
@@ -66,8 +101,7 @@ struct Comparison {
     /// First and last offset of the remote partition.
     log: (i64, i64),
     predecessors: BTreeSet<String>,
-    /// The end of the copy, and whether the target has further records that the source lacks.
-    end: Result<(CopyEnd, bool), TakeOverError>,
+    end: Result<(CopyEnd, Finality), TakeOverError>,
     started_at: Instant,
 }
 
@@ -122,6 +156,7 @@ impl Planner {
             return Ok(Vec::new());
         }
         let remote_logs = self.remote_logs(&new).await?;
+        self.postpone_idle().await?;
         let (mut filled, mut disproved) = (Vec::new(), 0);
         for name in new {
             let remote = self.remote(&name);
@@ -131,7 +166,8 @@ impl Planner {
                 continue;
             };
             let (held, successor) = (self.held.get(&name), self.succession.successor(&remote));
-            if (successor.is_some() || held.is_some_and(|held| held.state.is_stopped()))
+            if (successor.is_some()
+                || held.is_some_and(|held| held.state.is_stopped() || held.unsettled.is_some()))
                 && self.is_reset(&name)
             {
                 // The copy task carries out the reset before it fetches anything.
@@ -159,6 +195,25 @@ impl Planner {
         Ok(filled)
     }
 
+    /// Partitions that wait for the source's next record are not compared again before it is there.
+    async fn postpone_idle(&mut self) -> Result<(), PlanError> {
+        let idle = self.held.iter().filter(|(_, held)| held.idle_at().is_some() && held.needs_look());
+        let places: Vec<(String, i32)> = idle.map(|(name, _)| (name.topic.clone(), name.partition)).collect();
+        if places.is_empty() {
+            return Ok(());
+        }
+        for ((topic, partition), end) in self.list(&places, ListOffsetsAt::Latest).await? {
+            let unsettled = self
+                .held
+                .get_mut(&TopicPartition { topic, partition })
+                .and_then(|held| held.unsettled.as_mut());
+            if let Some(unsettled) = unsettled.filter(|unsettled| unsettled.idle_at == Some(end)) {
+                unsettled.look_again_at = Instant::now() + SETTLED_AFTER;
+            }
+        }
+        Ok(())
+    }
+
     /// Whether an operator has decided where the partition continues.
     fn is_reset(&self, name: &TopicPartition) -> bool {
         let live = self.context.live.borrow();
@@ -179,7 +234,7 @@ impl Planner {
         let detail = format!(
             "the flow {successor} has continued this copy, and both flows would bring the same records. To keep it that way, \
              exclude the topic from {flow}. To copy from this source again, run `strait flow delete {successor}` and then \
-             `strait flow restart {flow}`, or name the offset with `{reset} --to-offset OFFSET`"
+             `strait flow restart {flow}`. If {successor} was removed from the configuration file instead, name the offset with `{reset} --to-offset OFFSET`"
         );
         PartitionState::Diverged { detail }
     }
@@ -189,9 +244,10 @@ impl Planner {
         &mut self,
         listing: &Listing,
         comparison: &Comparison,
-    ) -> Result<Option<(i64, Instant)>, PlanError> {
+    ) -> Result<Option<Unsettled>, PlanError> {
         let Comparison { name, predecessors, end, started_at, .. } = comparison;
-        let Ok((CopyEnd::Found(Resumed { source_offset, .. }), is_ahead)) = end else { return Ok(None) };
+        let Ok((CopyEnd::Found(Resumed { source_offset, .. }), finality)) = end else { return Ok(None) };
+        let source_offset = *source_offset;
         if !predecessors.is_empty() {
             let (remote_topic, _) = self.remote(name);
             let partitions =
@@ -199,12 +255,17 @@ impl Planner {
             let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
             let stopped_at = self.stop_predecessors(predecessors, &remote_topic, partitions).await?;
             if *started_at < stopped_at {
-                return Ok(Some((*source_offset, stopped_at)));
+                return Ok(Some(Unsettled { source_offset, look_again_at: stopped_at, idle_at: None }));
             }
         }
-        let before = self.held.get(name).and_then(|held| held.unsettled).map(|(offset, _)| offset);
-        Ok((*is_ahead && before != Some(*source_offset))
-            .then(|| (*source_offset, Instant::now() + SETTLED_AFTER)))
+        let before =
+            self.held.get(name).and_then(|held| held.unsettled).map(|unsettled| unsettled.source_offset);
+        let idle_at = match *finality {
+            Finality::TargetIsAhead { source_end } => Some(source_end),
+            Finality::MayGrow if before != Some(source_offset) => None,
+            Finality::MayGrow | Finality::Final => return Ok(None),
+        };
+        Ok(Some(Unsettled { source_offset, look_again_at: Instant::now() + SETTLED_AFTER, idle_at }))
     }
 
     /// Where a partition continues; nothing where it begins as configured, and an error where it does not begin.
@@ -250,10 +311,20 @@ impl Planner {
 
     /// Does not begin a partition, and logs the reason whenever it changes.
     fn hold(&mut self, name: TopicPartition, held: Held) {
-        if self.held.get(&name).is_none_or(|known| known.state != held.state) {
+        if held.idle_at().is_some() && self.held.get(&name).is_none_or(|known| known.idle_at().is_none()) {
+            let (flow, reset, source_offset) =
+                (self.context.flow.id(), self.reset_command(&name), held.copied_below());
+            warn!(
+                flow,
+                topic = name.topic,
+                partition = name.partition,
+                "the target has records that the source may still receive, so the partition waits for the source's next record; \
+                 `{reset} --to-offset {source_offset}` ends the wait"
+            );
+        } else if self.held.get(&name).is_none_or(|known| known.state != held.state) {
             let (flow, state_topic) = (self.context.flow.id(), self.context.state.name());
             let (topic, partition, detail) = (&name.topic, name.partition, held.state.to_string());
-            if let Some((source_offset, _)) = held.unsettled {
+            if let Some(Unsettled { source_offset, .. }) = held.unsettled {
                 info!(
                     flow,
                     topic,
@@ -285,7 +356,7 @@ impl Planner {
             Predecessors::find(target_state, &self.context.flow.id(), &remote_topic, &clusters);
         let end = match &self.context.take_over {
             Some(take_over) if predecessors.flows.is_empty() => {
-                take_over.copy_end(&name, &remote_topic).await.map(|end| (end, false))
+                take_over.copy_end(&name, &remote_topic).await.map(|end| (end, Finality::Final))
             }
             Some(_) | None => {
                 self.copy_end(listing, &name, beside, &predecessors).await.map_err(TakeOverError::from)
@@ -294,14 +365,14 @@ impl Planner {
         Comparison { name, log, predecessors: predecessors.flows, end, started_at }
     }
 
-    /// Where a copy ends of which no position is known, and whether the target has further records that the source lacks.
+    /// Where a copy ends of which no position is known.
     async fn copy_end(
         &self,
         listing: &Listing,
         name: &TopicPartition,
         beside: &WritersBeside,
         predecessors: &Predecessors,
-    ) -> Result<(CopyEnd, bool), PartitionError> {
+    ) -> Result<(CopyEnd, Finality), PartitionError> {
         let (remote_topic, _) = self.remote(name);
         // Applications write to an original and to a topic that keeps its name, so that its last records alone prove nothing.
         let is_shared = remote_topic == name.topic || self.is_original(listing, &name.topic, &remote_topic);
@@ -313,10 +384,10 @@ impl Planner {
         let target = target.committed().without(Arc::new(unrelated));
         let remote = RemoteLog::read(&target).await?;
         if remote.is_open {
-            return Ok((CopyEnd::Hidden { from: remote.end }, false));
+            return Ok((CopyEnd::Hidden { from: remote.end }, Finality::Final));
         }
-        let nothing = |said: &str| Ok((CopyEnd::Nothing { said: said.to_owned() }, false));
-        let unclear = |said| Ok((CopyEnd::Unclear { said }, false));
+        let nothing = |said: &str| Ok((CopyEnd::Nothing { said: said.to_owned() }, Finality::Final));
+        let unclear = |said| Ok((CopyEnd::Unclear { said }, Finality::Final));
         let found =
             |source_offset, said| CopyEnd::Found(Resumed { source_offset, target_offset: remote.end, said });
         if !remote.has_records() {
@@ -324,13 +395,27 @@ impl Planner {
                 "it holds no committed record, apart from any that flows brought from other sources",
             );
         }
+        let is_compacted = listing.settings.delete_retention_ms(&name.topic).is_some();
         let search = Search { known: None, most_records: MOST_RECORDS };
         if !is_shared
             && !has_predecessors
             && let Alignment::At(offset) = copy_end::align(&source, &remote, search).await?
         {
             let said = "no position is stored, but the target ends with records of the source".to_owned();
-            return Ok((found(offset, said), false));
+            // The last records alone show neither a hole before them nor that they are a replay. Without timestamps, equal records
+            // are too common for a longer comparison.
+            let rules = OverlapRules { is_compacted, allows_other_writers: true, ..OverlapRules::default() };
+            let compared = match remote.has_original_times() {
+                true => Some(copy_end::compare_newest(&source, &target, &remote, rules).await?),
+                false => None,
+            };
+            return match compared {
+                Some(Ok(end)) => Ok((found(end.source_offset, said), Finality::MayGrow)),
+                Some(Err(obstacle @ (Obstacle::Missing { .. } | Obstacle::Repeated { .. }))) => {
+                    unclear(format!("the remote partition ends with records of the source, but {obstacle}"))
+                }
+                Some(Err(_)) | None => Ok((found(offset, said), Finality::MayGrow)),
+            };
         }
         let sampled = match self.context.flow.timestamps_of(&name.topic) {
             Timestamps::Source => remote.clone(),
@@ -350,14 +435,18 @@ impl Planner {
                 "{resemblance}, but without their timestamps they may be equal by chance"
             ));
         }
-        let is_compacted = listing.settings.delete_retention_ms(&name.topic).is_some();
         let rules = OverlapRules { is_compacted, allows_other_writers, ..OverlapRules::default() };
+        let source_end = source.clone().committed().offset(ListOffsetsAt::Latest).await?;
         match copy_end::prove_end(&source, &target, &remote, rules).await? {
-            Ok(OverlapEnd { source_offset, surplus, .. }) => {
+            Ok(OverlapEnd { source_offset, surplus, has_parted, .. }) => {
                 let said = format!(
                     "the target has a copy up to there, followed by {surplus} records that the source lacks"
                 );
-                Ok((found(source_offset, said), surplus > 0))
+                let is_ahead = has_predecessors && surplus > 0 && !has_parted;
+                Ok((
+                    found(source_offset, said),
+                    if is_ahead { Finality::TargetIsAhead { source_end } } else { Finality::MayGrow },
+                ))
             }
             Err(obstacle) => unclear(format!("{resemblance}, but {obstacle}")),
         }

@@ -301,6 +301,7 @@ impl Planner {
             // With each reading what the target did not change is tried again, and what was changed is compared.
             && (Arc::ptr_eq(planned, &listing) || self.unmade.is_empty() && is_compared)
             && !is_urgent
+            && !self.held.values().any(Held::needs_look)
             && (*is_complete && self.held.is_empty() || at.elapsed() < listing.interval(&self.context.flow))
         {
             *planned = listing.clone();
@@ -374,7 +375,8 @@ impl Planner {
                 let name = TopicPartition { topic: topic.name.clone(), partition: *index };
                 let remote_partition = remote_topic.and_then(|topic| topic.partitions.get(index));
                 let held = self.held.get(&name).map(|held| held.state.clone());
-                let not_begun = held.as_ref().map(|_| self.held_beginning(topic.id));
+                let not_begun =
+                    self.held.get(&name).map(|held| self.held_beginning(topic.id, held.copied_below()));
                 let (Some(begun), Some(remote_topic), Some(remote_partition)) =
                     (self.begun.get(&name).or(not_begun.as_ref()), remote_topic, remote_partition)
                 else {

@@ -30,6 +30,9 @@ impl Planner {
         listing: &Listing,
     ) -> Result<(), PlanError> {
         self.forget_sequences().await?;
+        self.held.retain(|name, held| {
+            !held.needs_look() || selected.iter().any(|one| one.topic.name == name.topic)
+        });
         let mut fresh = BTreeMap::new();
         for Selected { topic, remote } in selected {
             let ready = listing.target.topics.get(remote);
@@ -105,8 +108,8 @@ impl Planner {
     }
 
     /// For a partition that is shown and not copied.
-    pub(super) fn held_beginning(&self, topic_id: Uuid) -> Beginning {
-        Beginning::first(Position::beginning_at(topic_id, 0), self.context.flow.delivery.into(), None)
+    pub(super) fn held_beginning(&self, topic_id: Uuid, offset: i64) -> Beginning {
+        Beginning::first(Position::beginning_at(topic_id, offset), self.context.flow.delivery.into(), None)
     }
 
     async fn record_recreated(&self, name: &TopicPartition, first_offset: i64) -> Result<(), PlanError> {
@@ -203,7 +206,7 @@ impl Planner {
         Ok(offsets)
     }
 
-    async fn list(
+    pub(super) async fn list(
         &self,
         partitions: &[(String, i32)],
         at: ListOffsetsAt,

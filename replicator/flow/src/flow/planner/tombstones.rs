@@ -37,14 +37,15 @@ const OVERDUE_ROUND_MS: i64 = 2_000;
 const SEARCH_LIMIT: Duration = Duration::from_secs(1);
 const FETCH_BYTES: i32 = 4 << 20;
 
-/// One partition in a note: topic, partition, when it was last caught up, and the offset from which it is overdue, if it is.
-type StoredWatch = (String, i32, i64, Option<i64>);
+/// One partition in a note: topic, partition, when it was last caught up, the offset from which it is overdue, if it is, and the
+/// `delete.retention.ms` of its topic at that time.
+type StoredWatch = (String, i32, i64, Option<i64>, i64);
 
 /// The compacted partitions of one shard.
 #[derive(Default)]
 pub(super) struct TombstoneWatches {
     /// What earlier runs stored, until the partition begins.
-    stored: BTreeMap<TopicPartition, (i64, Option<i64>)>,
+    stored: BTreeMap<TopicPartition, (i64, Option<i64>, i64)>,
     /// Each watch with the `delete.retention.ms` of its topic.
     watches: BTreeMap<TopicPartition, (TombstoneWatch, i64)>,
     /// The notes as they were written last.
@@ -58,15 +59,15 @@ impl TombstoneWatches {
     pub(super) fn of(notes: &Notes, flow: &str) -> Self {
         let mut stored = BTreeMap::new();
         let watches = notes.starting_with::<Vec<StoredWatch>>(flow, NOTE).into_iter().flatten();
-        for (topic, partition, caught_up_at_ms, overdue_from) in watches {
-            let newest =
-                stored.entry(TopicPartition { topic, partition }).or_insert((caught_up_at_ms, overdue_from));
-            *newest = (caught_up_at_ms, overdue_from).max(*newest);
+        for (topic, partition, caught_up_at_ms, overdue_from, retention_ms) in watches {
+            let watch = (caught_up_at_ms, overdue_from, retention_ms);
+            let newest = stored.entry(TopicPartition { topic, partition }).or_insert(watch);
+            *newest = watch.max(*newest);
         }
         Self { stored, ..Self::default() }
     }
 
-    /// Begins to watch a partition if its topic is compacted. `has_copy` says that the target has earlier records of it.
+    /// Begins to watch a partition if its topic is or was compacted. `has_copy` says that the target has earlier records of it.
     pub(super) fn begin(
         &mut self,
         name: &TopicPartition,
@@ -74,10 +75,10 @@ impl TombstoneWatches {
         has_copy: bool,
         settings: &Settings,
     ) {
-        let stored = self.stored.remove(name);
-        let Some(retention_ms) = settings.delete_retention_ms(&name.topic) else { return };
-        let (caught_up_at_ms, overdue_from) =
-            if has_copy { stored.unwrap_or((0, None)) } else { (unix_ms(), None) };
+        let unknown =
+            || Some((if has_copy { 0 } else { unix_ms() }, None, settings.delete_retention_ms(&name.topic)?));
+        let stored = self.stored.remove(name).filter(|_| has_copy);
+        let Some((caught_up_at_ms, overdue_from, retention_ms)) = stored.or_else(unknown) else { return };
         let watch = TombstoneWatch::new(overdue_from.unwrap_or(position), caught_up_at_ms);
         self.watches.insert(name.clone(), (watch, retention_ms));
         (self.has_new_watches, self.next_round) = (true, None);
@@ -86,6 +87,11 @@ impl TombstoneWatches {
     /// Follows topics that have become compacted or have another `delete.retention.ms` now.
     pub(super) fn on_settings_changed(&mut self) {
         self.next_round = None;
+    }
+
+    /// The `delete.retention.ms` of a compacted topic, or the last one of a topic that was compacted.
+    fn retention_ms(&self, name: &TopicPartition, settings: &Settings) -> Option<i64> {
+        settings.delete_retention_ms(&name.topic).or_else(|| Some(self.watches.get(name)?.1))
     }
 
     fn interval(&self, now_ms: i64) -> Duration {
@@ -128,8 +134,12 @@ impl Planner {
         };
         let deadline = Instant::now() + SEARCH_LIMIT;
         for (name, progress, retention_ms) in progress {
-            let known = self.tombstones.watches.get(&name).map(|(watch, _)| *watch);
-            let mut watch = known.unwrap_or_else(|| TombstoneWatch::new(progress.position, unix_ms()));
+            let known = self.tombstones.watches.get(&name).copied();
+            let (mut watch, earlier_ms) =
+                known.unwrap_or_else(|| (TombstoneWatch::new(progress.position, unix_ms()), retention_ms));
+            if earlier_ms != retention_ms {
+                watch.on_retention_changed(unix_ms(), earlier_ms);
+            }
             if let Some(offsets) = watch.observe(progress, unix_ms(), retention_ms)
                 && let Err(error) = self.check(&name, &mut watch, offsets, progress, deadline).await
                 && self.said.insert(format!("{}-{}: tombstones", name.topic, name.partition))
@@ -138,19 +148,23 @@ impl Planner {
             }
             self.tombstones.watches.insert(name, (watch, retention_ms));
         }
-        // A topic that is not selected at present has no settings in the listing, and keeps its watches.
-        self.tombstones.watches.retain(|name, _| listing.settings.is_compacted(&name.topic));
+        // A topic that is not selected at present has no settings in the listing, and keeps its watches. One that is no longer
+        // compacted keeps those that are overdue.
+        self.tombstones.watches.retain(|name, (watch, retention_ms)| {
+            listing.settings.is_compacted(&name.topic) || watch.is_overdue(unix_ms(), *retention_ms)
+        });
         self.store_watches().await;
         self.tombstones.next_round = Some(Instant::now() + self.tombstones.interval(unix_ms()));
     }
 
     /// The progress of each compacted partition, with the `delete.retention.ms` of its topic. The source is asked for its ends,
-    /// because the status can show an old end as current just after a partition was resumed.
+    /// because those in the status can be some seconds old.
     async fn progress_of_compacted(
         &self,
         settings: &Settings,
     ) -> Result<Vec<(TopicPartition, CopyProgress, i64)>, ClientError> {
-        let compacted = self.begun.keys().filter(|name| settings.delete_retention_ms(&name.topic).is_some());
+        let compacted =
+            self.begun.keys().filter(|name| self.tombstones.retention_ms(name, settings).is_some());
         let places: Vec<(String, i32)> = compacted.map(|name| (name.topic.clone(), name.partition)).collect();
         if places.is_empty() {
             return Ok(Vec::new());
@@ -169,8 +183,9 @@ impl Planner {
         let progress = shown.filter_map(|shown| {
             let source_end = *ends.get(&(shown.topic.clone(), shown.partition))?;
             let progress = CopyProgress { position: shown.position?, source_end, measured_at_ms };
-            let retention_ms = settings.delete_retention_ms(&shown.topic)?;
-            Some((TopicPartition { topic: shown.topic, partition: shown.partition }, progress, retention_ms))
+            let name = TopicPartition { topic: shown.topic, partition: shown.partition };
+            let retention_ms = self.tombstones.retention_ms(&name, settings)?;
+            Some((name, progress, retention_ms))
         });
         Ok(progress.collect())
     }
@@ -252,14 +267,15 @@ impl Planner {
         let now_ms = unix_ms();
         let watches = self.tombstones.watches.iter().map(|(name, (watch, retention_ms))| {
             let overdue_from = watch.is_overdue(now_ms, *retention_ms).then(|| watch.checked_offset());
-            (name.topic.clone(), name.partition, watch.caught_up_at_ms(), overdue_from)
+            (name.topic.clone(), name.partition, watch.caught_up_at_ms(), overdue_from, *retention_ms)
         });
         let watches: Vec<StoredWatch> = watches.collect();
-        if watches == self.tombstones.written || watches.is_empty() {
+        if watches == self.tombstones.written {
             return;
         }
         let (flow, shard) = (self.context.flow.id(), self.context.shard.to_string().replace('#', "/"));
-        let parts = watches.chunks(PARTITIONS_PER_NOTE).enumerate();
+        let parts =
+            watches.chunks(PARTITIONS_PER_NOTE).chain(watches.is_empty().then_some(&[][..])).enumerate();
         let records = parts
             .map(|(number, part)| notes::record(&flow, &format!("{NOTE}{shard}/{number}"), &json!(part)));
         match self.context.state.write(records.collect()).await {
