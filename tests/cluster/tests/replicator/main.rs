@@ -18,6 +18,7 @@ mod least_privilege;
 mod main_job;
 mod memory;
 mod mirror_maker;
+mod moving_leaders;
 mod offsets;
 mod old_data;
 mod operating;
