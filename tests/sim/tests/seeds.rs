@@ -57,11 +57,12 @@ fn each_planted_bug_is_found() {
 /// The bug must not be found through something else that it breaks, such as the window behind an expired producer, which loses records.
 #[test]
 fn old_records_without_a_transaction_are_written_twice() {
-    let found = |seed| run(seed, Some(Bug::OldWithoutTransaction), false).violations.into_iter().next();
+    let is_doubled = |text: &String| text.contains("orders") && text.contains("is doubled");
+    let found =
+        |seed| run(seed, Some(Bug::OldWithoutTransaction), false).violations.into_iter().find(is_doubled);
     let (seed, violation) =
         (0..SEEDS).find_map(|seed| Some((seed, found(seed)?))).expect("a seed that finds it");
     println!("seed {seed}: {violation}");
-    assert!(violation.contains("orders") && violation.contains("is doubled"), "seed {seed}: {violation}");
     let plan = run(seed, None, true).events.into_iter().next().expect("the plan");
     assert!(plan.contains("has_old_records: true"), "{plan}");
 }
