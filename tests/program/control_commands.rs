@@ -101,6 +101,13 @@ fn replicator() -> (String, Receiver<Asked>) {
     })
 }
 
+/// `delete` first reads the flow, in order to warn if it has failed over.
+fn expect_look_at_flow(arguments: &[&str], asked: &Receiver<Asked>) {
+    if arguments[0] == "delete" {
+        assert_eq!(asked.recv().expect("a request")[0], "GET /v1/flows/east--west");
+    }
+}
+
 #[test]
 fn each_command_asks_for_its_route() {
     let (address, asked) = replicator();
@@ -153,6 +160,7 @@ fn each_command_asks_for_its_route() {
     ] {
         let output = strait(none, &address, &[&["flow"], arguments].concat());
         assert!(output.status.success(), "{arguments:?}: {}", said(&output));
+        expect_look_at_flow(arguments, &asked);
         let [found, _, sent] = asked.recv().expect("a request");
         assert_eq!((found.as_str(), sent.as_str()), (line, body));
         assert!(asked.try_recv().is_err(), "one request is enough");
@@ -185,6 +193,7 @@ fn what_loses_something_is_shown_and_needs_yes() {
         let said = said(&output);
         assert_eq!(output.status.code(), Some(2), "{said}");
         assert!(output.stdout.is_empty() && said.contains(shown) && said.contains("--yes"), "{said}");
+        expect_look_at_flow(arguments, &asked);
         let [line, ..] = asked.recv().expect("a request");
         assert!(line.contains("dry_run=true"), "{line}");
         assert!(asked.try_recv().is_err(), "nothing is done");

@@ -342,7 +342,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Groups, Failure, "were synced 26 s ago", "strait flow groups", |facts| {
             facts.groups.synced_at_ms = NOW_MS - 26_000;
         }),
-        (Check::Groups, Warning, "were synced 5 min 0 s ago: source", "read again", |facts| {
+        (Check::Groups, Warning, "were synced 5 min 0 s ago: source", "process records twice", |facts| {
             (facts.groups.synced_at_ms, facts.groups.error) =
                 (NOW_MS - 300_000, Some("source: gone".to_owned()));
             facts.source.outage = Some(outage(false));

@@ -10,7 +10,7 @@ use strait_replicator_core::copy::{
     UnpublishedOrigin, Verdict,
 };
 use strait_replicator_core::topic_origin::TopicOrigins;
-use tracing::{info, warn};
+use tracing::{debug, warn};
 
 use crate::configuration::Flow;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
@@ -134,6 +134,6 @@ pub(super) async fn publish_producer_id(
     let allocated = Identity { producer_id: new.producer_id, producer_epoch: new.producer_epoch };
     let identity = allocated.set_apart(&route.target_cluster_id);
     state.write(vec![route.producer_record(origin_cluster_id, identity)]).await?;
-    tracing::debug!(flow = %route.flow, producer_id = identity.producer_id, origin_cluster_id, "producer id is published");
+    debug!(flow = %route.flow, producer_id = identity.producer_id, origin_cluster_id, "producer id is published");
     Ok(())
 }

@@ -132,26 +132,6 @@ pub fn tag_of(flow: &Flow) -> String {
 impl Control {
     /// Changes a flow, and gives what that did, or would do.
     pub async fn edit(&self, id: &str, edit: Edit, how: &How) -> Result<Change, ControlError> {
-        self.edit_checked(id, edit, how, check_moved_topics_stay_out).await
-    }
-
-    /// As `edit`, but it may change which topics are left out because they have moved.
-    pub(crate) async fn edit_for_operation(
-        &self,
-        id: &str,
-        edit: Edit,
-        how: &How,
-    ) -> Result<Change, ControlError> {
-        self.edit_checked(id, edit, how, |_, _| Ok(())).await
-    }
-
-    async fn edit_checked(
-        &self,
-        id: &str,
-        edit: Edit,
-        how: &How,
-        check: fn(&Flow, &Flow) -> Result<(), ControlError>,
-    ) -> Result<Change, ControlError> {
         let target = self.target_of(id, &edit)?;
         let kept = self.kept(&target).ok_or_else(|| ControlError::NoFlow(id.to_owned()))?;
         let failed = |source| ControlError::Target { alias: target.clone(), source };
@@ -165,8 +145,10 @@ impl Control {
             return Err(ControlError::Outdated(tag_of(flow)));
         }
         let (records, after) = self.prepare((&target, id), edit.clone(), before.clone(), how).await?;
-        if let (Some(before), Some(after)) = (&before, &after) {
-            check(before, after)?;
+        if let (Some(before), Some(after)) = (&before, &after)
+            && how.is_external
+        {
+            check_moved_topics_stay_out(before, after)?;
         }
         let mut change = Change::new(id, before.as_ref(), after.as_ref(), how.dry_run);
         if matches!(edit, Edit::Restart) {

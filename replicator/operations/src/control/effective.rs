@@ -1,17 +1,17 @@
 //! Decides which stored changes are in force. Pure.
 //!
 //! Normally all of them are. If the file wins, only those remain that a failover depends on, because ignoring them could let
-//! both sides be written to: a pause, and the reverse of a flow of the file.
+//! both sides be written to: a pause, the exclusion of topics that have moved, and the reverse of a flow of the file.
 
 use std::collections::BTreeMap;
 
+use strait_failover::way_back::is_moved_pattern;
 use strait_replicator_flow::configuration::Configuration;
 
 use super::Known;
 use super::desired::{
-    DesiredFlow, EXISTENCE, Existence, Settings, SettingsOfFlows, desired, existence, is_override,
+    DOCUMENT, DesiredFlow, EXISTENCE, Existence, Settings, SettingsOfFlows, desired, existence, is_override,
 };
-use super::documents::DOCUMENT;
 
 pub(super) const PAUSED: &str = "paused";
 
@@ -72,6 +72,8 @@ fn keep_for_failover(configuration: &Configuration, id: &str, settings: &mut Set
     settings.retain(|name, setting| match name.as_str() {
         // A failover resumes a reverse flow that the file keeps paused.
         PAUSED => setting.value == "true" || is_reverse,
+        "topics_exclude" => serde_json::from_str::<Vec<String>>(&setting.value)
+            .is_ok_and(|patterns| patterns.iter().any(|pattern| is_moved_pattern(pattern))),
         EXISTENCE => false,
         other => !is_override(other),
     });
@@ -92,6 +94,8 @@ mod tests {
         for (id, stored, kept) in [
             ("a--b", vec![("topics", "[]"), ("paused", "false"), ("restart", "true")], vec!["restart"]),
             ("a--b", vec![("paused", "true"), ("request/t/0", "1")], vec!["paused", "request/t/0"]),
+            ("a--b", vec![("topics_exclude", r#"["junk"]"#)], vec![]),
+            ("a--b", vec![("topics_exclude", r#"["(?:(?:orders))"]"#)], vec!["topics_exclude"]),
             ("a--b", vec![("flow", "\"deleted\"")], vec![]),
             ("b--a", vec![("flow", created), ("topics", "[]")], vec!["flow", "topics"]),
             ("a--c", vec![("flow", created), ("topics", "[]")], vec![]),

@@ -57,6 +57,10 @@ pub(super) fn as_request(acl: &ApplicationAcl) -> Acl {
 
 /// The principal that Strait has at a cluster, if its configuration shows it.
 pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
-    let sasl = configuration.clusters.get(alias)?.sasl.as_ref()?;
-    sasl.username.as_ref().map(|name| format!("User:{name}"))
+    let cluster = configuration.clusters.get(alias)?;
+    match &cluster.sasl {
+        Some(sasl) => sasl.username.as_ref().map(|name| format!("User:{name}")),
+        // With TLS, a client certificate may name it.
+        None => cluster.tls.is_none().then(|| "User:ANONYMOUS".to_owned()),
+    }
 }

@@ -69,6 +69,7 @@ impl Steps {
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
+            leg.check_target_kept_copy(&self.context).await?;
             return unchanged(format!("{} partitions are copied to their ends", ends.len()));
         }
         let total: i64 = ends.values().sum();
@@ -80,6 +81,7 @@ impl Steps {
     pub(super) async fn catch_up(&self, direction: Direction) -> Tried {
         let leg = self.leg(direction).await?;
         check_partition_counts(&leg).await?;
+        leg.check_target_kept_copy(&self.context).await?;
         let status = self.context.status.flow(&leg.flow.id());
         let lag = status.as_ref().and_then(|status| status.lag_seconds);
         if lag.is_some_and(|seconds| seconds <= NEARLY_LEVEL_SECONDS) {

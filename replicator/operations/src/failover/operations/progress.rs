@@ -224,6 +224,32 @@ impl Leg {
         Ok(behind.collect())
     }
 
+    /// A flow notices that its target has lost records only when it next writes there, so an idle partition looks level.
+    pub(super) async fn check_target_kept_copy(&self, context: &FailoverContext) -> Result<(), NotDone> {
+        let id = self.flow.id();
+        let mut written = context.status.flow(&id).map(|status| status.partitions).unwrap_or_default();
+        written
+            .retain(|one| one.state != StateName::Paused && is_of_applications(&self.selection, &one.topic));
+        let topics =
+            Vec::from_iter(written.iter().map(|one| one.remote_topic.clone()).collect::<BTreeSet<_>>());
+        self.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
+        let ends = ends_at(&self.target, &self.flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
+        let lost = written.into_iter().filter_map(|one| {
+            let place = (one.remote_topic, one.partition);
+            let offsets = one.target_offset? - ends.get(&place)?;
+            (offsets > 0).then_some((place, offsets))
+        });
+        let lost: Offsets = lost.collect();
+        if lost.is_empty() {
+            return Ok(());
+        }
+        Err(NotDone::not_yet(format!(
+            "{} has lost records that were copied to it: {}; run `strait flow restart {id}`, and then look at the flow's state",
+            self.flow.target,
+            named(&lost)
+        )))
+    }
+
     /// Offsets of all partitions that are not copied yet.
     pub(in crate::failover) async fn backlog(&self, context: &FailoverContext) -> Result<i64, NotDone> {
         Ok(self.behind(context, &self.ends_to_copy().await?).await?.values().sum())

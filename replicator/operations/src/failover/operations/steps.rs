@@ -168,7 +168,7 @@ impl Steps {
 
     pub(super) async fn edit(&self, id: &str, edit: Edit) -> Result<(), NotDone> {
         let how = How { author: self.author(), ..How::default() };
-        self.context.control.edit_for_operation(id, edit, &how).await.map(drop).map_err(NotDone::not_yet)
+        self.context.control.edit(id, edit, &how).await.map(drop).map_err(NotDone::not_yet)
     }
 
     /// Stores a document of the flow at its target.

@@ -23,7 +23,7 @@ struct Pair {
     strait: Strait,
     east: Site,
     west: Site,
-    _world: World,
+    world: World,
 }
 
 impl Pair {
@@ -53,7 +53,7 @@ impl Pair {
             let is_synced = has_needs && offsets.into_values().eq([5, 5]);
             Ok(if is_synced { Attempt::Done(()) } else { Attempt::NotYet("not yet".to_owned()) })
         })?;
-        Ok(Self { strait, east, west, _world: world })
+        Ok(Self { strait, east, west, world })
     }
 
     fn pass(&mut self, flow: &str, kind: &str, options: &Value) -> Result<()> {
@@ -239,4 +239,28 @@ fn the_source_opens_again_when_the_target_dies_during_a_promote() -> Result<()> 
         let copied = pair.west.values("east.orders")?.len();
         Ok(if copied == 12 { Attempt::Done(()) } else { Attempt::NotYet(format!("{copied} records")) })
     })
+}
+
+#[test]
+fn a_failback_notices_that_the_source_has_lost_what_was_copied_back() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    pair.pass(FLOW, "promote", &json!({ "force": true }))?;
+    let snapshot = pair.world.folder().join("snapshot");
+    pair.east.kafka.kill()?;
+    pair.east.kafka.save_data(&snapshot)?;
+    pair.east.kafka.restart()?;
+    pair.west.write("east.orders", "west", 4, false)?;
+    pair.strait.wait_answer("/v1/flows/west--east/partitions", |answer| {
+        let partitions = answer["partitions"].as_array().into_iter().flatten();
+        partitions.filter(|one| one["topic"] == "east.orders" && one["position"] == 7).count() == 2
+    })?;
+    pair.east.kafka.kill()?;
+    pair.east.kafka.load_data(&snapshot)?;
+    pair.east.kafka.restart()?;
+    // The flow may have noticed the loss first, and then the records are back.
+    match pair.pass(FLOW, "failback", &json!({ "step_timeout_ms": 5_000 })) {
+        Ok(()) => assert_eq!(pair.east.values("orders")?.len(), 14),
+        Err(_) => assert_eq!(pair.strait.get(ACTIVE)?["side"], "target"),
+    }
+    Ok(())
 }
