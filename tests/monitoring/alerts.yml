@@ -213,6 +213,24 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+  - name: StraitSplitBrain
+    interval: 1m
+    input_series:
+      - series: 'strait_failover_split_brain{instance="a:8080", job="strait", flow="east--west"}'
+        values: 0x9 1x20
+      - series: 'strait_failover_split_brain{instance="b:8080", job="strait", flow="east--west"}'
+        values: 0x30
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="StraitSplitBrain", alertstate="firing"}) or vector(0)'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 0
+      - expr: 'count(ALERTS{alertname="StraitSplitBrain", alertstate="firing"}) or vector(0)'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{}'
+            value: 1
   - name: StraitReplicationStalled
     interval: 1m
     input_series:

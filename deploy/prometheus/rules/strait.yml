@@ -93,6 +93,15 @@ groups:
           description: 'The check {{ $labels.check }} has failed for 5 minutes. `strait flow readiness {{ $labels.flow }}` shows the fix.'
           runbook_url: docs/runbooks/alerts.md#straitfailovernotready
           dashboard_url: '/d/strait-flow'
+      - alert: StraitSplitBrain
+        expr: max by (flow) (strait_failover_split_brain) == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Applications write at both clusters of {{ $labels.flow }}'
+          description: 'Clients have moved to the target, but applications have written at the source within the last 5 minutes. These records are not copied.'
+          runbook_url: docs/runbooks/alerts.md#straitsplitbrain
+          dashboard_url: '/d/strait-flow'
       - alert: StraitReplicationStalled
         expr: (flow:strait_flow_lag_records:sum > 0 and flow:strait_flow_records:rate5m == 0) unless on (flow) strait_flow_state{state="paused"}
         for: 5m
