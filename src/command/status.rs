@@ -73,7 +73,15 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
         let ready = list(&readiness["flows"]).find(|one| one["flow"] == id);
         let until_ms = flow["paused_until_ms"].as_u64();
         attention.extend(problem_of(flow, ready));
-        if flow["state"] == "paused" {
+        let state = state_for_people(flow);
+        if !active["split_brain_at_ms"].is_null() && state == "failed_over" {
+            let source = word(flow, "source");
+            attention
+                .push(format!("Split brain: applications have written at {source} since {id} failed over."));
+        }
+        if state == "failed_over" {
+            notes.push(format!("{id} has failed over; {}.", word(&flow["inactive"], "next_step")));
+        } else if state == "paused" {
             let end = until_ms.map(|ms| {
                 humantime::format_rfc3339_seconds(
                     std::time::UNIX_EPOCH + std::time::Duration::from_millis(ms),
@@ -84,7 +92,7 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
             }));
         }
         rows.push(json!({
-            "flow": id, "state": flow["state"], "partitions": flow["partition_count"], "records_per_second": flow["records_per_second"],
+            "flow": id, "state": state, "partitions": flow["partition_count"], "records_per_second": flow["records_per_second"],
             "lag_records": flow["lag_records"], "lag_seconds": flow["lag_seconds"], "clients_at": word(&active, "cluster"),
             "can_fail_over": ready.map_or("unknown", |ready| if ready["is_ready"] == true { "yes" } else { "no" }),
             "paused_until_at_ms": until_ms,
@@ -99,6 +107,15 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
     Ok(
         json!({ "version": version["version"], "started_at_ms": version["started_at_ms"], "clusters": clusters, "flows": rows, "attention": attention, "notes": notes }),
     )
+}
+
+/// REST calls a flow `paused` also if it copies nothing because clients work at its target.
+fn state_for_people(flow: &Value) -> &str {
+    match (word(flow, "state"), flow["inactive"]["is_failed_over"].as_bool()) {
+        ("paused", Some(true)) => "failed_over",
+        ("paused", Some(false)) => "inactive",
+        (state, _) => state,
+    }
 }
 
 fn of_cluster(cluster: &Value, attention: &mut Vec<String>) -> Value {
@@ -116,8 +133,8 @@ fn of_cluster(cluster: &Value, attention: &mut Vec<String>) -> Value {
 
 /// The most important problem of a flow, with the command that shows more.
 fn problem_of(flow: &Value, readiness: Option<&Value>) -> Option<String> {
-    const WITHOUT_PROBLEM: [&str; 7] =
-        ["running", "throttled", "waiting", "standby", "paused", "failed_over", "blocked_by_transaction"];
+    const WITHOUT_PROBLEM: [&str; 6] =
+        ["running", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
     let (id, state) = (word(flow, "id"), word(flow, "state"));
     if let Some(error) = flow["last_error"].as_str() {
         return Some(format!("{id} is {state}: {error}. See `strait flow describe {id}`."));
@@ -125,7 +142,7 @@ fn problem_of(flow: &Value, readiness: Option<&Value>) -> Option<String> {
     if !WITHOUT_PROBLEM.contains(&state) {
         return Some(format!("{id} is {state}. See `strait flow describe {id}`."));
     }
-    let checks = list(&readiness.filter(|_| !["paused", "failed_over"].contains(&state))?["checks"]);
+    let checks = list(&readiness.filter(|_| state != "paused")?["checks"]);
     let failed: Vec<&str> =
         checks.filter(|check| check["level"] == "failure").map(|check| word(check, "check")).collect();
     (!failed.is_empty()).then(|| {

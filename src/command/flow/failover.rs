@@ -206,6 +206,8 @@ fn summary(operation: &Value) -> String {
     let text = |key: &str| operation[key].as_str().unwrap_or_default();
     let waits = match text("waits_for") {
         "" => String::new(),
+        // The reason for an abort already says what it had waited for.
+        _ if text("state") == "aborted" => String::new(),
         waits => format!(", waits: {waits}"),
     };
     let because =
@@ -353,13 +355,14 @@ fn show_operation(output: Output, operation: &Value) -> Result<(), Failure> {
 /// Says how an operation has ended, and fails unless it has passed.
 fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
     // A daemon of version 0.2.0 does not judge its reports.
-    if report["result"].is_null() || report["result"] == "passed" {
+    let Some(result) = report["result"].as_str() else { return Ok(()) };
+    if result == "passed" {
+        output::tell("result: passed");
         return Ok(());
     }
     for gap in report["findings"]["gaps"].as_array().into_iter().flatten().filter_map(Value::as_str) {
         output::tell(&format!("not done or not proved: {gap}"));
     }
-    let result = report["result"].as_str().unwrap_or_default();
     Err(Failure::known(
         Cause::NotReady,
         format!("the operation has ended with the result `{result}`; `strait flow report {flow}` says why"),

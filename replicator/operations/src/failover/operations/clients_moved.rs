@@ -3,7 +3,7 @@
 use strait_client::{ClientError, Cluster, ConnectionError, TopicConfig};
 use strait_failover::operation::{Operation, SendAway, Side};
 
-use super::outcome::{NotDone, Tried, changed, unchanged};
+use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::steps::Steps;
 
 const SETTING: &str = "strait.clients.moved";
@@ -56,7 +56,7 @@ impl Topics {
             return unchanged(format!("the brokers of {alias} can't send clients away"));
         }
         self.set(rest, true).await?;
-        changed(format!("{alias} sends the clients of {} topics away", names.len()))
+        changed(format!("{alias} sends the clients of {} away", counted(names.len(), "topic")))
     }
 
     fn failed(&self, error: &ClientError) -> NotDone {

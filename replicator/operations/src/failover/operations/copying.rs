@@ -8,7 +8,7 @@ use strait_failover::report::Findings;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use tokio::time::Instant;
 
-use super::outcome::{NotDone, Tried, unchanged};
+use super::outcome::{NotDone, Tried, counted, unchanged};
 use super::progress::{Leg, Offsets, named};
 use super::steps::Steps;
 use crate::failover::verification::Verifications;
@@ -61,7 +61,7 @@ impl Steps {
                 named(&open)
             )));
         }
-        unchanged(format!("no record for {quiet:?} in {} partitions", before.len()))
+        unchanged(format!("no record for {quiet:?} in {}", counted(before.len(), "partition")))
     }
 
     pub(super) async fn drain(&self, direction: Direction) -> Tried {
@@ -70,7 +70,10 @@ impl Steps {
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
             leg.check_target_kept_copy(&self.context).await?;
-            return unchanged(format!("{} partitions are copied to their ends", ends.len()));
+            return unchanged(format!(
+                "the copy has reached the end of {}",
+                counted(ends.len(), "partition")
+            ));
         }
         let total: i64 = ends.values().sum();
         let left: i64 = behind.values().sum();
@@ -119,7 +122,7 @@ impl Steps {
             Direction::Forward => findings.unsent = Some(Vec::new()),
             Direction::Back => self.check_nothing_is_stranded(&leg, findings).await?,
         }
-        let level = format!("{} partitions are at their ends", ends.len());
+        let level = format!("the copy has reached the end of {}", counted(ends.len(), "partition"));
         let topics = leg.topics().await?.into_iter().collect();
         match verifications.compare_end(&leg.flow.id(), Some(topics), COMPARED_RECORDS).await {
             Ok((result, compacted)) => {

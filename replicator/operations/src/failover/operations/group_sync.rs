@@ -15,7 +15,7 @@ use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
 
 use super::offset_map::Asked;
-use super::outcome::{NotDone, Tried, changed, unchanged};
+use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Offsets, Place, named};
 use super::reader::Reader;
 use super::steps::Steps;
@@ -101,7 +101,11 @@ impl Steps {
         for GroupMove { group, reason, .. } in left {
             findings.note_gap(format!("group {group} was not moved to {}: {reason}", leg.flow.target));
         }
-        changed(format!("{} groups have their last offsets at {}", moved.len(), leg.flow.target))
+        changed(format!(
+            "committed the last offsets of {} at {}",
+            counted(moved.len(), "group"),
+            leg.flow.target
+        ))
     }
 
     async fn await_end_of_reading(
@@ -185,7 +189,10 @@ impl Steps {
         commit(&target, &alias, &set_back(&groups)).await?;
         findings.groups = groups.iter().map(known_move).collect();
         if known.is_some() {
-            return changed(format!("{} groups have the newest offsets that are known", groups.len()));
+            return changed(format!(
+                "committed the newest known offsets of {}",
+                counted(groups.len(), "group")
+            ));
         }
         // This only adds detail to the report, so the failover does not wait for it.
         if let Ok(Ok(moves)) = timeout(KNOWN_LIMIT, self.groups_as_last_synced()).await {
