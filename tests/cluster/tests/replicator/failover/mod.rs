@@ -6,6 +6,8 @@ mod applications;
 mod counts;
 // Each kind of drill, by its command.
 mod drills;
+// Producers that keep their ids.
+mod moving_producers;
 // The active side and the history of a pair.
 mod pair;
 // The runbooks, from their own text.
