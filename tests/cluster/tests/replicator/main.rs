@@ -34,6 +34,7 @@ mod standby;
 mod states;
 mod target_limits;
 mod topics;
+mod tutorial;
 mod verify;
 mod verify_coverage;
 mod versions;
