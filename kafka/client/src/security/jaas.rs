@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::iter::Peekable;
 
 const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
 
@@ -77,6 +78,10 @@ fn tokens(text: &str) -> Result<Vec<Token>, JaasError> {
     let mut tokens = Vec::new();
     let mut rest = text.trim_start();
     while let Some(letter) = rest.chars().next() {
+        if let Some(after) = after_comment(rest) {
+            rest = after.trim_start();
+            continue;
+        }
         let (token, length) = match letter {
             '=' => (Token::Equals, 1),
             ';' => (Token::Semicolon, 1),
@@ -89,23 +94,48 @@ fn tokens(text: &str) -> Result<Vec<Token>, JaasError> {
     Ok(tokens)
 }
 
+/// The text after the comment that it begins with, if it begins with one.
+fn after_comment(text: &str) -> Option<&str> {
+    let (inside, end) = [("//", "\n"), ("/*", "*/")]
+        .into_iter()
+        .find_map(|(start, end)| Some((text.strip_prefix(start)?, end)))?;
+    Some(inside.split_once(end).map_or("", |(_, after)| after))
+}
+
 /// Reads the quoted word at the start of `text`, and returns it with its length in `text`.
 fn quoted(text: &str, quote: char) -> Result<(Token, usize), JaasError> {
     let mut word = String::new();
-    let mut letters = text.char_indices().skip(1);
+    let mut letters = text.char_indices().skip(1).peekable();
     while let Some((at, letter)) = letters.next() {
         match letter {
-            '\\' => word.extend(letters.next().map(|(_, escaped)| match escaped {
-                'n' => '\n',
-                'r' => '\r',
-                't' => '\t',
-                other => other,
-            })),
+            '\\' => word.extend(escaped(&mut letters)),
             letter if letter == quote => return Ok((Token::Word(word), at + 1)),
             letter => word.push(letter),
         }
     }
     Err(JaasError::OpenQuote)
+}
+
+/// Reads what follows a backslash, as Java's `StreamTokenizer` does.
+fn escaped(letters: &mut Peekable<impl Iterator<Item = (usize, char)>>) -> Option<char> {
+    let (_, first) = letters.next()?;
+    if let Some(mut code) = first.to_digit(8) {
+        for _ in 0..if code <= 3 { 2 } else { 1 } {
+            let Some((_, digit)) = letters.next_if(|(_, digit)| digit.is_digit(8)) else { break };
+            code = code * 8 + digit.to_digit(8)?;
+        }
+        return char::from_u32(code);
+    }
+    Some(match first {
+        'a' => '\x07',
+        'b' => '\x08',
+        'f' => '\x0c',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        'v' => '\x0b',
+        other => other,
+    })
 }
 
 /// Reads up to a blank, `=` or `;`. A reference to a config provider, `${...}`, stays in one piece whatever it contains.
@@ -136,6 +166,12 @@ mod tests {
         assert_eq!(options(text), ["password: p=;\"'x\t", "username: ü"]);
         let text = "M REQUIRED password=${file:/run/my secret=x:key}\n a = b;";
         assert_eq!(options(text), ["a: b", "password: ${file:/run/my secret=x:key}"]);
+    }
+
+    #[test]
+    fn comments_and_escapes_are_those_of_java() {
+        let text = "M required /* a=1 */ b=2 //c=3 d=4\n e=\"a\\101\\477\\v//\"; // end";
+        assert_eq!(options(text), ["b: 2", "e: aA'7\x0b//"]);
     }
 
     #[test]

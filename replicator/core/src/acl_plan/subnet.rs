@@ -31,7 +31,7 @@ impl Subnet {
     /// Returns `None` for a host that is not a valid subnet, such as `*` or a single address.
     pub fn parse(host: &str) -> Option<Self> {
         let (address, prefix_length) = host.split_once('/')?;
-        let subnet = Self { address: address.parse().ok()?, prefix_length: prefix_length.parse().ok()? };
+        let subnet = Self { address: parse_address(address)?, prefix_length: prefix_length.parse().ok()? };
         (subnet.prefix_length <= subnet.width()).then_some(subnet)
     }
 
@@ -59,6 +59,17 @@ impl Subnet {
         };
         differing_bits.leading_zeros() >= self.prefix_length.min(other.prefix_length)
     }
+}
+
+/// Kafka also accepts an IPv4 address with leading zeros, which are decimal, and an IPv6 address in brackets.
+fn parse_address(text: &str) -> Option<IpAddr> {
+    if let Some(inside) = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+        return inside.parse().ok().map(IpAddr::V6);
+    }
+    text.parse().ok().or_else(|| {
+        let octets: Vec<u8> = text.split('.').map(|octet| octet.parse().ok()).collect::<Option<_>>()?;
+        <[u8; 4]>::try_from(octets).ok().map(IpAddr::from)
+    })
 }
 
 /// Whether some client matches the hosts of two ACLs.
@@ -90,6 +101,8 @@ mod tests {
             ("0.0.0.0/0", "2001:db8::1", false),
             ("2001:db8::/32", "2001:db8:0:0:0:0:0:1", true),
             ("2001:db8::/32", "2001:db9::/32", false),
+            ("192.168.001.0/24", "192.168.1.7", true),
+            ("[2001:db8::]/32", "2001:db8:0:0:0:0:0:1", true),
             ("10.0.0.0/99", "10.0.0.0", false),
         ] {
             assert_eq!(
