@@ -80,7 +80,15 @@ impl Settings {
                 value: value.to_owned(),
                 allowed: format!("listener {listener}: set {}, or set this key to true", expected.name()),
             }),
-            _ => Ok(()),
+            Some(_) => Ok(()),
+            None => {
+                tracing::warn!(
+                    listener,
+                    "{} is not set, so tokens with any value are accepted",
+                    expected.name()
+                );
+                Ok(())
+            }
         }
     }
 

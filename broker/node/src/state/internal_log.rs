@@ -82,8 +82,8 @@ pub(crate) fn open(batch: &ClosedBatch) -> Result<Vec<Record>, InternalReadError
 /// Whether a write needs `min.insync.replicas` before it is appended. Its response waits for the ISR in both cases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Acks {
-    /// It does not, as in Kafka's group coordinator (`CoordinatorPartitionWriter`): only that request times out, and the other
-    /// groups of the partition stay loaded.
+    /// It does not, as in Kafka's group coordinator (`CoordinatorPartitionWriter`): the response times out, but the groups
+    /// of the partition stay loaded.
     One,
     /// It does, as in Kafka's transaction coordinator.
     All,

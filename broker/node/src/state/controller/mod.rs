@@ -155,6 +155,8 @@ impl Controller {
     }
 
     fn checkpoint_with(&self, state: &State) -> Result<(), LogError> {
+        // Taken first, so that a log start which DeleteRecords stores meanwhile is not replaced by an older one.
+        let _one = self.checkpointing.lock().unwrap_or_else(PoisonError::into_inner);
         let (mut recovery_points, mut log_starts) = (Vec::new(), Vec::new());
         let (mut first_dirty, mut high_watermarks) = (Vec::new(), Vec::new());
         for partition in self.topics.all().iter().flat_map(|topic| topic.partitions.iter()) {
@@ -173,7 +175,6 @@ impl Controller {
             let (topic, partition, offset) = (METADATA_TOPIC.to_owned(), 0, log.recovery_point());
             recovery_points.push(PartitionOffset { topic, partition, offset });
         }
-        let _one = self.checkpointing.lock().unwrap_or_else(PoisonError::into_inner);
         self.folder.write_recovery_points(&recovery_points)?;
         self.folder.write_log_starts(&log_starts)?;
         self.folder.write_cleaner_offsets(&first_dirty)?;

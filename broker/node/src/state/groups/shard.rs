@@ -166,6 +166,7 @@ impl GroupShard {
             tracing::error!(partition = self.leadership.partition.index, %error, "groups not written, reading them again");
             give_up(state);
             self.read(state);
+            self.restart_timers(state);
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
         deliver(state, effects);
@@ -173,6 +174,18 @@ impl GroupShard {
             self.timer.set(deadline);
         }
         Ok(())
+    }
+
+    /// Gives the members of groups that were read again a full session timeout, so that dead ones still expire.
+    fn restart_timers(&self, state: &mut State) {
+        let Some(groups) = &mut state.groups else { return };
+        let now_ms = read_clocks(groups);
+        let effects = groups.loaded(&*self.cluster, now_ms);
+        match self.write(&effects.records, Stamp::NONE) {
+            Ok(()) => self.timer.set(monotonic_ms()),
+            // `read_if_lost` tries again.
+            Err(_) => give_up(state),
+        }
     }
 
     fn write(&self, records: &[GroupRecord], stamp: Stamp) -> Result<(), InternalWriteError> {
