@@ -67,7 +67,8 @@ impl Sender {
         };
         let age_ms = now_ms.saturating_sub(self.refreshed_ms);
         let is_old = age_ms >= self.shared.config.metadata_max_age_ms;
-        self.wants_refresh |= missing || is_old;
+        // The response to a refresh that is under way may settle both.
+        self.wants_refresh |= !self.refreshing && (missing || is_old);
         if !self.wants_refresh || self.refreshing || now_ms < self.refresh_from_ms {
             return;
         }
