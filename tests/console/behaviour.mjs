@@ -53,12 +53,15 @@ export async function askedForToken(open, { addressWithTokens }) {
   await page.getByRole('alert').getByText(/token/).waitFor();
   await token.fill(TOKEN);
   await page.keyboard.press('Enter');
-  await page.getByRole('heading', { name: /east . west/ }).getByRole('link').click();
+  await page.getByRole('rowheader', { name: /east . west/ }).getByRole('link').click();
   await page.getByRole('navigation', { name: 'Flow' }).waitFor();
   assert.ok(await token.isHidden());
   // A viewer is told what is missing.
   await page.getByRole('button', { name: 'Pause', exact: true }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Pause', exact: true }).click();
   await page.getByRole('dialog').getByText(/^Not done: .*operator/).waitFor();
+  await page.keyboard.press('Escape');
+  await page.getByRole('button', { name: 'Sign out' }).click();
+  await token.waitFor();
   await context.close();
 }

@@ -26,6 +26,7 @@ const PAGES = {
   partitions: '/console/flows/east--west/partitions',
   groups: '/console/flows/east--west/groups',
   losses: '/console/flows/east--west/losses',
+  readiness: '/console/flows/east--west/readiness',
   failover: '/console/flows/east--west/failover',
   events: '/console/flows/east--west/events',
   settings: '/console/flows/east--west/settings',

@@ -7,7 +7,7 @@ const FLOW = '/v1/flows/east--west';
 
 const heading = (page, name) => page.getByRole('heading', { name, exact: true }).waitFor();
 const openFlow = async (page) => {
-  await page.getByRole('heading', { name: /east . west/ }).getByRole('link').click();
+  await page.getByRole('rowheader', { name: /east . west/ }).getByRole('link').click();
   await page.getByRole('navigation', { name: 'Flow' }).waitFor();
 };
 const section = (page, name) => page.getByRole('navigation', { name: 'Flow' }).getByRole('link', { name }).click();
@@ -32,6 +32,7 @@ async function action(page, name, fields) {
   await page.getByRole('region', { name: 'Actions' }).getByRole('button', { name, exact: true }).click();
   const dialog = page.getByRole('dialog');
   for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text);
+  for (const folded of await dialog.locator('details:not([open]) summary').all()) await folded.click();
   const command = await dialog.getByRole('region', { name: 'Command line' }).innerText();
   const shown = await dialog.getByRole('region', { name: 'Call', exact: true }).innerText();
   return {
@@ -49,7 +50,10 @@ async function action(page, name, fields) {
 export const TASKS = {
   async 'see whether something needs attention'(page) {
     await page.getByText('The flow needs attention').waitFor();
-    await page.getByRole('listitem').getByText('refused', { exact: true }).waitFor();
+    const row = page.getByRole('table', { name: /^Flows/ }).getByRole('row', { name: /east . west/ });
+    await row.getByText('refused', { exact: true }).waitFor();
+    await row.getByText('not ready', { exact: true }).waitFor({ timeout: 30000 });
+    await row.getByText('east', { exact: true }).waitFor();
   },
 
   async 'open a flow by keyboard'(page) {
@@ -101,8 +105,10 @@ export const TASKS = {
     await section(page, 'Failover');
     const failover = await action(page, 'Fail over', { Reason: 'fire' });
     assert.equal(failover.command, 'strait flow failover east--west --reason fire');
-    await failover.preview();
     await failover.dialog.getByText('orders is east.orders at the target').waitFor();
+    assert.match(await failover.dialog.getByRole('listitem').first().innerText(), /^Records that would be lost/);
+    assert.ok(await failover.dialog.getByRole('button', { name: 'Fail over', exact: true }).isDisabled(), 'the id is typed first');
+    await failover.dialog.getByLabel('To confirm').fill('east--west');
     await failover.confirm();
     const current = page.getByRole('region', { name: 'Current operation' });
     await current.getByText('awaiting approval').waitFor();
@@ -120,7 +126,6 @@ export const TASKS = {
     assert.equal(pause.shown.trim(), `POST ${FLOW}/pause?reason=the+team%27s+maintenance`);
     const paused = await pause.confirm();
     assert.deepEqual(paused, { call: `POST ${FLOW}/pause`, query: { reason: "the team's maintenance" }, body: '{}' });
-    assert.equal(await page.evaluate(() => document.activeElement.id), 'open-pause');
     const resumed = await (await action(page, 'Resume', {})).confirm();
     assert.deepEqual(resumed, { call: `POST ${FLOW}/resume`, query: {}, body: '{}' });
   },
@@ -129,6 +134,7 @@ export const TASKS = {
     await openFlow(page);
     const restart = await action(page, 'Restart', { Reason: 'stuck' });
     assert.deepEqual(await restart.confirm(), { call: `POST ${FLOW}/restart`, query: { reason: 'stuck' }, body: '{}' });
+    assert.equal(await page.evaluate(() => document.activeElement.id), 'open-restart');
   },
 
   async 'limit the rate of a flow'(page) {

@@ -23,8 +23,19 @@ pub(crate) struct Action {
     pub(crate) fields: Vec<Field>,
     /// Whether the call's body, and not its parameters, asks for a dry run.
     pub(crate) has_dry_body: bool,
-    /// Records are copied twice or never, or clients move: what would be done is shown first.
-    pub(crate) is_risky: bool,
+    pub(crate) risk: Risk,
+}
+
+/// How much care an action needs. Unless it is `Low`, the dialog shows what would be done before it lets anybody do it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Risk {
+    Low,
+    /// Records are copied twice or never.
+    Records,
+    /// Clients move. The preview needs no input, so it is loaded when the dialog opens.
+    Move,
+    /// Clients move and records may be lost, so the flow's id has to be typed.
+    Loss,
 }
 
 /// What is asked for.
@@ -48,12 +59,14 @@ pub(crate) enum Kind {
     Numbers,
     /// `earliest`, `latest`, an offset or a time.
     Position,
+    /// One of these values, each with its label.
+    Choice(&'static [(&'static str, &'static str)]),
 }
 
 impl Kind {
     fn name(self) -> &'static str {
         match self {
-            Self::Text => "text",
+            Self::Text | Self::Choice(_) => "text",
             Self::Number => "number",
             Self::Numbers => "numbers",
             Self::Position => "position",
@@ -62,7 +75,7 @@ impl Kind {
 
     fn pattern(self) -> Option<&'static str> {
         match self {
-            Self::Text => None,
+            Self::Text | Self::Choice(_) => None,
             Self::Number => Some("[0-9]{1,18}"),
             Self::Numbers => Some("[0-9]{1,9}( *, *[0-9]{1,9})*"),
             Self::Position => Some(
@@ -100,7 +113,7 @@ fn posted(flow: &str, verb: &'static str, title: &'static str, effect: &'static 
         command: words(&["flow", verb, flow]),
         fields: vec![reason(false)],
         has_dry_body: false,
-        is_risky: false,
+        risk: Risk::Low,
     }
 }
 
@@ -119,7 +132,7 @@ pub(crate) fn of_failover(flow: &Flow<'_>, failover: &Failover) -> Vec<Action> {
     }
     let operation = |verb, title, effect| Action {
         fields: vec![reason(true)],
-        is_risky: true,
+        risk: Risk::Move,
         ..posted(flow.id, verb, title, effect)
     };
     if failover.consumers_at == flow.source {
@@ -135,18 +148,26 @@ pub(crate) fn of_failover(flow: &Flow<'_>, failover: &Failover) -> Vec<Action> {
                 "Promote",
                 "Moves clients to the target while the source answers. Nothing is lost.",
             ),
-            operation(
-                "failover",
-                "Fail over",
-                "Moves clients to the target at once, without what is not copied yet.",
-            ),
+            Action {
+                risk: Risk::Loss,
+                ..operation(
+                    "failover",
+                    "Fail over",
+                    "Moves clients to the target at once. Records that Strait has not yet copied are missing there.",
+                )
+            },
         ];
     }
     let mut failback = operation("failback", "Fail back", "Moves clients back to the source.");
     failback.fields.push(Field {
         name: "unsent",
         label: "Records that never reached the target",
-        hint: "drop, export or replay. Needed if there are any.",
+        hint: "You have to choose if there are any.",
+        kind: Kind::Choice(&[
+            ("drop", "Drop them: they stay only at the source"),
+            ("export", "Export them to a topic of their own at the target"),
+            ("replay", "Replay them: append them to the remote topic"),
+        ]),
         option: "--unsent",
         ..reason(false)
     });
@@ -184,7 +205,7 @@ pub(crate) fn of_flow(flow: &str, limit: Option<&str>) -> Vec<Action> {
             command: words(&["flow", "limit", flow]),
             fields: vec![limit, reason(false)],
             has_dry_body: false,
-            is_risky: false,
+            risk: Risk::Low,
         },
     ]
 }
@@ -201,13 +222,13 @@ pub(crate) fn sync_groups(flow: &str) -> Action {
         command: words(&["group", "sync", flow]),
         fields: Vec::new(),
         has_dry_body: true,
-        is_risky: false,
+        risk: Risk::Low,
     }
 }
 
 /// What can be done with a topic. `refused` is the first partition that stands at a refused record.
 pub(crate) fn of_topic(flow: &str, topic: &str, refused: Option<i32>) -> Vec<Action> {
-    let action = |verb: &'static str, title, effect, fields, is_risky| Action {
+    let action = |verb: &'static str, title, effect, fields, risk| Action {
         id: verb,
         verb: title,
         object: format!("{topic} of {flow}"),
@@ -217,7 +238,7 @@ pub(crate) fn of_topic(flow: &str, topic: &str, refused: Option<i32>) -> Vec<Act
         command: words(&["flow", "topic", verb, flow, topic]),
         fields,
         has_dry_body: false,
-        is_risky,
+        risk,
     };
     let field = |name, label, hint, kind, option| Field {
         name,
@@ -259,28 +280,28 @@ pub(crate) fn of_topic(flow: &str, topic: &str, refused: Option<i32>) -> Vec<Act
             "Pause",
             "Partitions of this topic are not copied until they are resumed.",
             vec![partitions(), reason(false)],
-            false,
+            Risk::Low,
         ),
         action(
             "resume",
             "Resume",
             "Copying continues where it stopped.",
             vec![partitions(), reason(false)],
-            false,
+            Risk::Low,
         ),
         action(
             "reset",
             "Reset",
             "Continues from another offset: records before it are skipped, records after it are copied again.",
             vec![to, partitions(), reason(true)],
-            true,
+            Risk::Records,
         ),
         action(
             "skip",
             "Skip a record",
             "The record is never copied. It is listed as a loss.",
             vec![partition, first, last, reason(true)],
-            true,
+            Risk::Records,
         ),
     ]
 }
@@ -292,7 +313,8 @@ pub(crate) fn actions(actions: &[Action]) -> Markup {
             h2 id="actions" { "Actions" }
             p class="buttons scripted" {
                 @for action in actions {
-                    button type="button" id={ "open-" (action.id) } data-dialog=(action.id) aria-haspopup="dialog" { (action.verb) }
+                    button type="button" id={ "open-" (action.id) } data-dialog=(action.id) aria-haspopup="dialog"
+                        class=[(action.risk == Risk::Loss).then_some("danger")] { (action.verb) }
                     " "
                 }
             }
@@ -308,20 +330,35 @@ pub(crate) fn actions(actions: &[Action]) -> Markup {
 impl Action {
     fn dialog(&self) -> Markup {
         let named = |part: &str| format!("{}-{part}", self.id);
+        let (is_risky, moves_clients) = (self.risk > Risk::Low, self.risk >= Risk::Move);
+        let result = html! { div class="result" data-result role="status" {} };
+        let equivalents = html! {
+            h3 { "Command line" }
+            (self.command())
+            h3 { "Call" }
+            pre tabindex="0" role="region" aria-label="Call" { code data-call { (self.method) " " (self.path) } }
+        };
+        let class = if self.risk == Risk::Loss { "primary danger" } else { "primary" };
+        let act = html! { button type="submit" value="do" class=(class) disabled[is_risky] { (self.verb) } };
+        let preview = html! { button type="submit" value="preview" { "Show what it would do" } };
         html! {
             dialog id=(self.id) aria-labelledby=(named("title")) {
-                form method="dialog" data-method=(self.method) data-path=(self.path) data-risky[self.is_risky] data-dry-body[self.has_dry_body] {
+                form method="dialog" data-method=(self.method) data-path=(self.path) data-risky[is_risky]
+                    data-moves-clients[moves_clients] data-dry-body[self.has_dry_body] {
                     h2 id=(named("title")) { (self.verb) ": " (self.object) }
-                    p { (self.effect) @if self.is_risky { " Look first at what it would do." } }
+                    p { (self.effect) @if self.risk == Risk::Records { " Look first at what it would do." } }
+                    @if moves_clients { (result) }
                     @for field in &self.fields { (field.input(self.id)) }
-                    h3 { "Command line" }
-                    (self.command())
-                    h3 { "Call" }
-                    pre tabindex="0" role="region" aria-label="Call" { code data-call { (self.method) " " (self.path) } }
-                    div class="result" data-result role="status" {}
+                    @if self.risk == Risk::Loss {
+                        div class="field" {
+                            label for=(named("confirm")) { "To confirm, type " strong { (self.object) } }
+                            input id=(named("confirm")) data-expects=(self.object) autocomplete="off" spellcheck="false";
+                        }
+                    }
+                    @if moves_clients { details { summary { "Equivalent command and call" } (equivalents) } } @else { (equivalents) (result) }
+                    // Enter presses the first button.
                     p class="buttons" {
-                        button type="submit" value="do" class="primary" disabled[self.is_risky] { (self.verb) }
-                        button type="submit" value="preview" { "Show what it would do" }
+                        @if is_risky { (preview) (act) } @else { (act) (preview) }
                         button type="button" data-close { "Cancel" }
                     }
                 }
@@ -349,6 +386,17 @@ impl Action {
 
 impl Field {
     fn input(&self, action: &str) -> Markup {
+        if let Kind::Choice(choices) = self.kind {
+            return html! {
+                fieldset class="field" {
+                    legend { (self.label) }
+                    @for (value, label) in choices {
+                        label { input type="radio" name=(self.name) value=(value) data-kind=(self.kind.name()) data-option=(self.option); " " (label) }
+                    }
+                    p class="note" { (self.hint) }
+                }
+            };
+        }
         let id = format!("{action}-{}", self.name);
         let hint = format!("{id}-hint");
         let is_number = matches!(self.kind, Kind::Number);

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::format::clock;
+use crate::format::{clock, duration, grouped, per_second};
 use crate::view::Point;
 
 /// What a chart shows.
@@ -17,6 +17,16 @@ pub(crate) struct Chart<'t> {
     pub(crate) value: fn(&Point) -> Option<f32>,
     pub(crate) text: fn(f64) -> String,
 }
+
+pub(crate) const LAG: Chart<'static> =
+    Chart { title: "Lag", value: |point| point.lag_seconds, text: duration };
+pub(crate) const RATE: Chart<'static> =
+    Chart { title: "Records per second", value: |point| point.records_per_second, text: per_second };
+pub(crate) const LAG_RECORDS: Chart<'static> = Chart {
+    title: "Lag in records",
+    value: |point| point.lag_records,
+    text: |records| grouped(records.round() as i64),
+};
 
 impl Chart<'_> {
     pub(crate) fn draw(&self, points: &[Point], now_ms: i64) -> Markup {
@@ -102,7 +112,6 @@ fn close(path: &mut String, is_area: bool) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::duration;
 
     fn point(at_ms: i64, lag_seconds: Option<f32>) -> Point {
         Point { at_ms, lag_seconds, lag_records: None, records_per_second: None, bytes_per_second: None }

@@ -24,6 +24,7 @@ pub fn document(title: &str, content: Option<&str>, source: &str) -> String {
                         "Strait"
                     }
                     p id="connection" role="status" {}
+                    button id="sign-out" type="button" hidden { "Sign out" }
                 }
                 div id="done" role="status" {}
                 main id="content" tabindex="-1" data-source=(source) {

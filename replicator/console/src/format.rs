@@ -69,6 +69,18 @@ pub(crate) fn lag(seconds: Option<f64>) -> String {
     seconds.map_or_else(|| UNKNOWN.to_owned(), duration)
 }
 
+/// A message of the daemon, with what it has between backticks shown as code.
+pub(crate) fn prose(text: &str) -> Markup {
+    let is_paired = text.matches('`').count().is_multiple_of(2);
+    html! {
+        @if is_paired {
+            @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } }
+        } @else {
+            (text)
+        }
+    }
+}
+
 /// `2026-12-24T12:31:05Z`.
 fn timestamp(at_ms: i64) -> String {
     let since = Duration::from_millis(u64::try_from(at_ms).unwrap_or(0));
@@ -128,6 +140,12 @@ mod tests {
         for (rate, text) in table {
             assert_eq!(bytes_per_second(rate), text);
         }
+    }
+
+    #[test]
+    fn backticks_become_code_and_their_content_stays_text() {
+        assert_eq!(prose("run `a <b>` now").into_string(), "run <code>a &lt;b&gt;</code> now");
+        assert_eq!(prose("it`s").into_string(), "it`s");
     }
 
     #[test]

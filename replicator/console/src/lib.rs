@@ -10,6 +10,8 @@ mod state;
 mod link;
 // Long lists in pages.
 mod list;
+// Where clients work, and what a failover would cost.
+mod standing;
 // The last hour as a line.
 mod chart;
 // Clusters and flows as a picture.

@@ -2,6 +2,8 @@
 
 use maud::{Markup, html};
 
+use crate::format::prose;
+
 /// How much a state matters, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Tone {
@@ -148,7 +150,7 @@ pub(crate) fn badge(state: &str) -> Markup {
 
 /// The same with the reason for it, unless that says no more.
 pub(crate) fn badge_with_reason(state: &str, reason: &str) -> Markup {
-    html! { (badge(state)) @if !reason.is_empty() && reason != words(state) { p class="note" { (reason) } } }
+    html! { (badge(state)) @if !reason.is_empty() && reason != words(state) { p class="note" { (prose(reason)) } } }
 }
 
 /// What a state means and what to do about it.

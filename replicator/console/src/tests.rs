@@ -1,8 +1,8 @@
 //! Whole pages: names stay text in all of them, and they stay small.
 
 use crate::view::{
-    Check, Cluster, Event, EventKind, Failover, Flow, FlowDetails, FlowError, Group, Loss, NotCopied,
-    Overview, Partition, Point, Readiness, Replay, Report, ReportStep, Setting, TopicRate,
+    Check, Clients, Cluster, Event, EventKind, Failover, Flow, FlowDetails, FlowError, Group, Loss,
+    NotCopied, Overview, Partition, Point, Readiness, Replay, Report, ReportStep, Setting, TopicRate,
 };
 use crate::{Query, Section, document, flow, overview, topic};
 
@@ -26,7 +26,19 @@ fn event(kind: EventKind) -> Event {
 }
 
 fn hostile_flow() -> Flow<'static> {
+    let text = || HOSTILE.to_owned();
     Flow {
+        readiness: Some(Readiness {
+            checks: vec![Check {
+                name: text(),
+                level: "failure",
+                found: text(),
+                fix: format!("`{HOSTILE}`"),
+            }],
+            replay: vec![Replay { group: text(), records: None, reason: text() }],
+            ..Readiness::default()
+        }),
+        clients: Clients { at: Some(text()), moved_topics: vec![text()], ..Clients::default() },
         id: HOSTILE,
         source: HOSTILE,
         target: HOSTILE,
@@ -99,11 +111,6 @@ fn hostile() -> FlowDetails<'static> {
             by: Some(text()),
             reason: Some(text()),
         }]),
-        readiness: Some(Readiness {
-            checks: vec![Check { name: text(), level: "failure", found: text(), fix: text() }],
-            replay: vec![Replay { group: text(), records: None, reason: text() }],
-            ..Readiness::default()
-        }),
     }
 }
 
@@ -171,4 +178,39 @@ fn a_groups_row_says_why_it_is_not_synced() {
                     <svg class=\"mark\" viewBox=\"0 0 16 16\" aria-hidden=\"true\"><path d=\"M8 2A6 6 0 1 1 2 8\"></path></svg>\
                     active at target</span><p class=\"note\">has 2 members there</p></td></tr>";
     assert_eq!(row, Some(expected));
+}
+
+#[test]
+fn the_overview_says_where_clients_work_and_what_a_failover_would_cost() {
+    let flow = |id, state, readiness| Flow {
+        id,
+        source: "east",
+        target: "west",
+        state,
+        readiness,
+        ..Flow::default()
+    };
+    let page = |flows| overview(&Overview { now_ms: NOW_MS, flows, ..Overview::default() });
+
+    let behind = Readiness { loss_records: Some(1_200), loss_seconds: Some(90.0), ..Readiness::default() };
+    let shown = page(vec![flow("unknown", "running", None), flow("behind", "running", Some(behind))]);
+    assert!(shown.contains("1 of 2 flows needs attention"), "{shown}");
+    let rows: Vec<&str> = shown.split("<tr>").skip(2).collect();
+    assert!(
+        rows[0].contains("not ready") && rows[0].contains("1,200 records of the last 1 min 30 s"),
+        "{shown}"
+    );
+    assert!(rows[1].contains(r#"data-title="A failover would lose">unknown<"#), "{shown}");
+
+    let clients = Clients {
+        next_step: "run `reverse`".to_owned(),
+        split_brain_at_ms: Some(NOW_MS),
+        ..Clients::default()
+    };
+    let shown = page(vec![Flow { clients, ..flow("moved", "failed_over", Some(Readiness::default())) }]);
+    assert!(
+        shown.contains("Next step: run <code>reverse</code>.") && shown.contains("Split brain"),
+        "{shown}"
+    );
+    assert!(!shown.contains("not ready"), "{shown}");
 }

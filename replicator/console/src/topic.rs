@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 
 use crate::action;
+use crate::chart::{LAG_RECORDS, RATE};
 use crate::flow::{partitions, topics};
 use crate::format::{lag, records};
 use crate::link::{Section, flow as flow_link, topic as link};
 use crate::list::{Listed, Query};
-use crate::overview::{LAG_RECORDS, RATE};
 use crate::state::{badge, explanation};
 use crate::view::{FlowDetails, Partition};
 

@@ -34,6 +34,25 @@ pub struct Flow<'a> {
     pub errors: Vec<FlowError<'a>>,
     /// The oldest first.
     pub history: Vec<Point>,
+    /// None before the first evaluation.
+    pub readiness: Option<Readiness>,
+    pub clients: Clients,
+}
+
+/// Where the clients of a flow work.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Clients {
+    /// The cluster that accepts their writes, or `neither side` for a moment of an operation.
+    pub at: Option<String>,
+    pub since_ms: i64,
+    /// What to do after a failover; empty otherwise.
+    pub next_step: String,
+    /// Topics whose clients work at the target while the others stay.
+    pub moved_topics: Vec<String>,
+    pub split_brain_at_ms: Option<i64>,
+    /// The kind and state of the operation that has not ended.
+    pub operation: Option<(&'static str, &'static str)>,
 }
 
 /// A flow with all that its pages show.
@@ -57,8 +76,6 @@ pub struct FlowDetails<'a> {
     pub events: Vec<Event>,
     /// None where the daemon does not tell them.
     pub settings: Option<Vec<Setting>>,
-    /// None before the first evaluation.
-    pub readiness: Option<Readiness>,
     /// Empty on pages that do not show it.
     pub failover: Failover,
 }

@@ -19,9 +19,10 @@ use axum::extract::{Query, State};
 use axum::http::{HeaderName, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use strait_console::view::Flow;
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::status::DaemonStatus;
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
 use strait_replicator_operations::failover::Failover;
 
 use history::SharedHistory;
@@ -122,7 +123,7 @@ impl Console {
         let has_groups = matches!(section, Section::Summary | Section::Groups);
         let mut details = views::details(&status, history, has_groups);
         details.settings = settings;
-        details.readiness = rest_values::readiness(&self.rest, flow).await.map(views::readiness);
+        self.add_standing(&mut details.flow, &status);
         if section == Section::Failover {
             details.failover = reports::of_flow(&self.failover, &status);
         }
@@ -137,11 +138,20 @@ impl Console {
         }
     }
 
+    /// Adds where clients work, and the newest readiness: a page does not wait for clusters.
+    fn add_standing(&self, shown: &mut Flow<'_>, status: &FlowStatus) {
+        shown.readiness = self.failover.readiness.latest(&status.id).map(views::readiness);
+        shown.clients = reports::clients(&self.failover, status);
+    }
+
     async fn overview(&self) -> String {
         let (flows, clusters) = (self.status.flows(), self.status.clusters_reached());
         let calls = rest_values::calls(&self.rest, unix_ms()).await;
         let histories = flows.iter().map(|flow| self.history.of_flow(&flow.id, None));
         let mut overview = views::overview(&flows, &clusters, histories);
+        for (shown, status) in overview.flows.iter_mut().zip(&flows) {
+            self.add_standing(shown, status);
+        }
         overview.events.extend(calls);
         overview.events.sort_by_key(|event| event.at_ms);
         strait_console::overview(&overview)

@@ -6,6 +6,8 @@ const ANSWER_MS = 30000;
 /** Looks at an operation that takes longer, one each second. */
 const MOST_LOOKS = 3600;
 const MOST_LINES = 20;
+/** How long the page says that an action was done. */
+const DONE_MS = 20000;
 const TOKEN = 'strait-token';
 
 const byId = (id) => document.getElementById(id);
@@ -108,6 +110,7 @@ function say(id, text) {
 function askForToken(problem) {
   content.replaceChildren();
   byId('token').hidden = false;
+  byId('sign-out').hidden = true;
   say('token-problem', sessionStorage.getItem(TOKEN) ? problem : '');
   sessionStorage.removeItem(TOKEN);
   byId('token-text').focus();
@@ -127,6 +130,7 @@ async function refresh() {
       const html = await response.text();
       if (!isBusy()) show(html);
       say('connection', '');
+      byId('sign-out').hidden = !sessionStorage.getItem(TOKEN);
     } else {
       say('connection', await problemOf(response));
     }
@@ -164,13 +168,18 @@ const KINDS = {
   },
 };
 
+/** The fields of a dialog that are filled in correctly. */
+const filled = (form) =>
+  [...form.querySelectorAll('input[data-kind]')].filter(
+    (input) => (input.type !== 'radio' || input.checked) && input.value.trim() && input.checkValidity(),
+  );
+
 /** What the fields of a dialog ask for. */
 function callOf(form, isDry) {
   const query = new URLSearchParams();
   const body = [];
-  for (const input of form.querySelectorAll('input')) {
+  for (const input of filled(form)) {
     const text = input.value.trim();
-    if (!text || !input.checkValidity()) continue;
     if (input.name === 'reason') query.set('reason', text);
     else body.push(`${JSON.stringify(input.name)}: ${KINDS[input.dataset.kind].json(text)}`);
   }
@@ -182,16 +191,18 @@ function callOf(form, isDry) {
 
 /** Shows the command and the call for what is filled in. */
 function preview(form) {
-  for (const input of form.querySelectorAll('input')) {
-    const text = input.value.trim();
-    const words = form.querySelector(`[data-words="${input.name}"]`);
-    const isUsable = text && input.checkValidity();
-    words.textContent = isUsable ? KINDS[input.dataset.kind].words(input.dataset.option, text) : '';
+  for (const words of form.querySelectorAll('[data-words]')) words.textContent = '';
+  for (const input of filled(form)) {
+    const words = KINDS[input.dataset.kind].words(input.dataset.option, input.value.trim());
+    form.querySelector(`[data-words="${input.name}"]`).textContent = words;
   }
   const { method, path, body } = callOf(form, false);
   const shown = `${method} ${path}${body === '{}' ? '' : `\n${body}`}`;
   form.querySelector('[data-call]').textContent = shown;
-  if ('risky' in form.dataset) form.querySelector('[value=do]').disabled = form.dataset.previewed !== shown;
+  const confirmation = form.querySelector('[data-expects]');
+  const isConfirmed = !confirmation || confirmation.value.trim() === confirmation.dataset.expects;
+  // A preview holds whatever the reason is, and the reason is not in the body.
+  if ('risky' in form.dataset) form.querySelector('[value=do]').disabled = form.dataset.previewed !== body || !isConfirmed;
 }
 
 /** What was done, or would be, in lines. */
@@ -201,8 +212,8 @@ function linesOf(answer) {
   if (answer.kind === 'unchanged') lines.push('Nothing changes.');
   if (answer.refused) lines.push(`It would not begin: ${answer.refused}`);
   if ('can_abort_before' in answer) {
-    lines.push(`Steps: ${answer.steps.join(', ').replaceAll('_', ' ')}.`);
-    if (answer.kind === 'failover') lines.push(`Records that would be lost: ${number(answer.readiness?.loss.records ?? null)}`);
+    if (answer.kind === 'failover') lines.push(`Records that would be lost (an estimate): ${number(answer.readiness?.loss.records ?? null)}`);
+    lines.push(...answer.warnings.filter((warning) => !warning.startsWith('estimate')).map((warning) => `Warning: ${warning.replaceAll('`', '')}`));
     for (const { source, target } of answer.topics) if (source !== target) lines.push(`${source} is ${target} at the target`);
   }
   for (const step of answer.steps ?? []) if (step.has_passed === false) lines.push(`Failed: ${step.name}: ${step.found}`);
@@ -235,8 +246,11 @@ function report(place, heading, lines, isProblem = false) {
   place.replaceChildren(head, ...(lines.length ? [list] : []));
 }
 
+let doneTimer;
+
 async function submit(form, isDry) {
   const { method, path, body } = callOf(form, isDry);
+  const asked = callOf(form, false).body;
   const result = form.querySelector('[data-result]');
   const buttons = [...form.querySelectorAll('[type=submit]')].filter((button) => !button.disabled);
   for (const button of buttons) button.disabled = true;
@@ -246,10 +260,12 @@ async function submit(form, isDry) {
     const answer = await resultOf(await ask(path, { method, body, headers }));
     const lines = linesOf(answer);
     if (isDry) {
-      form.dataset.previewed = form.querySelector('[data-call]').textContent;
+      form.dataset.previewed = asked;
       report(result, 'It would do this:', lines.length ? lines : ['Exactly what is described above.']);
     } else {
       report(byId('done'), `${answer.ended_at_ms === null ? 'Asked for' : 'Done'}: ${form.querySelector('h2').textContent}`, lines);
+      clearTimeout(doneTimer);
+      doneTimer = setTimeout(() => byId('done').replaceChildren(), DONE_MS);
       form.closest('dialog').close();
       await refresh();
     }
@@ -269,6 +285,7 @@ function open(dialog) {
   preview(form);
   dialog.showModal();
   form.querySelector('input')?.focus();
+  if ('movesClients' in form.dataset) submit(form, true);
 }
 
 async function copy(button) {
@@ -291,7 +308,9 @@ document.addEventListener('click', ({ target }) => {
 });
 document.addEventListener('input', ({ target }) => {
   const form = target.closest('dialog form');
-  if (form) preview(form);
+  if (!form) return;
+  preview(form);
+  if (target.type === 'radio') submit(form, true);
 });
 document.addEventListener('submit', (event) => {
   if (event.target.closest('dialog')) {
@@ -305,6 +324,10 @@ byId('token').addEventListener('submit', (event) => {
   byId('token-text').value = '';
   byId('token').hidden = true;
   refresh();
+});
+byId('sign-out').addEventListener('click', () => {
+  sessionStorage.removeItem(TOKEN);
+  location.reload();
 });
 document.addEventListener('visibilitychange', refresh);
 setInterval(refresh, REFRESH_MS);

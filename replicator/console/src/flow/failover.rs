@@ -3,7 +3,8 @@
 use maud::{Markup, html};
 
 use crate::action::{self, actions};
-use crate::format::{grouped, time};
+use crate::format::{grouped, prose, time};
+use crate::standing;
 use crate::state::{badge, words};
 use crate::view::{FlowDetails, Report, ReportStep};
 
@@ -13,6 +14,8 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
         dl class="numbers card" {
             div { dt { "Producers write at" } dd { (failover.producers_at.as_deref().unwrap_or("neither side")) } }
             div { dt { "Consumers read at" } dd { (failover.consumers_at) } }
+            div { dt { "Failover" } dd { (standing::verdict(&details.flow)) } }
+            div { dt { "A failover would lose" } dd { (standing::loss(&details.flow)) } }
         }
         @if let Some(current) = &failover.current {
             section aria-labelledby="current" {
@@ -67,7 +70,7 @@ fn steps(steps: &[ReportStep]) -> Markup {
                 @for step in steps {
                     tr {
                         th scope="row" { (words(&step.name)) }
-                        td { (badge(step.state)) p class="note" { (step.found) } }
+                        td { (badge(step.state)) p class="note" { (prose(&step.found)) } }
                         td class="number wide" { @if let Some(ms) = step.took_ms { (grouped(ms)) " ms" } }
                     }
                 }

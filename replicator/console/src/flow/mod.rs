@@ -23,6 +23,7 @@ use crate::events;
 use crate::format::count;
 use crate::link::{Section, flow as link};
 use crate::list::Query;
+use crate::standing::banners;
 use crate::state::{badge, explanation};
 use crate::view::{Event, FlowDetails};
 
@@ -33,6 +34,7 @@ pub(crate) fn content(details: &FlowDetails<'_>, section: Section, query: &Query
         nav class="back" aria-label="Breadcrumbs" { a href="/" { "Flows" } }
         h1 { (flow.source) " \u{2192} " (flow.target) }
         p class="summary" role="status" { (badge(flow.state)) }
+        (banners(flow, details.now_ms))
         (sections(details, section))
         @match section {
             Section::Summary => { (explanation(flow.state)) (summary::content(details)) }

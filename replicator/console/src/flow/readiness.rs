@@ -2,16 +2,17 @@
 
 use maud::{Markup, html};
 
-use crate::format::{UNKNOWN, duration, grouped, lag, records, time};
+use crate::format::{UNKNOWN, duration, lag, prose, records, time};
 use crate::link::{Section, flow as link};
-use crate::state::{badge, words};
+use crate::standing::cost;
+use crate::state::{badge, tone, words};
 use crate::view::{Check, FlowDetails, Readiness, Replay};
 
 /// Groups on the page.
 const ROWS: usize = 50;
 
 pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
-    let Some(readiness) = &details.readiness else {
+    let Some(readiness) = &details.flow.readiness else {
         return html! { section { p class="empty" { "Not evaluated yet." } } };
     };
     html! {
@@ -34,7 +35,7 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
 
 /// What did not pass, for the first page.
 pub(super) fn summary(details: &FlowDetails<'_>) -> Markup {
-    let Some(readiness) = &details.readiness else { return Markup::default() };
+    let Some(readiness) = &details.flow.readiness else { return Markup::default() };
     let bad: Vec<&Check> = readiness.checks.iter().filter(|check| check.level == "failure").collect();
     html! {
         section aria-labelledby="readiness" {
@@ -52,18 +53,6 @@ fn verdict(readiness: &Readiness) -> Markup {
     badge(if readiness.is_ready { "ready" } else { "not_ready" })
 }
 
-fn cost(readiness: &Readiness) -> String {
-    match (readiness.loss_records, readiness.loss_seconds) {
-        (None, None) => "an unknown number of records".to_owned(),
-        (Some(0), _) => "nothing".to_owned(),
-        (Some(records), None) => format!("{} records", grouped(records)),
-        (None, Some(seconds)) => format!("the last {}", duration(seconds)),
-        (Some(records), Some(seconds)) => {
-            format!("{} records of the last {}", grouped(records), duration(seconds))
-        }
-    }
-}
-
 fn numbers(readiness: &Readiness) -> Markup {
     html! {
         dl class="numbers card" {
@@ -75,16 +64,19 @@ fn numbers(readiness: &Readiness) -> Markup {
     }
 }
 
+/// Failures come first.
 fn checks(checks: &[&Check]) -> Markup {
+    let mut checks = checks.to_vec();
+    checks.sort_by_key(|check| tone(check.level));
     html! {
-        table {
+        table class="stacked" {
             thead { tr { th scope="col" { "Check" } th scope="col" { "Result" } th scope="col" { "Found" } } }
             tbody {
                 @for check in checks {
                     tr {
                         th scope="row" { (words(&check.name)) }
                         td { (badge(check.level)) }
-                        td { (check.found) @if !check.fix.is_empty() { p class="note" { (check.fix) } } }
+                        td { (prose(&check.found)) @if !check.fix.is_empty() { p class="note" { (prose(&check.fix)) } } }
                     }
                 }
             }

@@ -4,11 +4,10 @@ use maud::{Markup, html};
 
 use super::{all, groups, losses, partitions, readiness, topics};
 use crate::action;
-use crate::chart::Chart;
+use crate::chart::{Chart, LAG, LAG_RECORDS, RATE};
 use crate::events;
-use crate::format::{bytes_per_second, count, duration, grouped, lag, per_second, records, time};
+use crate::format::{bytes_per_second, count, duration, grouped, lag, per_second, prose, records, time};
 use crate::link::Section;
-use crate::overview::{LAG, LAG_RECORDS, RATE};
 use crate::state::tone;
 use crate::view::{Event, FlowDetails, Group, Loss, Partition};
 
@@ -21,7 +20,10 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
     let (flow, now_ms) = (&details.flow, details.now_ms);
     let limit = details.settings.iter().flatten().find(|setting| setting.key == "rate_limit_bytes");
     let mut actions = action::of_flow(flow.id, limit.map(|limit| limit.value.as_str()));
-    if ["failed_over", "inactive"].contains(&flow.state) {
+    let is_inactive = ["failed_over", "inactive"].contains(&flow.state);
+    actions
+        .retain(|action| action.id != if is_inactive || flow.state == "paused" { "pause" } else { "resume" });
+    if is_inactive {
         for resume in actions.iter_mut().filter(|action| action.id == "resume") {
             resume.effect = "Warning: clients work at this flow's target, and resuming does not move them. Records that the source \
                              accepted before a failover are then copied without a choice. To move clients back, use Fail back.";
@@ -30,6 +32,7 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
     actions.push(action::sync_groups(flow.id));
     html! {
         (errors(details))
+        (action::actions(&actions))
         dl class="numbers card" {
             div { dt { "Lag" } dd { (lag(flow.lag_seconds)) } }
             div { dt { "Lag in records" } dd { (records(flow.lag_records)) } }
@@ -40,7 +43,6 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
         div class="charts card" {
             @for chart in [&LAG, &LAG_RECORDS, &RATE, &BYTES] { (chart.draw(&flow.history, now_ms)) }
         }
-        (action::actions(&actions))
         (readiness::summary(details))
         (attention(details))
         (first_topics(details))
@@ -63,7 +65,7 @@ fn errors(details: &FlowDetails<'_>) -> Markup {
                 ul {
                     @for error in errors {
                         li {
-                            p class="error" { (error.error) }
+                            p class="error" { (prose(error.error)) }
                             p class="note" {
                                 "For " (duration((details.now_ms - error.since_ms) as f64 / 1000.0))
                                 ", since " (time(error.since_ms, details.now_ms)) ", last at " (time(error.at_ms, details.now_ms))

@@ -1,10 +1,26 @@
 //! Operations and drills as pages take them.
 
 use strait_console::view::{self, ReportStep};
-use strait_failover::operation::{Operation, StepRecord};
-use strait_failover::report::{Drill, DrillStep, Report};
+use strait_failover::operation::{Operation, OperationState, StepRecord};
+use strait_failover::report::{Drill, DrillStep, Outcome, Report};
 use strait_replicator_flow::status::FlowStatus;
 use strait_replicator_operations::failover::Failover;
+
+pub(super) fn clients(failover: &Failover, flow: &FlowStatus) -> view::Clients {
+    let mut clients = view::Clients::default();
+    let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
+    clients.operation = current.as_ref().map(|current| (current.kind.as_str(), current.state.as_str()));
+    clients.next_step = flow.inactive.as_ref().map(|inactive| inactive.next_step.clone()).unwrap_or_default();
+    if let Ok(active) = failover.operations.active(&flow.id, None) {
+        clients.at = Some(active.cluster.unwrap_or_else(|| "neither side".to_owned()));
+        (clients.since_ms, clients.split_brain_at_ms) = (active.since_ms, active.split_brain_at_ms);
+        // For the reverse flow of the moved topics, the side of the other topics is the target.
+        if active.side == Some("source") {
+            clients.moved_topics = active.moved_topics.into_iter().collect();
+        }
+    }
+    clients
+}
 
 pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
     let active = failover.operations.active(&flow.id, None).ok();
@@ -46,10 +62,17 @@ fn operation(operation: &Operation) -> view::Report {
 }
 
 fn report(report: Report) -> view::Report {
+    let shown = operation(&report.operation);
     view::Report {
+        state: match report.result {
+            _ if report.operation.state != OperationState::Done => shown.state,
+            Outcome::Passed => "passed",
+            Outcome::Incomplete => "incomplete",
+            Outcome::Failed => "failed",
+        },
         summary: report.summary(),
         not_covered: report.findings.not_covered,
-        ..operation(&report.operation)
+        ..shown
     }
 }
 

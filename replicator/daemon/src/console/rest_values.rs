@@ -8,7 +8,6 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use strait_console::view::{Event, EventKind, Setting};
-use strait_failover::readiness::Readiness;
 use tower::ServiceExt;
 
 use super::history::HOUR_MS;
@@ -44,6 +43,8 @@ struct Call {
     path: String,
     reason: Option<String>,
     status: u16,
+    #[serde(default)]
+    dry_run: bool,
 }
 
 /// The settings of a flow, which has an id without special characters.
@@ -60,21 +61,11 @@ pub(super) async fn settings(rest: &Router, flow: &str) -> Option<Vec<Setting>> 
     Some(settings.values.into_iter().map(shown).collect())
 }
 
-/// Whether the flow can fail over, as the list has it: a page does not wait for clusters.
-pub(super) async fn readiness(rest: &Router, flow: &str) -> Option<Readiness> {
-    #[derive(Deserialize)]
-    struct All {
-        flows: Vec<Readiness>,
-    }
-    let all: All = get(rest, "/v1/readiness").await?;
-    all.flows.into_iter().find(|readiness| readiness.flow == flow)
-}
-
-/// Calls of the last hour, each with the flow that it was about.
+/// Calls of the last hour without dry runs, each with the flow that it was about.
 pub(super) async fn calls(rest: &Router, now_ms: i64) -> Vec<Event> {
     let Some(log) = get::<AuditLog>(rest, "/v1/audit").await else { return Vec::new() };
-    let recent = log.entries.into_iter().filter(|call| call.at_ms > now_ms - HOUR_MS);
-    let event = |Call { at_ms, caller, method, path, reason, status }| {
+    let recent = log.entries.into_iter().filter(|call| call.at_ms > now_ms - HOUR_MS && !call.dry_run);
+    let event = |Call { at_ms, caller, method, path, reason, status, .. }| {
         let flow = flow_of(&path).to_owned();
         Event { at_ms, flow, kind: EventKind::Call { caller, method, path, reason, status } }
     };

@@ -1,7 +1,8 @@
 //! The daemon's status as pages take it.
 
 use strait_console::view::{
-    Check, Cluster, Flow, FlowDetails, FlowError, Group, Loss, NotCopied, Overview, Partition, Replay,
+    Check, Clients, Cluster, Flow, FlowDetails, FlowError, Group, Loss, NotCopied, Overview, Partition,
+    Replay,
 };
 use strait_failover::readiness::Readiness;
 use strait_replicator_flow::clock::unix_ms;
@@ -59,7 +60,6 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory, has_groups:
         losses: losses.collect(),
         events: std::mem::take(&mut history.events),
         settings: None,
-        readiness: None,
         failover: Default::default(),
         flow: flow(status, history),
     }
@@ -81,6 +81,8 @@ fn flow(status: &FlowStatus, history: FlowHistory) -> Flow<'_> {
         records_total: status.records_total,
         errors: errors.collect(),
         history: history.flow,
+        readiness: None,
+        clients: Clients::default(),
     }
 }
 
