@@ -159,7 +159,10 @@ impl Control {
             change.kind = ChangeKind::Changed;
         }
         change.settings.extend(ends);
-        self.add_topics(&configuration, &mut change, (before.as_ref(), after.as_ref())).await;
+        // A step of a failover must not wait for a source that hangs.
+        if how.is_external {
+            self.add_topics(&configuration, &mut change, (before.as_ref(), after.as_ref())).await;
+        }
         if how.dry_run || change.kind == ChangeKind::Unchanged && records.is_empty() {
             return Ok(change);
         }

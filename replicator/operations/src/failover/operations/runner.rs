@@ -27,8 +27,9 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const GRACE: Duration = Duration::from_secs(10);
 /// The limit for one attempt of a step that reads every unsent record, and cannot report progress meanwhile.
 const READING_LIMIT: Duration = Duration::from_secs(30 * 60);
-/// A failover gives up the steps before it opens the target after this long. An owner's lease ends within it.
-const EMERGENCY_LIMIT: Duration = Duration::from_secs(12);
+/// A failover gives up the steps before it opens the target after this long. It leaves a margin above the 8 s in which the
+/// lease of a dead daemon ends.
+const EMERGENCY_LIMIT: Duration = Duration::from_secs(20);
 
 /// Why this daemon stops carrying an operation out.
 #[derive(Debug, thiserror::Error)]
