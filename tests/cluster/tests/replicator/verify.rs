@@ -81,7 +81,8 @@ fn sent(number: u64) -> Sent {
     Sent { number, is_altered: false }
 }
 
-/// Offsets in partition 0 of the records that are changed in the first half of the copy.
+/// Offsets in partition 0 of the records that are changed. They lie before the last 4,096 records of the copy that is made
+/// by hand, because the flow compares those before it continues a copy.
 struct Changes {
     lost: u64,
     doubled: u64,
@@ -91,7 +92,7 @@ struct Changes {
 
 impl Changes {
     fn within(records: u64) -> Self {
-        let part = records / PARTITIONS / 2 / 5;
+        let part = records / PARTITIONS / 2 / 10;
         Self { lost: part, doubled: part * 2, altered: part * 3, swapped: part * 4 }
     }
 

@@ -81,8 +81,8 @@ fn what_was_not_compared_does_not_pass() {
     assert_eq!(flow_command(&strait, &format!("topic pause {FLOW} paused")).0, Some(0));
     strait.wait_partition(FLOW, ("paused", 0), "paused", SOON).expect("paused");
     fill(&east, "paused", "late", 0..10);
+    wait_verified(&mut strait, "--topic sound --topic sonud", 4, "--topic sonud matches no topic");
     for (options, words) in [
-        ("--topic sound --topic sonud", "--topic sonud matches no topic"),
         ("--topic sound --from 2999-01-01T00:00:00Z", "is incomplete: 0 records compared"),
         ("--topic emptied", "source offsets 0 to 99 were not found at the target"),
         ("--topic shortened", "source offsets 0 to 39 were not found at the target"),
@@ -102,7 +102,7 @@ fn what_was_not_compared_does_not_pass() {
     write_keys(&east, ["later".to_owned()]);
     wait_verified(&mut strait, "--topic keyed", 3, "16 records compared, 5 differ");
     wait_verified(&mut strait, "--topic sound", 0, "100 records compared");
-    wait_verified(&mut strait, "--topic sonud", 3, "matches no topic");
+    wait_verified(&mut strait, "--topic sonud", 4, "matches no topic");
     let check = verification_check(&strait);
     assert!(
         check["level"] == "failure" && check["found"].to_string().contains("5 differ in keyed"),
