@@ -25,8 +25,12 @@ pub(crate) enum PropertiesError {
 
 /// All pairs in the order of the file.
 pub(crate) fn parse(bytes: &[u8]) -> Result<Vec<Entry>, PropertiesError> {
-    let text = decode_properties(bytes)?;
-    logical_lines(&text).into_iter().map(|(line, text)| entry(line, &text)).collect()
+    parse_text(&decode_properties(bytes)?)
+}
+
+/// The same for a file that is already decoded.
+pub(crate) fn parse_text(text: &str) -> Result<Vec<Entry>, PropertiesError> {
+    logical_lines(text).into_iter().map(|(line, text)| entry(line, &text)).collect()
 }
 
 /// Keys that are given more than once, each with its lines. The last one counts.

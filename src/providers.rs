@@ -137,6 +137,8 @@ impl Declared {
         let path = Path::new(reference.path);
         // `/allowed/../secret` is not below `/allowed`.
         let is_plain = !path.components().any(|part| part == Component::ParentDir);
+        // The key of the directory provider names a file in that folder, and nothing else.
+        let is_plain = is_plain && (self.provider != Provider::Folder || !reference.key.contains('/'));
         self.paths.is_empty() || is_plain && self.paths.iter().any(|allowed| path.starts_with(allowed))
     }
 }
@@ -163,23 +165,26 @@ mod tests {
     fn values_come_from_where_the_providers_say() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().display().to_string();
-        std::fs::write(folder.path().join("users"), "admin = secret\n").expect("written");
+        std::fs::write(folder.path().join("users"), "admin = sécret\n").expect("written");
         let file = format!(
             "config.providers = vars, f,d\n\
              config.providers.vars.class = org.apache.kafka.common.config.provider.EnvVarConfigProvider\n\
              config.providers.vars.param.allowlist.pattern = CARGO_.*\n\
              config.providers.f.class = org.apache.kafka.common.config.provider.FileConfigProvider\n\
              config.providers.f.param.allowed.paths = {path}\n\
+             config.providers.d.param.allowed.paths = {path}\n\
              config.providers.d.class = org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
         );
         let name = env!("CARGO_PKG_NAME");
         assert_eq!(resolved(&file, "a ${vars:CARGO_PKG_NAME} b"), Ok(format!("a {name} b")));
-        assert_eq!(resolved(&file, &format!("${{f:{path}/users:admin}}")), Ok("secret".to_owned()));
-        assert_eq!(resolved(&file, &format!("${{d:{path}:users}}")), Ok("admin = secret\n".to_owned()));
+        assert_eq!(resolved(&file, &format!("${{f:{path}/users:admin}}")), Ok("sécret".to_owned()));
+        assert_eq!(resolved(&file, &format!("${{d:{path}:users}}")), Ok("admin = sécret\n".to_owned()));
         for (text, said) in [
             ("${vars:PATH}".to_owned(), "does not allow"),
             ("${f:/etc/passwd:root}".to_owned(), "does not allow"),
             (format!("${{f:{path}/../x:admin}}"), "does not allow"),
+            (format!("${{d:{path}:../users}}"), "does not allow"),
+            (format!("${{d:{path}:{path}/users}}"), "does not allow"),
             (format!("${{f:{path}/users:bob}}"), "no key `bob`"),
             ("${other:x}".to_owned(), "`other`"),
         ] {

@@ -117,8 +117,10 @@ fn value_of(provider: Provider, reference: &Reference<'_>) -> Result<String, Ref
 
 fn key_of_file(path: &str, key: &str) -> Result<String, ReferenceError> {
     let bytes = read(Path::new(path))?;
+    // Kafka's FileConfigProvider reads UTF-8, unlike the rest of Kafka.
     let entries =
-        properties::parse(&bytes).map_err(|error| unreadable(Path::new(path), error.to_string()))?;
+        decode_text(&bytes).map_or_else(|_| properties::parse(&bytes), |text| properties::parse_text(&text));
+    let entries = entries.map_err(|error| unreadable(Path::new(path), error.to_string()))?;
     let found = entries.into_iter().rev().find(|entry| entry.key == key);
     let missing = || ReferenceError::NoKey { path: path.to_owned(), key: key.to_owned() };
     found.map(|entry| entry.value).ok_or_else(missing)
