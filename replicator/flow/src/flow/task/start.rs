@@ -63,7 +63,10 @@ pub(super) async fn start(
     // A copy task clears only the errors that it has reported itself.
     context.status.end_error(&shard, Subject::Copy);
     let provenance = Provenance::new(loaded.producers.clone(), clusters.clone(), state.clone());
+    // The settings may have changed while the shard waited for the stored changes or for its lease. The planner's first round
+    // must not copy a topic that has been excluded meanwhile.
     let settings = context.settings.borrow().clone();
+    let flow = Flow { renamed_before: flow.renamed_before, ..(*settings.flow).clone() };
     let (live, following) = watch::channel(Arc::new(LiveFlow::new(flow, &settings)?));
     let shared = Rc::new(Shared {
         context: context.clone(),

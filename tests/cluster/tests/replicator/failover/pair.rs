@@ -264,3 +264,19 @@ fn a_failback_notices_that_the_source_has_lost_what_was_copied_back() -> Result<
     }
     Ok(())
 }
+
+#[test]
+fn a_daemon_that_starts_again_leaves_moved_topics_out_from_its_first_round() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    pair.pass(FLOW, "promote", &json!({ "topics": ["orders"], "force": true, "deny_writes": false }))?;
+    pair.east.write("orders", "stray", 2, false)?;
+    pair.strait.kill()?;
+    let paid = pair.east.write("payments", "paid", 2, false)?;
+    pair.strait.restart()?;
+    wait::until("the other topic is copied", HANG, || {
+        let is_copied = pair.west.values("east.payments")? == paid;
+        Ok(if is_copied { Attempt::Done(()) } else { Attempt::NotYet("not yet".to_owned()) })
+    })?;
+    assert_eq!(pair.west.values("east.orders")?.len(), 10);
+    Ok(())
+}
