@@ -81,7 +81,12 @@ impl Control {
 
     /// Reads what others wrote until now.
     pub(crate) async fn read_documents(&self, flow: &str) -> Result<(), ControlError> {
-        self.write_parts((&self.target_of_flow(flow)?, flow), Vec::new(), Vec::new()).await
+        self.read_documents_at(&self.target_of_flow(flow)?, flow).await
+    }
+
+    /// The same for any cluster. It also takes in the flows that are stored there.
+    pub(crate) async fn read_documents_at(&self, alias: &str, flow: &str) -> Result<(), ControlError> {
+        self.write_parts((alias, flow), Vec::new(), Vec::new()).await
     }
 
     fn target_of_flow(&self, flow: &str) -> Result<String, ControlError> {

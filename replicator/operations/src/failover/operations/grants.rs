@@ -29,6 +29,8 @@ const WITHHELD: &str = "withheld-write-permissions";
 const FOR_TARGET: &str = "pair-needs-at-target";
 /// What applications need at the source, with the id of the failback that has read it.
 const FOR_SOURCE: &str = "pair-needs-at-source";
+/// The Write permissions that a failback has removed at the target, with the id of that failback.
+const REVOKED: &str = "pair-revoked-at-target";
 const KEEP_INTERVAL: Duration = Duration::from_secs(10);
 /// The interval while a running flow has not been looked at yet.
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
@@ -165,6 +167,21 @@ impl Steps {
         // A prefix would also open the topics that stay.
         let topics = self.topics_at(Side::Target).await?;
         Ok((permissions::restated(&permissions, topics.iter().zip(&topics)), needs))
+    }
+
+    /// The Write permissions that this operation has removed at the target. An abort cannot ask the source for them, because
+    /// that cluster may have been rebuilt.
+    pub(super) fn revoked_at_target(&self) -> BTreeSet<TopicAcl> {
+        let stored: Option<(String, Vec<WritePermission>)> = self.context.control.document(&self.id, REVOKED);
+        let own = stored.filter(|(operation, _)| *operation == self.asked.id);
+        own.into_iter().flat_map(|(_, permissions)| permissions).map(WritePermission::acl).collect()
+    }
+
+    /// Stores Write permissions of the target before they are removed.
+    pub(super) async fn note_revoked(&self, acls: impl Iterator<Item = &TopicAcl>) -> Result<(), NotDone> {
+        let mut revoked = self.revoked_at_target();
+        revoked.extend(acls.cloned());
+        self.store(REVOKED, &(&self.asked.id, Vec::from_iter(revoked.iter().map(WritePermission::of)))).await
     }
 
     /// The needs at the source. They are read once, before closing the target removes its Write permissions.

@@ -63,7 +63,18 @@ impl FailoverOperations {
         let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0) else {
             return Ok(());
         };
-        if self.context.is_away(&flow.source) || self.context.is_away(&flow.target) {
+        if self.context.is_away(&flow.source) {
+            return Ok(());
+        }
+        // Another daemon may have created the reverse flow, and a cluster that is no target is read only every few seconds.
+        let has_moved = record.writes == Some(Side::Target) || !record.moved_topics.is_empty();
+        if has_moved && self.context.applied_flow(&flow.reversed().id()).is_none() {
+            drop(
+                timeout(ATTEMPT_LIMIT, self.context.control.read_documents_at(&flow.source, &flow.id()))
+                    .await,
+            );
+        }
+        if self.context.is_away(&flow.target) {
             return Ok(());
         }
         let too_slow =

@@ -136,6 +136,9 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
         return Ok(Denied { done, still_open: Some(format!("{alias} has no authorizer")) });
     };
     let mut guarded = Guarded::open(steps, side).await?;
+    if side == Side::Target {
+        steps.note_revoked(guarded.made.iter().filter(|acl| acl.permission == Permission::Allow)).await?;
+    }
     let revoked = guarded.delete(Permission::Allow).await?;
     let topics = steps.topics_at(side).await?;
     let own = Vec::from_iter(own_principal(&steps.context.control.configuration(), alias));
@@ -152,7 +155,10 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
 pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, findings: &mut Findings) -> Tried {
     let (alias, cluster) = (&steps.alias(side)?, steps.cluster(side).await?);
     let (write_permissions, needs) = match side {
-        Side::Target => steps.needs_at_target().await?,
+        Side::Target => {
+            let (permissions, needs) = steps.needs_at_target().await?;
+            (&permissions | &steps.revoked_at_target(), needs)
+        }
         Side::Source if moves_clients => (BTreeSet::new(), steps.needs_at_source().await?),
         Side::Source => (BTreeSet::new(), Needs::default()),
     };

@@ -175,6 +175,13 @@ impl Run<'_> {
                 {
                     self.group.leave();
                 }
+                // A live member reads the records that a replay has appended.
+                let is_awaited =
+                    operation["waits_for"].as_str().is_some_and(|what| what.contains("groups still read"));
+                if is_awaited && verb == "failback" {
+                    self.group.leave();
+                    self.group.read(&self.west, &self.remote, true)?;
+                }
                 if !operation["ended_at_ms"].is_null() {
                     return Ok(Attempt::Done(operation));
                 }
