@@ -175,12 +175,9 @@ impl Run<'_> {
                 {
                     self.group.leave();
                 }
-                // A live member reads the records that a replay has appended.
-                let is_awaited =
-                    operation["waits_for"].as_str().is_some_and(|what| what.contains("groups still read"));
-                if is_awaited && verb == "failback" {
+                // The member does not poll, so it has to leave if a replay has appended records that it is expected to read.
+                if operation["waits_for"].as_str().is_some_and(|what| what.contains("groups still read")) {
                     self.group.leave();
-                    self.group.read(&self.west, &self.remote, true)?;
                 }
                 if !operation["ended_at_ms"].is_null() {
                     return Ok(Attempt::Done(operation));
