@@ -91,10 +91,11 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
                 format!("{id} is paused until {end}.")
             }));
         }
+        let is_ready = ready.map_or("unknown", |ready| if ready["is_ready"] == true { "yes" } else { "no" });
         rows.push(json!({
             "flow": id, "state": state, "partitions": flow["partition_count"], "records_per_second": flow["records_per_second"],
             "lag_records": flow["lag_records"], "lag_seconds": flow["lag_seconds"], "clients_at": word(&active, "cluster"),
-            "can_fail_over": ready.map_or("unknown", |ready| if ready["is_ready"] == true { "yes" } else { "no" }),
+            "can_fail_over": (!["failed_over", "inactive"].contains(&state)).then_some(is_ready),
             "paused_until_at_ms": until_ms,
         }));
     }
