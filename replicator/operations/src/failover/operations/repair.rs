@@ -16,7 +16,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, read_from};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, read_from};
 use super::steps::Steps;
 use crate::failover::records::{are_same, first_at};
 
@@ -87,8 +87,10 @@ impl Steps {
             leg.stored().await?.is_empty() || !positions.iter().any(|(place, at)| is_intact(place, at));
         // On a cluster that has kept other topics, a missing one was deleted on purpose.
         positions.retain(|place, position| is_rebuilt || is_intact(place, position));
+        let accounts = self.accounts(Direction::Forward, &Offsets::new(), Some(&ends)).await?.into_iter();
         let search = Search {
             leg,
+            ledger: accounts.map(|one| ((one.topic, one.partition), one.not_copied)).collect(),
             forward: self.offset_map(Direction::Forward).await?,
             back: self.offset_map(Direction::Back).await?,
             copies_at_source: Arc::new(leg.producers_at_source().await?),
@@ -177,6 +179,8 @@ impl Steps {
 /// Looks for the first record that a partition of the source has lost.
 struct Search<'a> {
     leg: &'a Leg,
+    /// The first and last offset of each range that the flow has left out on purpose.
+    ledger: BTreeMap<Place, Vec<(i64, i64)>>,
     forward: OffsetMap,
     back: OffsetMap,
     copies_at_source: Arc<BTreeSet<i64>>,
@@ -244,8 +248,16 @@ impl Search<'_> {
             return Ok(None);
         };
         // An offset that was skipped translates to the next record that was copied.
-        let is_copied = self.forward.translate_one(ToSource, place, at).await?.exact() == Some(record.offset);
-        if !is_copied || at < self.target_start(place).await? {
+        let Some(copied) = self.forward.translate_one(ToSource, place, at).await?.exact() else {
+            return Ok(None);
+        };
+        if copied != record.offset {
+            // Unless the ledger explains it, the offset held a marker or an aborted record when the flow passed it.
+            let mut left_out = self.ledger.get(place).into_iter().flatten();
+            let is_explained = left_out.any(|(first, last)| (*first..=*last).contains(&record.offset));
+            return Ok((!is_explained).then_some(true));
+        }
+        if at < self.target_start(place).await? {
             return Ok(None);
         }
         let copy =
