@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use strait_failover::operation::Direction;
+use strait_failover::operation::{Direction, Unsent};
 use strait_replicator_core::group::Translated;
 use strait_replicator_flow::flow::Direction as Way;
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -53,6 +53,8 @@ pub(super) struct Translation {
     /// Both are known only on the way back to the source.
     switch_point: Option<SwitchPoint>,
     repair: Option<Repair>,
+    /// A failback drops or exports the records that never reached the target, so no group has to read them.
+    leaves_unsent_out: bool,
 }
 
 impl Translation {
@@ -65,6 +67,7 @@ impl Translation {
             opposite_map: steps.offset_map(direction.opposite()).await?,
             switch_point: is_back.then(|| steps.switch_point()),
             repair: steps.pending_repair().filter(|_| is_back),
+            leaves_unsent_out: is_back && matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
         })
     }
 
@@ -107,7 +110,7 @@ impl Translation {
         let at = |offset, repeats| Landing::At { offset, repeats };
         let unread = match (own, unread) {
             (Translated::Exact(own), Translated::NotYetCopied(end)) if end < own => {
-                self.first_left_at_target(place, end).await?.map_or(unread, Translated::Exact)
+                self.first_unmapped_original(place, end).await?.map_or(unread, Translated::Exact)
             }
             _ => unread,
         };
@@ -134,13 +137,13 @@ impl Translation {
         })
     }
 
-    /// The first record that applications wrote at the target before it was lost, if the reverse flow stopped at `end` without
-    /// copying it. On the way back to the source, `--unsent` has decided about such records.
-    async fn first_left_at_target(&self, place: &Place, end: i64) -> Result<Option<i64>, NotDone> {
-        if self.switch_point.is_some() {
+    /// The first record that applications wrote at the other side after `end`, where the map of the opposite flow ends. That flow
+    /// has not copied it, or was stopped before it stored that.
+    async fn first_unmapped_original(&self, place: &Place, end: i64) -> Result<Option<i64>, NotDone> {
+        if self.leaves_unsent_out {
             return Ok(None);
         }
-        let Some(original) = self.out_map.translate_one(Way::ToSource, place, end).await?.exact() else {
+        let Some(original) = self.out_map.next_copied_one(place, end).await?.offset() else {
             return Ok(None);
         };
         let next_copy = self.out_map.translate_one(Way::ToTarget, place, original).await?.exact();
