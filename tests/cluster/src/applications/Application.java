@@ -288,7 +288,8 @@ public abstract class Application {
                 if (!records.isEmpty()) {
                     heard = System.nanoTime();
                 } else if (System.nanoTime() - heard > patience.toNanos()) {
-                    client.listTopics(Duration.ofSeconds(1));
+                    // A busy cluster must not look dead, except where a short patience asks for a quick move.
+                    client.listTopics(patience.toSeconds() > 5 ? patience : Duration.ofSeconds(1));
                     heard = System.nanoTime();
                 }
             } catch (KafkaException error) {
