@@ -68,7 +68,7 @@ mod unsent;
 // Who may write.
 mod writes;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -79,7 +79,7 @@ use strait_failover::report::Report;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::StoredOffsets;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, OwnedMutexGuard};
 use tracing::warn;
 
 use super::FailoverContext;
@@ -110,6 +110,8 @@ pub struct FailoverOperations {
     wake: Arc<Notify>,
     /// The flows for which this daemon is changing a cluster.
     busy: Arc<Mutex<BTreeSet<String>>>,
+    /// A lock for each flow's stored operation.
+    storing: Arc<Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>>,
 }
 
 impl FailoverOperations {
@@ -118,8 +120,8 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        let (stray_writes, wake, busy) = Default::default();
-        Self { context, readiness, verifications, stray_writes, wake, busy }
+        let (stray_writes, wake, busy, storing) = Default::default();
+        Self { context, readiness, verifications, stray_writes, wake, busy, storing }
     }
 
     /// The newest operation of a flow.
@@ -244,6 +246,18 @@ impl FailoverOperations {
         // An operation that cannot be stored is not tried again at once.
         tokio::time::sleep(INTERVAL / 5).await;
         self.release(&id);
+    }
+
+    /// Keeps a runner from replacing a failover that was stored between its check and its own write.
+    async fn lock_stored(&self, flow: &str) -> OwnedMutexGuard<()> {
+        let lock = self
+            .storing
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(flow.to_owned())
+            .or_default()
+            .clone();
+        lock.lock_owned().await
     }
 
     fn take(&self, flow: &str) -> bool {

@@ -12,7 +12,7 @@ use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::steps::Steps;
 use super::{FailoverOperations, WAITING, findings};
@@ -24,6 +24,8 @@ use crate::failover::way_back::with_moved_topics;
 pub(super) const ABORT: &str = "operation-abort";
 /// How long the target is given to say which topics were copied.
 const TOPICS_LIMIT: Duration = Duration::from_secs(10);
+/// How long the last write of a superseded operation is waited for.
+const LAST_WRITE: Duration = Duration::from_millis(500);
 
 /// An operation that somebody asks for.
 #[derive(Clone, Debug)]
@@ -202,6 +204,7 @@ impl FailoverOperations {
     /// Stores an operation as the running one. If another has not ended, that one is superseded.
     async fn begin(&self, flow: &Flow, mut operation: Operation) -> Result<Operation, OperationError> {
         let (id, context) = (flow.id(), &self.context);
+        let storing = self.lock_stored(&id).await;
         let record = context.active_record(flow).ok().flatten();
         let earlier = self.running_of(flow);
         let has_moved = record.as_ref().is_some_and(|record| record.writes_at() == Some(&flow.target));
@@ -215,12 +218,20 @@ impl FailoverOperations {
             operation.already_moved = record.moved_topics;
         }
         context.control.write_document(&id, OPERATION, &operation).await?;
+        drop(storing);
         self.wake.notify_one();
         // One of the other direction is stored at the lost cluster, and is ended when that cluster returns.
         if let Some(mut earlier) = earlier.filter(|earlier| earlier.flow == id) {
             let found = findings::kept(context, &earlier);
             earlier.supersede(&operation.id, unix_ms());
             findings::report(context, &earlier, found).await?;
+            // Another daemon may have been about to store the next step of the earlier operation.
+            sleep(LAST_WRITE).await;
+            let _storing = self.lock_stored(&id).await;
+            context.control.read_documents(&id).await?;
+            if self.stored(&id).is_some_and(|stored| stored.id == earlier.id) {
+                context.control.write_document(&id, OPERATION, &operation).await?;
+            }
         }
         if !context.control.documents(&id, WAITING).is_empty() {
             context.control.remove_document(&id, WAITING).await?;

@@ -246,6 +246,7 @@ impl Runner {
 
     async fn keep(&self, lease: &Lease) -> Result<(), Stopped> {
         let (context, operation) = (&self.context, &self.operation);
+        let _storing = self.operations.lock_stored(&operation.flow).await;
         // Another daemon may have stored a failover since the last look.
         context.control.read_documents(&operation.flow).await?;
         if self.operations.is_superseded(operation) {
