@@ -23,9 +23,8 @@ pub(crate) const READERS: &str = "billing";
 const LATECOMER: &str = "archive";
 /// Between looks at whether everything is level.
 const LOOK_MS: u64 = 200;
-/// From the end of all faults until everything must be level. A partition can wait 30 s for late requests twice: after the last restart,
-/// and again when a position that got no answer makes the flow take a new generation.
-const LEVEL_WITHIN_MS: u64 = 2 * 30_000 + 15_000;
+/// From the end of all faults until everything must be level.
+const LEVEL_WITHIN_MS: u64 = 60_000;
 /// And so many of the target's slow answers. Each refused record costs several rounds over the backlog of a transaction.
 const LEVEL_WITHIN_ANSWERS: u64 = 2_000;
 /// From the end of the time for faults until operations have rest.
