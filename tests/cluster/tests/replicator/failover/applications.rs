@@ -8,7 +8,9 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use strait_client::{Acl, ClientConfig, Cluster};
 use strait_cluster_tests::access::APPLICATION;
-use strait_cluster_tests::applications::{Application, Journal, Kind, Options, Outcome, Role, compare};
+use strait_cluster_tests::applications::{
+    Application, Journal, Kind, Number, Options, Outcome, Role, compare,
+};
 use strait_cluster_tests::kafka::{self, Kafka};
 use strait_cluster_tests::plan::Plan;
 use strait_cluster_tests::strait::Strait;
@@ -139,6 +141,12 @@ impl Shop {
         compare(&journals, &[&self.east, &self.west]).expect("compared")
     }
 
+    fn was_acknowledged_by(&self, cluster: &str, number: &Number) -> bool {
+        let is_there =
+            |journal: &Journal| journal.acknowledged.get(number).is_some_and(|at| at.cluster == cluster);
+        self.producers.iter().any(|producer| producer.look(is_there))
+    }
+
     /// Ends the producers, waits until consumers have read all and both clusters are level, and compares.
     fn close(mut self) -> Outcome {
         let written: Vec<Journal> =
@@ -209,6 +217,7 @@ fn what_a_dead_source_took_along_is_reported_and_returns() {
     let mut written_again = 0;
     for round in 1..=settings::number("STRAIT_FAILOVERS", 1) {
         shop.wait_at(&at_east);
+        let twice_at_west = if round == 1 { BTreeSet::new() } else { shop.compare().twice.swap_remove(1) };
         shop.east.kill().expect("killed");
         let report = shop.operate("failover", &json!({}));
         let operation = &report["operation"];
@@ -226,7 +235,14 @@ fn what_a_dead_source_took_along_is_reported_and_returns() {
             "round {round}: failover in {took} ms, {said} records never reached west; lost: {lost}, written again: {again}"
         );
         assert!(again <= IN_FLIGHT, "{report:#}");
-        written_again += again;
+        // The source may also have died after Strait had fetched a record and before its producer had read the acknowledgement.
+        // That record is at west twice already, and only west has acknowledged it.
+        let copied_and_written_again = &counted.twice[1] - &twice_at_west;
+        assert!(copied_and_written_again.len() as u64 <= IN_FLIGHT, "{counted}");
+        for number in &copied_and_written_again {
+            assert!(shop.was_acknowledged_by(&at_west, number), "{number} was copied twice: {counted}");
+        }
+        written_again += again + copied_and_written_again.len() as u64;
         shop.operate("failback", &json!({ "unsent": "replay" }));
     }
     shop.wait_at(&at_east);
