@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use strait_replicator::check::{CheckOptions, Level, Report, check};
-use strait_replicator::configuration::Configuration;
+use strait_replicator::current::configuration::Configuration;
 
 use super::kafka::{Columns, Output, print, print_answer, printable, run_async};
 use super::replicate::of_mirror_maker;

@@ -4,8 +4,9 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde_json::json;
-use strait_replicator::configuration::Configuration;
-use strait_replicator::take_over::{TakeOverRow, plan};
+use strait_replicator::current::configuration::Configuration;
+use strait_replicator::current::plan_take_over as plan;
+use strait_replicator::take_over::TakeOverRow;
 
 use super::kafka::{Columns, Output, print, run_async};
 use crate::import::{self, Purpose};

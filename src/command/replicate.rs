@@ -4,9 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_replicator::configuration::Configuration;
+use strait_replicator::current::Reload;
+use strait_replicator::current::configuration::Configuration;
 use strait_replicator::status::DaemonStatus;
-use strait_replicator::{ProcessLog, Reload, RunOptions};
+use strait_replicator::{ProcessLog, RunOptions};
 
 use super::hooks::HookArguments;
 use super::live;

@@ -1,4 +1,4 @@
-//! The keys of the configuration, as `strait_replicator::configuration` defines them: finding, checking, explaining.
+//! The keys of the configuration, as `strait_replicator::current::configuration` defines them: finding, checking, explaining.
 
 // Whether a file has known keys with allowed values.
 pub(crate) mod check;
@@ -15,8 +15,8 @@ mod table;
 mod template;
 
 use serde_json::Value;
-use strait_replicator::configuration::KEYS;
-pub(crate) use strait_replicator::configuration::{Key, Kind};
+use strait_replicator::current::configuration::KEYS;
+pub(crate) use strait_replicator::current::configuration::{Key, Kind};
 
 pub(crate) use remaining::remaining;
 pub(crate) use table::table;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use strait_replicator::configuration::{Configuration, Flow};
+use strait_replicator::current::configuration::{Configuration, Flow};
 
 /// Two clusters and a flow, without their last line.
 const TWO: &str =

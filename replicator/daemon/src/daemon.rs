@@ -64,29 +64,8 @@ pub struct RunOptions {
     pub log: Option<Arc<dyn ProcessLog>>,
 }
 
-/// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile.
-pub async fn run(
-    configuration: Configuration,
-    status: DaemonStatus,
-    shutdown: impl Future<Output = ()>,
-) -> Result<(), DaemonError> {
-    run_with(configuration, None, status, || {}, shutdown).await
-}
-
-/// As `run`, with a configuration that can be read again while the flows run: on SIGHUP, or by REST. `started` is
-/// called once flows and HTTP server run, whether or not clusters answer.
-pub async fn run_with(
-    configuration: Configuration,
-    reload: Option<Reload>,
-    status: DaemonStatus,
-    started: impl FnOnce(),
-    shutdown: impl Future<Output = ()>,
-) -> Result<(), DaemonError> {
-    run_with_options(configuration, RunOptions { reload, ..RunOptions::default() }, status, started, shutdown)
-        .await
-}
-
-/// As `run_with`, with all options of the process.
+/// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile. `started` is called once flows
+/// and HTTP server run, whether or not clusters answer.
 pub async fn run_with_options(
     configuration: Configuration,
     options: RunOptions,

@@ -5,6 +5,9 @@
 
 // Starts the flows on their threads, and the HTTP server beside them.
 mod daemon;
+// The configuration and the functions of version 0.2.0.
+pub mod configuration;
+mod entry_points;
 // Keeps changes from undoing a failover.
 mod failover_guard;
 // The log of the process, as far as REST controls it.
@@ -16,9 +19,9 @@ mod console;
 mod metrics;
 mod rest;
 
-pub use daemon::{DaemonError, RunOptions, run, run_with, run_with_options};
+pub use daemon::{DaemonError, RunOptions, run_with_options};
+pub use entry_points::{Reload, run, run_with};
 pub use log::ProcessLog;
-pub use strait_replicator_operations::control::Reload;
 pub use strait_replicator_operations::failover::{Hook, HookEvent};
 
 /// Tests whether a configuration can run on its clusters, as `strait check` does.
@@ -33,13 +36,13 @@ pub mod drift {
     pub use strait_replicator_operations::control::{Drift, Override, OverrideKind};
 }
 
-/// The typed configuration of the daemon. The caller reads files and the environment.
-pub mod configuration {
-    pub use strait_replicator_flow::configuration::{
-        ClientAuth, Cluster, Compression, Configuration, DefaultsOf, Delivery, Detail, Flow, Http, HttpTls,
-        Isolation, KEYS, Key, Kind, Limits, Mechanism, Metrics, OffsetSyncs, OnLoss, OnRefused, Problem,
-        RateLimitHours, Rename, Sasl, Secret, Start, Timestamps, Tls, TopicPatterns, TopicSettings, USABLE,
-    };
+/// The configuration with every key of this version, as [`run_with_options`] takes it.
+///
+/// Its structs and enums gain fields and variants in any version. Read them from a file, or start from `new` and set fields.
+pub mod current {
+    pub use strait_replicator_flow::configuration;
+    pub use strait_replicator_flow::flow::mm2::take_over::plan as plan_take_over;
+    pub use strait_replicator_operations::control::Reload;
 }
 
 /// The status of the daemon and its flows, as REST serves it.
@@ -55,5 +58,7 @@ pub mod status {
 
 /// Resuming where MirrorMaker 2 stopped.
 pub mod take_over {
-    pub use strait_replicator_flow::flow::mm2::take_over::{TakeOverError, TakeOverRow, plan};
+    pub use strait_replicator_flow::flow::mm2::take_over::{TakeOverError, TakeOverRow};
+
+    pub use crate::entry_points::plan;
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use strait_broker::Settings;
-use strait_replicator::configuration::{Metrics, Problem};
+use strait_replicator::current::configuration::{Metrics, Problem};
 
 use crate::Failure;
 

@@ -23,7 +23,8 @@ use strait_replicator_core::selection::{
 use strait_replicator_core::topic_plan::{ConfigRules, DefaultsFrom};
 
 pub use choices::{
-    Compression, DefaultsOf, Delivery, Isolation, OffsetSyncs, OnLoss, OnRefused, Rename, Timestamps,
+    Compression, DefaultsOf, Delivery, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
+    Rename, Timestamps,
 };
 pub use keys::Flow;
 pub(crate) use of_topic::LossPolicies;
@@ -221,6 +222,10 @@ impl Flow {
             }
         }
         self.validate_topic_patterns(key, problems);
+        if self.may_keep_offsets() && self.delivery != Delivery::ExactlyOnce {
+            let allowed = "exactly_once, because some topics have `offsets = \"same\"`";
+            problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
+        }
         for (user, password) in &self.scram_passwords {
             let key = format!("{key}.scram_passwords.{user}");
             password.check(&key, problems);

@@ -26,11 +26,12 @@ use strait_replicator_core::shares::Part;
 
 use key::keys;
 
+pub use address::Addresses;
 pub use cluster::{Cluster, Mechanism, Sasl, Secret, Tls};
 pub(crate) use flow::LossPolicies;
 pub use flow::{
-    Compression, DefaultsOf, Delivery, Flow, Isolation, OffsetSyncs, OnLoss, OnRefused, RateLimitHours,
-    Rename, Start, Timestamps, TopicPatterns, TopicSettings,
+    Compression, DefaultsOf, Delivery, Flow, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
+    RateLimitHours, Rename, Start, Timestamps, TopicPatterns, TopicSettings,
 };
 pub use http::{ClientAuth, Http, HttpTls};
 pub use key::{Key, Kind};

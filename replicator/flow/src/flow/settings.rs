@@ -68,6 +68,7 @@ impl FlowSettings {
         self.flow.paused != other.flow.paused
             || self.restarted_at_ms != other.restarted_at_ms
             || changed.iter().any(|key| !key.is_live)
+            || !self.flow.offsets_of_topics().eq(other.flow.offsets_of_topics())
     }
 }
 

@@ -7,6 +7,22 @@ use strait_wire::batch;
 use crate::configuration::key::choice;
 
 choice! {
+    /// Which offsets records get at the target.
+    pub enum Offsets {
+        Translated = "translated",
+        Same = "same",
+    }
+}
+
+choice! {
+    /// What takes the offsets of a retention gap with `offsets = "same"`.
+    pub enum GapPadding {
+        Markers = "markers",
+        Fillers = "fillers",
+    }
+}
+
+choice! {
     /// The remote topic's name.
     pub enum Rename {
         /// `source<separator>topic`.

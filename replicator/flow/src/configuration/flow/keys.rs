@@ -10,8 +10,8 @@ use strait_replicator_core::shares::MOST_SHARES;
 use strait_replicator_core::topic_plan::DEFAULT_CONFIG_EXCLUDES;
 
 use super::{
-    Compression, DefaultsOf, Delivery, Isolation, OffsetSyncs, OnLoss, OnRefused, RateLimitHours, Rename,
-    Start, Timestamps, TopicSettings,
+    Compression, DefaultsOf, Delivery, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
+    RateLimitHours, Rename, Start, Timestamps, TopicSettings,
 };
 use crate::configuration::key::{Kind, keys};
 use crate::configuration::{NAME_CHARACTERS, Secret};
@@ -82,10 +82,10 @@ keys! {
 
         "Settings of some topics" {
             /// Settings of some topics, in place of those of the flow. A table has `topics` (patterns) and `initial_offset`,
-            /// `timestamps`, `rate_limit_bytes` (of these topics together) or keys that begin with `on_`. The first table that
+            /// `offsets`, `timestamps`, `rate_limit_bytes` (of these topics together) or keys that begin with `on_`. The first table that
             /// matches a topic and has the setting applies. Can be written as `[[flows.topic_settings]]`.
             topic_settings: Vec<TopicSettings> = Vec::new(),
-                allowed: "tables with `topics` (patterns) and initial_offset, timestamps, rate_limit_bytes, \
+                allowed: "tables with `topics` (patterns) and initial_offset, offsets, timestamps, rate_limit_bytes, \
                           on_retention_gap, on_recreated, on_truncated, on_diverged or on_refused",
                 example: "[{ topics = ['audit.*'], on_refused = \"skip\" }]", is_live: true;
         }
@@ -185,6 +185,21 @@ keys! {
             /// Timestamps of records from topics with LogAppendTime. `source`: those of the source's log. `producer`: those
             /// of the producer, which takes less CPU.
             timestamps: Timestamps = Timestamps::Source, example: "\"producer\"", is_live: true;
+        }
+
+        "Offsets" {
+            /// Which offsets records get at the target. `translated`: the next free ones, and Strait translates the offsets of
+            /// groups. `same`: those that they have at the source, for applications that store offsets outside Kafka.
+            offsets: Offsets = Offsets::Translated, example: "\"same\"";
+            /// With `offsets = "same"`, what takes the offsets of records that the source deleted before they were copied.
+            /// `markers` keep the older records of the remote partition. `fillers` are a hundred times faster, but delete them.
+            retention_gap_padding: GapPadding = GapPadding::Markers, example: "\"fillers\"", is_live: true;
+            /// With `offsets = "same"`, the maximum number of fillers and markers that the flow writes in a second; 0 is no limit.
+            padding_rate_limit: u64 = 5_000_000, range: 0..=i64::MAX, allowed: "offsets a second; 0 sets no limit",
+                example: "1000000", is_live: true;
+            /// With `offsets = "same"`, for how long a failover assumes at most that the source accepted records after Strait
+            /// lost contact. It skips twice as many offsets as these records would take.
+            failover_jump_ms: u64 = 60_000, range: 0..=86_400_000, example: "600000", is_live: true;
         }
 
         "Lost and refused records" {

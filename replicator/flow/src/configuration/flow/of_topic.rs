@@ -2,7 +2,9 @@
 
 use strait_replicator_core::selection::full_match;
 
-use super::{Flow, OnLoss, OnRefused, Start, Timestamps, TopicPatterns, TopicSettings};
+use strait_replicator_core::rename::is_canary_topic;
+
+use super::{Flow, Offsets, OnLoss, OnRefused, Start, Timestamps, TopicPatterns, TopicSettings};
 use crate::configuration::{Problem, problem};
 
 /// What happens to a topic's partitions when records are lost or refused.
@@ -31,6 +33,24 @@ impl Flow {
             on_diverged: of_topic(|settings| settings.on_diverged).unwrap_or(self.on_diverged),
             on_refused: self.of_topic(topic, |settings| settings.on_refused).unwrap_or(self.on_refused),
         }
+    }
+
+    /// Whether the records of a topic get the offsets that they have at the source. Nobody stores offsets of heartbeats and
+    /// canary records, and these topics have other writers.
+    pub fn keeps_offsets(&self, topic: &str) -> bool {
+        self.of_topic(topic, |settings| settings.offsets).unwrap_or(self.offsets) == Offsets::Same
+            && !is_canary_topic(topic)
+            && !self.policy().is_ok_and(|policy| policy.is_heartbeats_topic(topic))
+    }
+
+    /// The tables of `topic_settings` that set `offsets`. A change of these restarts the flow.
+    pub(crate) fn offsets_of_topics(&self) -> impl Iterator<Item = (&TopicPatterns, Offsets)> {
+        self.topic_settings.iter().filter_map(|settings| Some((&settings.topics, settings.offsets?)))
+    }
+
+    /// Whether some topic may have `offsets = "same"`.
+    pub fn may_keep_offsets(&self) -> bool {
+        self.offsets == Offsets::Same || self.offsets_of_topics().any(|(_, offsets)| offsets == Offsets::Same)
     }
 
     pub fn timestamps_of(&self, topic: &str) -> Timestamps {

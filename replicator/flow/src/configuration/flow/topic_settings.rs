@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::selection::{PatternError, TopicFilter};
 
-use super::{OnLoss, OnRefused, Start, Timestamps};
+use super::{Offsets, OnLoss, OnRefused, Start, Timestamps};
 use crate::configuration::is_name;
 use crate::configuration::key::{Kind, Typed};
 
@@ -15,6 +15,8 @@ pub struct TopicSettings {
     pub topics: TopicPatterns,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub initial_offset: Option<Start>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub offsets: Option<Offsets>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timestamps: Option<Timestamps>,
     #[serde(skip_serializing_if = "Option::is_none")]
