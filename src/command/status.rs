@@ -134,8 +134,8 @@ fn of_cluster(cluster: &Value, attention: &mut Vec<String>) -> Value {
 
 /// The most important problem of a flow, with the command that shows more.
 fn problem_of(flow: &Value, readiness: Option<&Value>) -> Option<String> {
-    const WITHOUT_PROBLEM: [&str; 6] =
-        ["running", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
+    const WITHOUT_PROBLEM: [&str; 7] =
+        ["running", "padding", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
     let (id, state) = (word(flow, "id"), word(flow, "state"));
     if let Some(error) = flow["last_error"].as_str() {
         return Some(format!("{id} is {state}: {error}. See `strait flow describe {id}`."));

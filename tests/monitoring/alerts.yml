@@ -283,6 +283,22 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+  - name: StraitOffsetsShifted
+    interval: 1m
+    input_series:
+      - series: 'strait_shifted_first_offset{instance="a:8080", job="strait", flow="east--west", topic="orders", partition="0"}'
+        values: _x9 0x30
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="StraitOffsetsShifted", alertstate="firing"}) or vector(0)'
+        eval_time: 8m
+        exp_samples:
+          - labels: '{}'
+            value: 0
+      - expr: 'count(ALERTS{alertname="StraitOffsetsShifted", alertstate="firing"}) or vector(0)'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{}'
+            value: 1
   - name: StraitPartitionStopped
     interval: 1m
     input_series:

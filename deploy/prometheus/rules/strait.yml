@@ -141,6 +141,15 @@ groups:
           description: '{{ $value }} partitions are not copied until somebody acts.'
           runbook_url: docs/runbooks/alerts.md#straitpartitionstopped
           dashboard_url: '/d/strait'
+      - alert: StraitOffsetsShifted
+        expr: min by (flow, topic, partition) (strait_shifted_first_offset)
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Records of {{ $labels.topic }}-{{ $labels.partition }} have other offsets at the target of {{ $labels.flow }}'
+          description: 'From source offset {{ $value | printf "%.0f" }} on, an application that resumes by its stored offsets reads records twice.'
+          runbook_url: docs/runbooks/alerts.md#straitoffsetsshifted
+          dashboard_url: '/d/strait'
       - alert: StraitTopicNotCopied
         expr: max by (flow, state) (strait_topics{state=~"conflict|refused"}) > 0
         for: 10m

@@ -57,6 +57,16 @@ fn known(state: &str) -> Known {
             "Waits for topics, partition leaders or answers.",
             "If it lasts, look at the errors.",
         ),
+        "padding" => (
+            Tone::Busy,
+            "The remote partition is being filled up to the source's first offset.",
+            "Wait, or raise padding_rate_limit.",
+        ),
+        "shifted" => (
+            Tone::Warning,
+            "Some records have other offsets at the target than at the source.",
+            "Keep other writers out of the remote topic, and copy the topic again.",
+        ),
         "throttled" => (
             Tone::Busy,
             "Held back by the rate limit or by a broker's quota.",

@@ -51,8 +51,8 @@ pub mod status {
         AclRuleState, AclStatus, AclsState, AclsStatus, BrokerStatus, ClusterStatus, ConfigState,
         ConfigStatus, ConfigsStatus, DaemonStatus, ErrorStatus, FlowState, FlowStatus, GroupPartitionStatus,
         GroupState, GroupStatus, GroupSync, GroupTranslation, Inactive, LedgerEntry, PartitionStatus,
-        PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, Subject,
-        TargetLimit, TopicNotCopied, TopicState, TopicStatus,
+        PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, SameOffsetsStatus,
+        ShiftedRange, Subject, TargetLimit, TopicNotCopied, TopicState, TopicStatus,
     };
 }
 

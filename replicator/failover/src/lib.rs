@@ -12,6 +12,8 @@ pub mod way_back;
 pub mod producer_ids;
 // Kinds of drills, and what they measure.
 pub mod drill;
+// Offsets that a failover skips.
+pub mod jump;
 // Who may write where.
 pub mod permissions;
 // What an operation or a drill did, for people and programs.

@@ -28,6 +28,8 @@ mod partitions;
 mod parts;
 // Quotas of clients, and users with passwords.
 mod principals;
+// Offsets that differ from the source's.
+mod same_offsets;
 // Names of states, for the schemas of REST.
 mod schemas;
 // Limits that the target has revealed.
@@ -75,6 +77,7 @@ pub use partitions::{PartitionStatus, TopicStatus};
 pub(crate) use parts::ShardStatus;
 pub use principals::{PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus};
 pub use rpo::{ByTopic, Rpo};
+pub use same_offsets::{SameOffsetsStatus, ShiftedRange};
 pub use samples::Sampled;
 pub use schemas::{FlowState, GroupState, GroupSync, GroupTranslation};
 pub use target_limits::TargetLimit;

@@ -16,7 +16,7 @@ pub(super) enum Effect {
     Deleted,
 }
 
-const RUNNING: [&str; 3] = ["running", "throttled", "standby"];
+const RUNNING: [&str; 5] = ["running", "padding", "shifted", "throttled", "standby"];
 
 impl Effect {
     pub(super) fn wait(

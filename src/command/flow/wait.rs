@@ -11,8 +11,16 @@ use crate::{Cause, Failure, output};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// A partition in any other state does not move until somebody acts.
-const MOVING: [&str; 6] =
-    ["running", "throttled", "waiting", "blocked_by_transaction", "unreachable", "standby"];
+const MOVING: [&str; 8] = [
+    "running",
+    "padding",
+    "shifted",
+    "throttled",
+    "waiting",
+    "blocked_by_transaction",
+    "unreachable",
+    "standby",
+];
 
 #[derive(clap::Args)]
 #[command(after_help = "The exit code is 3 if a partition that is behind is paused or stopped.")]

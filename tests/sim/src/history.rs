@@ -127,6 +127,10 @@ impl History {
         self.repeats.borrow_mut().entry(place.clone()).or_default();
     }
 
+    pub(crate) fn has_warned_of_repeats(&self) -> bool {
+        self.repeats.borrow().values().any(|records| *records > 0)
+    }
+
     fn reported_repeats(&self, place: &TopicPartition) -> u64 {
         self.repeats.borrow().get(place).copied().unwrap_or(0)
     }
@@ -169,7 +173,7 @@ impl History {
     }
 
     /// Where a record was written, if it was first written to a cluster.
-    fn offset_of(&self, id: RecordId, cluster: &str) -> Option<i64> {
+    pub(crate) fn offset_of(&self, id: RecordId, cluster: &str) -> Option<i64> {
         self.written
             .borrow()
             .get(&id)
@@ -182,13 +186,21 @@ impl History {
     pub(crate) fn check_copy(&self, flow: &Flow) {
         let (source, target) = (flow.source.borrow(), flow.target.borrow());
         let state = stored_state(&target);
-        for (place, _) in &flow.places {
+        for (place, is_compacted) in &flow.places {
             let ledger = ledger_of(&state, &flow.id, place);
             let of_source = |partition: &Partition| -> Vec<(RecordId, i64)> {
                 let records = partition.committed(0).map(|(offset, id, _)| (id, offset));
                 records.filter(|(id, _)| self.is_of(*id, &flow.source_id)).collect()
             };
-            let copied = of_source(target.partition(place));
+            let mut copied = of_source(target.partition(place));
+            if flow.keeps_offsets && *is_compacted {
+                // Copies of a record fill the hole before it. A shifted partition is copied at least once after a crash.
+                copied.dedup_by_key(|(id, _)| *id);
+                if flow.late.borrow().get(place).is_some_and(|late| !late.is_empty()) {
+                    copied.sort_unstable();
+                    copied.dedup_by_key(|(id, _)| *id);
+                }
+            }
             let at = format!("{} {}-{}", flow.id, place.topic, place.partition);
             self.check_order(&at, &copied, self.reported_repeats(place));
             let copied: BTreeSet<RecordId> = copied.into_iter().map(|(id, _)| id).collect();
@@ -303,7 +315,8 @@ impl Flow {
         // A record that is there twice is not skipped while its second copy follows.
         let follows = |id: RecordId| {
             let mut rest = target.partition(place).committed(*target_offset);
-            self.history.reported_repeats(place) > 0 && rest.any(|(_, later, _)| later == id)
+            (self.keeps_offsets || self.history.reported_repeats(place) > 0)
+                && rest.any(|(_, later, _)| later == id)
         };
         if let Some((id, _)) = before.filter(|(id, offset)| offset >= source_offset && !follows(*id)) {
             self.history.violate(format!("{at} is set to {target_offset}, which skips record {id}"));

@@ -22,6 +22,8 @@ mod operations;
 // Who lets stopped partitions continue.
 mod operator;
 mod random;
+// The promises of equal offsets.
+mod same_offsets;
 // Positions, leases and producer ids.
 mod state_topic;
 // A run.
@@ -40,20 +42,32 @@ use world::World;
 pub struct Outcome {
     /// What contradicts the promises; empty where nothing does.
     pub violations: Vec<String>,
+    /// The flow has warned that records may be written twice.
+    pub has_warned_of_repeats: bool,
     /// What happened, if it was asked for.
     pub events: Vec<String>,
 }
 
 /// Lives through everything that a seed has in store, with a planted bug or without one.
 pub fn run(seed: u64, bug: Option<Bug>, with_events: bool) -> Outcome {
+    live(seed, bug, with_events, false)
+}
+
+/// The same for a single flow with `offsets = "same"`.
+pub fn run_with_same_offsets(seed: u64, with_events: bool) -> Outcome {
+    live(seed, None, with_events, true)
+}
+
+fn live(seed: u64, bug: Option<Bug>, with_events: bool, keeps_offsets: bool) -> Outcome {
     let executor = Executor::new(seed, with_events);
     let lived = catch_unwind(AssertUnwindSafe(|| {
-        let world = World::new(&executor, bug);
+        let world = World::new(&executor, bug, keeps_offsets);
         world.run();
-        world.history.violations()
+        (world.history.violations(), world.history.has_warned_of_repeats())
     }));
     executor.clear();
-    Outcome { violations: lived.unwrap_or_else(|panic| vec![said(&*panic)]), events: executor.notes() }
+    let (violations, has_warned_of_repeats) = lived.unwrap_or_else(|panic| (vec![said(&*panic)], false));
+    Outcome { violations, has_warned_of_repeats, events: executor.notes() }
 }
 
 /// A rule that is broken within a core ends it there.

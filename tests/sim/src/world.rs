@@ -31,6 +31,8 @@ const LEVEL_WITHIN_ANSWERS: u64 = 2_000;
 const CALM_AFTER_MS: u64 = 8_000;
 /// How far ahead a timestamp may be at a target that refuses records.
 const TIMESTAMP_AFTER_MAX_MS: i64 = 60 * 60 * 1_000;
+/// With equal offsets, one partition begins at this offset.
+const DELETED_BEFORE_START: i64 = 1_400;
 const MOST_MS: u64 = 600_000;
 
 /// What a run is about.
@@ -48,6 +50,8 @@ pub(crate) enum Scene {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Plan {
     pub(crate) scene: Scene,
+    /// The flow has `offsets = "same"`.
+    pub(crate) keeps_offsets: bool,
     pub(crate) instances: u64,
     pub(crate) has_compacted: bool,
     pub(crate) has_old_records: bool,
@@ -69,8 +73,9 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    fn draw(executor: &Executor) -> Self {
+    fn draw(executor: &Executor, keeps_offsets: bool) -> Self {
         let scene = match executor.between(0, 5) {
+            _ if keeps_offsets => Scene::OneWay,
             0 | 1 => Scene::OneWay,
             2 => Scene::BothWays,
             _ => Scene::Operated,
@@ -81,6 +86,7 @@ impl Plan {
         let refusal_policies = [RefusalPolicy::Stop, RefusalPolicy::Skip, RefusalPolicy::DeadLetter];
         Self {
             scene,
+            keeps_offsets,
             instances: executor.between(1, 3),
             has_compacted: executor.one_in(3),
             has_old_records: executor.one_in(3),
@@ -134,8 +140,8 @@ pub(crate) struct World {
 }
 
 impl World {
-    pub(crate) fn new(executor: &Executor, bug: Option<Bug>) -> Rc<Self> {
-        let plan = Plan::draw(executor);
+    pub(crate) fn new(executor: &Executor, bug: Option<Bug>, keeps_offsets: bool) -> Rc<Self> {
+        let plan = Plan::draw(executor, keeps_offsets);
         executor.note(|| format!("{plan:?}"));
         let clusters = [(0, 1_000), (1, 5_000)].map(|(side, first)| {
             let cluster = Cluster::create(executor, NAMES[side], first);
@@ -179,6 +185,12 @@ impl World {
                 groups: groups.clone(),
                 policies: Cell::new(plan.policies),
                 line,
+                keeps_offsets,
+                may_lose_records: plan.has_refused_records
+                    || plan.has_retention
+                    || plan.has_unclean
+                    || plan.has_truncations,
+                late: RefCell::default(),
                 skips: RefCell::default(),
                 is_wanted: Cell::new(!is_back || plan.scene == Scene::BothWays),
                 is_replaying: Cell::new(false),
@@ -235,6 +247,13 @@ impl World {
             self.executor.run_until(LOOK_MS);
             let removed = self.clusters[0].borrow_mut().compact(place);
             self.history.remove(NAMES[0], place, &removed, Gone::Compaction);
+        }
+        if self.plan.keeps_offsets {
+            let (place, _) = &self.places[1];
+            applications::fill(self, &self.clusters[0], place);
+            self.executor.run_until(2 * LOOK_MS);
+            let removed = self.clusters[0].borrow_mut().delete_below(place, DELETED_BEFORE_START);
+            self.history.remove(NAMES[0], place, &removed, Gone::Retention);
         }
         self.spawn(applications::write(self.clone()));
         self.spawn(applications::write_in_transactions(self.clone()));
@@ -321,7 +340,11 @@ impl World {
                 self.history.violate(format!("{} ms after the last fault: {text}", self.level_within_ms()));
             }
             self.history.check_copy(flow);
-            self.check_last_records(flow);
+            if self.plan.keeps_offsets {
+                flow.check_offsets();
+            } else {
+                self.check_last_records(flow);
+            }
             flow.check_last_commits();
         }
         if let Some(text) = self.unprocessed() {

@@ -1,6 +1,6 @@
 //! Runs of many seeds. `STRAIT_SEEDS=10000` runs more of them, from `STRAIT_FIRST_SEED` on; `STRAIT_SEED=n` one, with its events.
 
-use strait_sim::{Bug, run};
+use strait_sim::{Bug, Outcome, run, run_with_same_offsets};
 
 /// Seeds of a normal run, within which each planted bug must be found.
 const SEEDS: u64 = 500;
@@ -10,24 +10,34 @@ fn number(name: &str) -> Option<u64> {
     Some(text.parse().unwrap_or_else(|error| panic!("{name}={text} is not a number: {error}")))
 }
 
-fn repeat(seed: u64) -> String {
-    format!("STRAIT_SEED={seed} tests/run only no_seed_breaks_a_promise --nocapture")
-}
-
-#[test]
-fn no_seed_breaks_a_promise() {
+/// Runs the seeds that the environment asks for. `test` is the name with which one of them is repeated.
+fn assert_seeds_pass(test: &str, seeds: u64, run: impl Fn(u64, bool) -> Outcome) {
     let one = number("STRAIT_SEED");
-    let many = number("STRAIT_FIRST_SEED").unwrap_or(0)..number("STRAIT_SEEDS").unwrap_or(SEEDS);
+    let many = number("STRAIT_FIRST_SEED").unwrap_or(0)..number("STRAIT_SEEDS").unwrap_or(seeds);
     let failed = one.map_or(many, |seed| seed..seed + 1).filter(|seed| {
-        let outcome = run(*seed, None, one.is_some());
+        let outcome = run(*seed, one.is_some());
         outcome.events.iter().for_each(|event| println!("{event}"));
+        if outcome.has_warned_of_repeats {
+            println!("seed {seed} warns of repeats");
+        }
         if !outcome.violations.is_empty() {
-            println!("seed {seed}:\n{}\nrepeat it with\n{}", outcome.violations.join("\n"), repeat(*seed));
+            let violations = outcome.violations.join("\n");
+            println!("seed {seed}:\n{violations}\nrepeat it with\nSTRAIT_SEED={seed} tests/run only {test} --nocapture");
         }
         !outcome.violations.is_empty()
     });
     let failed: Vec<u64> = failed.take(10).collect();
     assert!(failed.is_empty(), "seeds {failed:?} fail");
+}
+
+#[test]
+fn no_seed_breaks_a_promise() {
+    assert_seeds_pass("no_seed_breaks_a_promise", SEEDS, |seed, with_events| run(seed, None, with_events));
+}
+
+#[test]
+fn no_seed_breaks_equal_offsets() {
+    assert_seeds_pass("no_seed_breaks_equal_offsets", SEEDS, run_with_same_offsets);
 }
 
 /// A daemon dies, and retention has deleted records and markers that it copied after its last stored position. The partition stops, and

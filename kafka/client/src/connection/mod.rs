@@ -127,11 +127,7 @@ impl Connection {
     }
 
     /// Sends a request that has no response: a produce request with `acks=0`.
-    pub(crate) fn submit_without_response<R: Call>(
-        &self,
-        request: &R,
-        version: i16,
-    ) -> Result<(), ConnectionError> {
+    pub fn submit_without_response<R: Call>(&self, request: &R, version: i16) -> Result<(), ConnectionError> {
         let shared = &self.shared;
         if self.is_closed() {
             return Err(shared.closed_error());

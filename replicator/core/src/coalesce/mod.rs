@@ -47,7 +47,7 @@ fn joins(item: &Prepared, rules: &CoalesceRules) -> Option<usize> {
                 if *opened { item.deferred.is_some() } else { batch.size() < rules.small_batch_bytes };
             is_small.then_some(batch.size())
         }
-        PreparedKind::Skipped(_) => Some(0),
+        PreparedKind::Skipped(_) => (!item.is_gap()).then_some(0),
     }
 }
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use strait_wire::batch::{BatchError, Entry, closed_batches};
 
 use super::identity::Identities;
-use super::position::{Sequence, Sequences, TargetEnd, WrittenBatch};
+use super::position::{LogExtent, Sequence, Sequences, TargetEnd, WrittenBatch};
 
 /// So much of the log is searched for batches that do not simply follow the position.
 const MOST_SEARCHED_BYTES: usize = 64 << 20;
@@ -20,6 +20,8 @@ pub struct EndQuestion {
     pub needs_sequences: bool,
     /// Whether our batches themselves are asked for.
     pub needs_batches: bool,
+    /// Whether the caller must also ask for the log's start and for the leader's log end, and pass them to [`EndSearch::on_extent`].
+    pub needs_extent: bool,
 }
 
 /// One search for the end of a remote partition. The caller asks the leader for the log's end and *then* for its producers, so that a
@@ -37,6 +39,10 @@ pub struct EndSearch<'a> {
     is_forgotten: bool,
     next_offset: Option<i64>,
     searched_bytes: usize,
+    /// The log's start and the leader's log end.
+    extent: Option<(i64, i64)>,
+    /// `None` once somebody else's batch was found.
+    own_markers: Option<i64>,
 }
 
 impl<'a> EndSearch<'a> {
@@ -63,7 +69,14 @@ impl<'a> EndSearch<'a> {
             is_forgotten,
             next_offset: reads_log.then_some(question.from),
             searched_bytes: 0,
+            extent: None,
+            own_markers: question.needs_batches.then_some(0),
         }
+    }
+
+    /// The leader's log end must be asked for after its producers, so that it shows whether anything was written in between.
+    pub fn on_extent(&mut self, log_start: i64, leader_end: i64) {
+        self.extent = Some((log_start, leader_end));
     }
 
     /// The offset at which to fetch next, including uncommitted records. `None` when the search is over.
@@ -81,6 +94,11 @@ impl<'a> EndSearch<'a> {
             let Entry::Closed(batch) = entry? else { continue };
             let header = batch.header();
             next = next.max(header.next_offset());
+            if header.next_offset() > asked && self.identities.origin_of(header.producer_id).is_none() {
+                let is_own =
+                    self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
+                self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);
+            }
             if let Some(origin) = self.identities.origin_of(header.producer_id)
                 && let Some(base_sequence) = Sequence::new(header.base_sequence)
             {
@@ -110,7 +128,11 @@ impl<'a> EndSearch<'a> {
         for (origin, sequence) in self.remembered.iter() {
             sequences.set(origin, sequence);
         }
-        TargetEnd { sequences, log_end: self.log_end, batches: self.batches }
+        let own_markers =
+            self.own_markers.filter(|_| self.next_offset.is_none_or(|offset| offset >= self.log_end));
+        let extent =
+            self.extent.map(|(log_start, leader_end)| LogExtent { log_start, leader_end, own_markers });
+        TargetEnd { sequences, log_end: self.log_end, batches: self.batches, extent }
     }
 }
 
@@ -121,8 +143,13 @@ mod tests {
     use super::*;
     use crate::copy::testing::identity;
 
-    const QUESTION: EndQuestion =
-        EndQuestion { generation: 0, from: 10, needs_sequences: true, needs_batches: false };
+    const QUESTION: EndQuestion = EndQuestion {
+        generation: 0,
+        from: 10,
+        needs_sequences: true,
+        needs_batches: false,
+        needs_extent: false,
+    };
 
     fn one_record(producer_id: i64, base_sequence: i32, offset: i64) -> Bytes {
         let mut builder = BatchBuilder::new(Compression::None, 0);

@@ -7,6 +7,9 @@ const ALLOCATED_BITS: u32 = 40;
 /// How many numbers may stand above them, so that JSON has the whole id.
 const ABOVE_ALLOCATED: u64 = (1 << 12) - 1;
 
+/// The bit above those, which JSON still has.
+const MARKER_BIT: u32 = 52;
+
 /// The cluster that a record was first produced to, as the flow numbers them. Batches that other flows wrote to the
 /// source keep their origin, so that no replication cycle copies a record back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -25,6 +28,11 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// See [`Identities::of_markers`].
+    pub fn for_markers(self) -> Self {
+        Self { producer_id: self.producer_id | (1 << MARKER_BIT), ..self }
+    }
+
     /// A flow's identity, made from one that a cluster has allocated.
     ///
     /// Clusters count their producer ids from 0, and a producer keeps its id when its client bootstraps at another cluster (KIP-899).
@@ -70,6 +78,12 @@ impl Identities {
                 self.set(Origin(index), *identity);
             }
         }
+    }
+
+    /// The identity of the markers that take offsets with `offsets = "same"`. They have a producer id of their own: a marker makes a
+    /// broker remember an expired producer again, and it would then accept only sequence 0 from it.
+    pub fn of_markers(&self) -> Option<Identity> {
+        self.of(Origin::SOURCE).map(Identity::for_markers)
     }
 
     /// The identity of batches in transactions.

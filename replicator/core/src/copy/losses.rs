@@ -92,6 +92,9 @@ pub struct LossRules<'a> {
 impl LossRules<'_> {
     /// Continues with what had to wait. Call it whenever [`PartitionReplicator::needs_loss_rules`] is true.
     pub fn poll(&mut self) -> Vec<LossAction> {
+        if self.replicator.take_must_store() {
+            return vec![LossAction::StorePosition];
+        }
         if let Some(offset) = self.replicator.poll_comparison() {
             return vec![LossAction::ReadTargetRecord { offset, generation: self.replicator.generation() }];
         }
@@ -264,6 +267,7 @@ impl LossRules<'_> {
     pub fn reset(&mut self, offset: i64) -> Vec<LossAction> {
         let position = self.replicator.position().source_offset;
         self.replicator.forget_truncation();
+        self.replicator.forget_late_below(i64::MAX);
         self.replicator.move_to(offset);
         self.replicator.resume(self.now_ms);
         self.leave_out_refused_below(i64::MAX);

@@ -7,6 +7,8 @@
 
 // Under whose producer ids batches are written.
 pub mod identity;
+// Where a remote partition lacks the offsets of its source.
+mod alignment;
 // What is known of a partition's place on both sides.
 pub mod position;
 // The states of a partition and their names.
@@ -48,6 +50,7 @@ mod end_search;
 mod testing;
 
 pub use acknowledgement_pace::AcknowledgementPace;
+pub use alignment::{Alignment, LateRange};
 pub use beginning::Beginning;
 pub use end_search::{EndQuestion, EndSearch};
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
@@ -55,12 +58,12 @@ pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
 pub use ledger::{Loss, PartitionLedger, StoredLoss};
 pub use losses::{EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch};
-pub use partition::TargetRecord;
+pub use partition::{Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRecord, filler_batch};
 pub use partition::{
     BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,
     Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, Wants, WriteRules, old_after_ms,
 };
-pub use position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
+pub use position::{Beyond, LogExtent, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
 pub use provenance::{BatchProducer, FlowProducers, OtherWriters, UnpublishedOrigin, Verdict, Verdicts};
 pub use publishing::{AfterWrite, PositionPublisher, PositionToStore, Publication, WriteResult};
 pub use request_limit::RequestLimit;

@@ -6,6 +6,7 @@ mod stored;
 use bytes::Bytes;
 use strait_wire::ids::Uuid;
 
+use super::alignment::Alignment;
 use super::identity::Origin;
 
 /// A sequence number of an idempotent producer: counts records, wraps from 2^31 - 1 to 0.
@@ -97,6 +98,8 @@ pub struct Position {
     pub marker_follows: bool,
     /// Records that would need a transaction may follow without one, as long as their source offsets are consecutive.
     pub continues_by_sequence: bool,
+    /// Set if the partition is copied with `offsets = "same"`.
+    pub alignment: Option<Alignment>,
     /// The newest part of the offset map, where the position is stored or was.
     pub map: Bytes,
 }
@@ -113,6 +116,7 @@ impl Position {
             target_offset: 0,
             marker_follows: false,
             continues_by_sequence: false,
+            alignment: None,
             map: Bytes::new(),
         }
     }
@@ -149,6 +153,18 @@ pub struct TargetEnd {
     pub log_end: i64,
     /// Our batches beyond the position in the order of the log, as far as they were searched; `None` when they were not.
     pub batches: Option<Vec<WrittenBatch>>,
+    /// Only for a partition that keeps its offsets.
+    pub extent: Option<LogExtent>,
+}
+
+/// What a partition that keeps its offsets must also know of the remote partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogExtent {
+    pub log_start: i64,
+    /// The leader's log end, with the offsets that are not replicated yet.
+    pub leader_end: i64,
+    /// The flow's markers beyond the position, if the log was searched to its end and has nobody else's batch there.
+    pub own_markers: Option<i64>,
 }
 
 /// A batch of ours in the target's log.
@@ -213,7 +229,7 @@ mod tests {
     }
 
     fn tail(offset: i64, log_end: i64) -> TargetEnd {
-        TargetEnd { sequences: Sequences::beginning_at(offset), log_end, batches: None }
+        TargetEnd { sequences: Sequences::beginning_at(offset), log_end, batches: None, extent: None }
     }
 
     #[test]

@@ -44,7 +44,7 @@ pub struct WriteResult {
 pub enum AfterWrite {
     /// These partitions were waiting for their positions to be stored, and may fetch again.
     Continue(Vec<usize>),
-    /// A position from before a jump may still arrive and hide the new one. The shard must restart under a new generation, which makes
+    /// A position from before a jump or a commit may still arrive and hide the new one. The shard must restart under a new generation, which makes
     /// the state topic ignore it.
     Reload,
 }
@@ -181,7 +181,14 @@ impl PositionPublisher {
         // A stopped partition writes nothing, and its position is stored again when it continues.
         let will_write =
             |index: &usize| partitions[*index].replicator().is_some_and(|one| !one.state().is_stopped());
-        if result.has_unanswered_position && stored.iter().any(will_write) {
+        // A partition that waits for late requests commits a transaction next, which would restart the shard and with it the wait.
+        let will_commit = |slot: &_| {
+            PartitionSlot::replicator(slot)
+                .is_some_and(|one| one.waits_for_late_requests() && !one.keeps_offsets())
+        };
+        if result.has_unanswered_position
+            && (stored.iter().any(will_write) || partitions.iter().any(will_commit))
+        {
             return AfterWrite::Reload;
         }
         for index in &stored {

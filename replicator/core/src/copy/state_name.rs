@@ -11,6 +11,10 @@ pub enum StateName {
     Running,
     /// The flow's rate limit, or a broker's quota, holds it back.
     Throttled,
+    /// The remote partition is being filled up to the offset at which the copy continues.
+    Padding,
+    /// Records are copied, but some do not have their source offsets although the topic should keep them.
+    Shifted,
     /// A person stopped the flow.
     Paused,
     /// Another instance owns the flow.

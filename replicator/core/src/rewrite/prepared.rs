@@ -61,6 +61,8 @@ pub enum SkipReason {
     Control,
     /// Data of an aborted transaction.
     Aborted,
+    /// Markers take these offsets at the target, so no batch may span them.
+    Gap,
     /// Compaction left nothing.
     Empty,
     /// Copied already.
@@ -119,6 +121,10 @@ impl Prepared {
         }
     }
 
+    pub(crate) fn is_gap(&self) -> bool {
+        matches!(self.kind, PreparedKind::Skipped(SkipReason::Gap))
+    }
+
     /// Records to copy.
     pub fn records(&self) -> i64 {
         match &self.kind {
@@ -145,6 +151,7 @@ impl SkipReason {
         match self {
             Self::Control => "control",
             Self::Aborted => "aborted",
+            Self::Gap => "gap",
             Self::Empty => "empty",
             Self::BelowPosition => "below_position",
             Self::Returning => "returning",

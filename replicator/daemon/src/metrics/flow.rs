@@ -40,6 +40,7 @@ pub(super) fn collect(flow: &FlowStatus, copied_topics: usize, families: &mut Fa
     }
     collect_topics(flow, copied_topics, families);
     collect_partition_states(flow, families);
+    collect_same_offsets(flow, families);
     collect_losses(flow, families);
 }
 
@@ -115,6 +116,44 @@ fn collect_partition_states(flow: &FlowStatus, families: &mut Families) {
     for (state, partitions) in states {
         let labels = [("flow", flow.id.as_str()), ("state", state)];
         families.add("strait_partitions", "Partitions by state.", Kind::Gauge, &labels, partitions as f64);
+    }
+}
+
+/// A flow without `offsets = "same"` has no series.
+fn collect_same_offsets(flow: &FlowStatus, families: &mut Families) {
+    let id = ("flow", flow.id.as_str());
+    let partitions = flow.partitions.iter().filter_map(|one| Some((one, one.same_offsets.as_ref()?)));
+    if partitions.clone().next().is_none() {
+        return;
+    }
+    let padding: i64 = partitions.clone().map(|(_, offsets)| offsets.padding_offsets).sum();
+    let help =
+        "Offsets that must still be filled at the target before records can keep their source offsets.";
+    families.add("strait_padding_offsets", help, Kind::Gauge, &[id], padding as f64);
+    let with_copies = partitions.clone().filter(|(_, offsets)| offsets.has_copies).count();
+    let help =
+        "Compacted partitions whose holes hold copies that the target's log cleaner has not removed yet.";
+    families.add("strait_partitions_with_copies", help, Kind::Gauge, &[id], with_copies as f64);
+    for (partition, offsets) in partitions {
+        let (Some(oldest), Some(newest)) = (offsets.shifted.first(), offsets.shifted.last()) else {
+            continue;
+        };
+        let number = partition.partition.to_string();
+        let labels = [id, ("topic", partition.topic.as_str()), ("partition", number.as_str())];
+        for (name, help, offset) in [
+            (
+                "strait_shifted_first_offset",
+                "Source offset of the first record that has another offset at the target.",
+                oldest.first_offset,
+            ),
+            (
+                "strait_shifted_last_offset",
+                "Source offset of the last record that has another offset at the target.",
+                newest.last_offset,
+            ),
+        ] {
+            families.add(name, help, Kind::Gauge, &labels, offset as f64);
+        }
     }
 }
 

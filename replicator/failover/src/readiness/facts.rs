@@ -139,6 +139,8 @@ pub struct TargetPartition {
 #[derive(Clone, Debug, Default)]
 pub struct CopyFacts {
     pub partitions: Vec<PartitionFacts>,
+    /// The partitions with `offsets = "same"`.
+    pub same_offsets: Vec<SameOffsetsFacts>,
     /// Some of `partitions` belong to topics of applications, as opposed to heartbeats and canaries.
     pub has_application_topics: bool,
     /// Other workers or an active instance may copy partitions that this instance does not know of.
@@ -174,6 +176,15 @@ pub struct PartitionFacts {
     pub blocked_since_ms: Option<i64>,
     pub measured_at_ms: Option<i64>,
     pub lag_seconds: Option<f64>,
+}
+
+/// A partition that is to keep its offsets.
+#[derive(Clone, Debug)]
+pub struct SameOffsetsFacts {
+    pub topic: String,
+    pub partition: i32,
+    /// `None` while the remote partition has not been read.
+    pub alignment: Option<strait_replicator_core::copy::Alignment>,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -67,6 +67,8 @@ pub enum Check {
     Credentials,
     /// The last drill is recent and passed.
     Drill,
+    /// In topics with `offsets = "same"`, every record has its source offset.
+    SameOffsets,
 }
 
 impl Check {

@@ -79,6 +79,7 @@ fn well() -> Facts {
             cannot_alter_acls: Vec::new(),
         },
         copy: CopyFacts {
+            same_offsets: Vec::new(),
             partitions: vec![partition()],
             has_application_topics: true,
             is_shared: false,

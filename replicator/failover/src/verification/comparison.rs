@@ -161,10 +161,11 @@ impl Comparison {
         while let (Some(ours), Some(theirs)) = (self.source.whole(), self.target.whole())
             && self.are_same(ours, theirs)
         {
-            let header = *ours.header();
+            let (header, target_offset) = (*ours.header(), theirs.header().base_offset);
             let records = u64::try_from(header.records_count).unwrap_or(0);
             self.source.take_whole();
             self.target.take_whole();
+            self.compare_offsets(header.base_offset, target_offset, records);
             self.tally.add(At::Both, header.max_timestamp, records, header.crc.into());
         }
     }
@@ -223,6 +224,7 @@ impl Comparison {
             }
             self.source.take_record();
             self.target.take_record();
+            self.compare_offsets(self.source.next() - 1, self.target.next() - 1, 1);
             self.same += 1;
             if !self.source.is_open() {
                 self.count_same();
@@ -230,6 +232,14 @@ impl Comparison {
             if self.source.whole().is_some() && self.target.whole().is_some() {
                 return Ok(None);
             }
+        }
+    }
+
+    /// Equal records begin at these offsets.
+    fn compare_offsets(&mut self, source_offset: i64, target_offset: i64, records: u64) {
+        if self.known.keeps_offsets && source_offset != target_offset {
+            let kind = super::DifferenceKind::Shifted;
+            self.tally.differences.add(super::Difference { kind, source_offset, target_offset, records });
         }
     }
 
@@ -264,6 +274,7 @@ impl Comparison {
         let mark = |side: &Side| side.ahead.front().map(|seen| seen.mark(self.times));
         match (mark(&self.source), mark(&self.target)) {
             (Some(mark), Some(other)) if mark == other => {
+                self.compare_offsets(self.source.next(), self.target.next(), 1);
                 self.source.ahead.pop_front();
                 self.target.ahead.pop_front();
                 self.tally.add(At::Both, self.source.batch_time, 1, mark);

@@ -38,6 +38,8 @@ pub enum DifferenceKind {
     Reordered,
     /// The source does not have it.
     Extra,
+    /// It has another offset at the target, although its topic has `offsets = "same"`.
+    Shifted,
 }
 
 impl DifferenceKind {

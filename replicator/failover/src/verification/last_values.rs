@@ -120,6 +120,9 @@ impl LastValues {
             match theirs {
                 Some(theirs) if theirs.value == ours.value => {
                     tally.add(At::Both, ours.time, 1, ours.value);
+                    if known.keeps_offsets && theirs.offset != ours.offset {
+                        found.push((DifferenceKind::Shifted, ours.offset, theirs.offset));
+                    }
                     continue;
                 }
                 Some(theirs) => {

@@ -188,7 +188,7 @@ fn what_others_write_between_is_no_difference() {
     let mut target: Records =
         source.iter().flat_map(|number| [of_others(*number), vec![*number]].concat()).collect();
     target.retain(|number| *number != 5_000);
-    let known = Known { has_other_writers: true, losses: Vec::new() };
+    let known = Known { has_other_writers: true, losses: Vec::new(), keeps_offsets: false };
     let rules = Rules { known, ..Rules::default() };
     let sides =
         (batches(&source, 0, &[100], Compression::None), batches(&target, TARGET, &[70], Compression::None));
@@ -204,7 +204,7 @@ fn known_losses_are_no_differences() {
     let source = numbers(100);
     let target: Records =
         source.iter().copied().filter(|number| ![20, 21, 22, 50].contains(number)).collect();
-    let known = Known { has_other_writers: false, losses: vec![(20, 22)] };
+    let known = Known { has_other_writers: false, losses: vec![(20, 22)], keeps_offsets: false };
     let sides =
         (batches(&source, 0, &[100], Compression::None), batches(&target, TARGET, &[100], Compression::None));
     let tally = compare_with(Rules { known, ..Rules::default() }, sides, (100, TARGET + 96), |_| None).tally;

@@ -27,6 +27,8 @@ pub(super) struct Single {
 pub struct Known {
     /// Others may write to the remote topic: what only the target has is theirs.
     pub has_other_writers: bool,
+    /// Each record must have the same offset at both sides.
+    pub keeps_offsets: bool,
     /// First and last source offsets that the flow did not copy and said so.
     pub losses: Vec<(i64, i64)>,
 }

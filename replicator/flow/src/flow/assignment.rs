@@ -31,6 +31,8 @@ pub struct Assignment {
     /// `None` where the target does not report.
     pub(crate) target_max_message_bytes: Option<usize>,
     pub(crate) target_log_append_time: bool,
+    /// The remote topic's `cleanup.policy` allows DeleteRecords.
+    pub(crate) target_may_delete: bool,
     /// Records may vanish from the source's log one by one, so that they can't be counted again.
     pub(crate) source_is_compacted: bool,
     /// Batches below this source offset are copied even if they came from the target, which has lost them.

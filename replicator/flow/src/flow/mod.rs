@@ -1,5 +1,7 @@
 //! One flow: the steps with I/O, in travel order. The planner decides what to copy, the copy task copies it.
 
+// The requests that keep offsets equal.
+pub mod same_offsets;
 // ACLs of copied topics.
 mod acls;
 // The partitions to copy, as the planner gives them to the copy task.
@@ -46,7 +48,7 @@ mod sync_error;
 mod task;
 
 pub use acls::{acl_as_request, subnet_support, topic_acls};
-pub use copy::records_beyond;
+pub use copy::{padding_codec, records_beyond};
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use monitor::{MonitorContext, Monitored, monitor};
 pub use offsets::peers::CopiedPartition;

@@ -46,6 +46,9 @@ pub struct PartitionStatus {
     pub lag_seconds: Option<f64>,
     /// When the source told its end last, milliseconds since 1970.
     pub lag_measured_at_ms: Option<i64>,
+    /// Only with `offsets = "same"`, once the remote partition has been read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub same_offsets: Option<super::SameOffsetsStatus>,
     #[serde(skip)]
     pub end: Option<SourceEnd>,
     /// The broker of the source that it is fetched from now: an answer that does not name it tells that its end is the same.
@@ -84,6 +87,7 @@ impl PartitionStatus {
             lag_records: None,
             lag_seconds: None,
             lag_measured_at_ms: None,
+            same_offsets: None,
             end,
             fetched_from: None,
             level_at,
@@ -131,8 +135,8 @@ impl PartitionStatus {
 
     /// It is meant to be copied now.
     pub(crate) fn is_moving(&self) -> bool {
-        let moving = [StateName::Running, StateName::Waiting, StateName::BlockedByTransaction];
-        moving.contains(&self.state)
+        use StateName::{BlockedByTransaction, Padding, Running, Shifted, Waiting};
+        [Running, Padding, Shifted, Waiting, BlockedByTransaction].contains(&self.state)
     }
 }
 

@@ -129,8 +129,8 @@ fn urgency(state: StateName) -> u8 {
         | StateName::Diverged
         | StateName::Refused
         | StateName::Skipped => 2,
-        StateName::BlockedByTransaction | StateName::Paused => 3,
-        StateName::Waiting => 4,
+        StateName::Shifted | StateName::BlockedByTransaction | StateName::Paused => 3,
+        StateName::Padding | StateName::Waiting => 4,
         StateName::Throttled => 5,
         StateName::Running => 6,
         StateName::Standby => 7,

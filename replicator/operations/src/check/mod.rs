@@ -1,4 +1,5 @@
-//! Tests whether a configuration can run on its clusters: connections, logins, topics and permissions. It writes nothing.
+//! Tests whether a configuration can run on its clusters: connections, logins, topics and permissions. It writes nothing,
+//! except a scratch topic for flows with `offsets = "same"`.
 
 // Each bootstrap address and broker.
 mod connections;
@@ -12,6 +13,8 @@ mod permissions;
 mod probes;
 // The result.
 mod report;
+// Equal offsets.
+mod same_offsets;
 // The topics and groups of a flow.
 mod selection;
 
@@ -92,6 +95,13 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         match matches.zip(answers.get(flow.source.as_str())) {
             Some((matches, source)) => {
                 report.findings.extend(matches.findings(flow, source));
+                let reached =
+                    [&flow.source, &flow.target].map(|alias| Some(&clusters.get(alias)?.connected.config));
+                if let (true, [Some(source), Some(target)]) = (flow.may_keep_offsets(), reached) {
+                    report
+                        .findings
+                        .extend(same_offsets::check(flow, &matches.topics, [source, target]).await);
+                }
                 report.topics.extend(matches.topics);
             }
             None => {

@@ -6,7 +6,7 @@ use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy, canary
 use strait_replicator_flow::configuration::{Delivery, Flow, OffsetSyncs, OnRefused, Rename};
 use strait_replicator_flow::topic_names::{CURRENT, TopicNames};
 
-use Operation::{Alter, AlterConfigs, Create, Describe, DescribeConfigs, Read, Write};
+use Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
 
 /// Ends the names that are made up to test a prefix. Nothing is ever created under them.
 const SAMPLE: &str = "strait-check";
@@ -17,6 +17,7 @@ pub(super) enum Operation {
     Read = 3,
     Write = 4,
     Create = 5,
+    Delete = 6,
     Alter = 7,
     Describe = 8,
     DescribeConfigs = 10,
@@ -201,6 +202,7 @@ fn opposite(flow: &Flow) -> Flow {
         sync_groups: flow.sync_groups,
         checkpoints: flow.checkpoints,
         delivery: flow.delivery,
+        offsets: flow.offsets,
         ..flow.reversed()
     }
 }
@@ -247,9 +249,21 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
         let remote = Name { text, prefix };
         target.add(ResourceType::Topic, &remote, &[Read, Write, Create], "copying records");
         target.add(ResourceType::Topic, &remote, &[Alter], "adding partitions");
+        if flow.keeps_offsets(&topic.text) {
+            target.add(ResourceType::Topic, &remote, &[Delete], "deleting the fillers of equal offsets");
+        }
         if flow.sync_topic_configs {
             target.add(ResourceType::Topic, &remote, &[DescribeConfigs, AlterConfigs], "sync_topic_configs");
         }
+    }
+    if flow.may_keep_offsets() {
+        let scratch = Name::below("__strait_scratch_");
+        target.add(
+            ResourceType::Topic,
+            &scratch,
+            &[Write, Create, Delete],
+            "trying the target for equal offsets",
+        );
     }
     if flow.delivery != Delivery::AtLeastOnce {
         let ids = Name::below(&format!("strait-{}-", flow.id()));

@@ -203,8 +203,14 @@ impl Control {
         if !self.configuration().worker_group.is_empty() {
             sleep(WORKERS_PAUSE_WITHIN).await;
         }
-        let moving =
-            [StateName::Running, StateName::Throttled, StateName::Waiting, StateName::BlockedByTransaction];
+        let moving = [
+            StateName::Running,
+            StateName::Padding,
+            StateName::Shifted,
+            StateName::Throttled,
+            StateName::Waiting,
+            StateName::BlockedByTransaction,
+        ];
         let deadline = Instant::now() + STEP_LIMIT;
         while self.status().flow(id).is_some_and(|flow| {
             flow.partitions.iter().any(|one| one.topic == topic && moving.contains(&one.state))

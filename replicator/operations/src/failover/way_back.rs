@@ -5,7 +5,7 @@ use strait_failover::way_back::{
     CopiedTopics, ForwardNames, InverseNames, WayBack, is_moved_pattern, literal,
 };
 use strait_replicator_core::selection::FlowSelection;
-use strait_replicator_flow::configuration::{Delivery, Flow, Rename};
+use strait_replicator_flow::configuration::{Delivery, Flow, Offsets, Rename, TopicSettings};
 
 use super::FailoverContext;
 
@@ -13,7 +13,9 @@ use super::FailoverContext;
 pub(super) const DERIVED: &str = "derived";
 
 /// The keys that decide which topics return, under which names, and who may move them. Each operation updates them.
-const UPDATED_KEYS: [&str; 7] = [
+const UPDATED_KEYS: [&str; 9] = [
+    "offsets",
+    "topic_settings",
     "topics",
     "topics_exclude",
     "rename",
@@ -86,6 +88,8 @@ fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
         copy_heartbeats: flow.copy_heartbeats,
         // Without a producer id, the flow could not tell the returned records from new ones.
         delivery: if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery },
+        retention_gap_padding: flow.retention_gap_padding,
+        failover_jump_ms: flow.failover_jump_ms,
         isolation: flow.isolation,
         timestamps: flow.timestamps,
         on_retention_gap: flow.on_retention_gap,
@@ -114,7 +118,20 @@ fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Resu
         });
     let (rename, replacement) =
         if rename_pattern.is_some() { (Rename::Regex, "${1}") } else { (Rename::Identity, "") };
+    // A remote topic keeps its offsets on the way back if its original does.
+    let is_exception = |topic: &str| flow.keeps_offsets(topic) != (flow.offsets == Offsets::Same);
+    let exceptions: Vec<String> =
+        copied.iter().filter(|(topic, _)| is_exception(topic)).map(|(_, remote)| literal(remote)).collect();
+    let mut topic_settings = reverse.topic_settings.clone();
+    topic_settings.retain(|table| table.offsets.is_none());
+    if !exceptions.is_empty() {
+        let offsets = Some(if flow.offsets == Offsets::Same { Offsets::Translated } else { Offsets::Same });
+        let topics = exceptions.try_into().map_err(|error| format!("{error}"))?;
+        topic_settings.push(TopicSettings { topics, offsets, ..TopicSettings::default() });
+    }
     Ok(Flow {
+        offsets: flow.offsets,
+        topic_settings,
         topics,
         topics_exclude,
         rename,

@@ -28,6 +28,7 @@ mod recreated_topics;
 mod refused;
 mod resumed_topics;
 mod rings;
+mod same_offsets;
 mod security;
 mod sequences;
 mod standby;

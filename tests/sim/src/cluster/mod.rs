@@ -16,8 +16,11 @@ use bytes::Bytes;
 use strait_broker_core::group::{GroupSettings, Groups};
 use strait_broker_core::produce_validation::{Depth, TopicSettings, Validation, only_batch, validate};
 use strait_broker_core::producer_state::Append;
+use strait_broker_core::producer_state::Marker;
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_broker_core::transactions::{TransactionSettings, Transactions};
+use strait_replicator_core::copy::{Identity, Round};
+use strait_wire::batch::ControlKind;
 use strait_wire::batch::{DecompressionLimit, Decompressor, StampedBatch};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
@@ -166,6 +169,44 @@ impl Cluster {
             Ok((base_offset, end)) => self.waiting.push(Waiting { place, base_offset, end, reply }),
             Err(code) => reply.send(Err(code)),
         }
+        self.answer();
+    }
+
+    /// The requests of a round, answered with the log's end when the followers have it. `NETWORK_EXCEPTION` stands for the connection
+    /// that a broker closes when it refuses a batch with `acks=0`.
+    pub(crate) fn write_round(
+        &mut self,
+        place: TopicPartition,
+        round: &Round,
+        markers: Identity,
+        reply: Reply<Produced>,
+    ) {
+        if let Some(Err(code)) = round.batch.as_ref().map(|sent| self.append(&place, &sent.batch, None)) {
+            return reply.send(Err(if round.markers > 0 { ErrorCode::NETWORK_EXCEPTION } else { code }));
+        }
+        let (Identity { producer_id, producer_epoch }, timestamp) = (markers, self.executor.unix_ms());
+        let kind = ControlKind::Abort;
+        let marker = Marker {
+            producer_id,
+            producer_epoch,
+            kind,
+            coordinator_epoch: 0,
+            offset: 0,
+            timestamp,
+            transaction_version: 0,
+        };
+        let partition = self.partitions.get_mut(&place).expect("a remote partition");
+        (0..round.markers)
+            .for_each(|_| partition.append_marker(marker).expect("a marker without a transaction"));
+        if let Some(offset) = round.delete_below {
+            if offset > partition.high_watermark {
+                return reply.send(Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+            }
+            partition.delete_below(offset);
+        }
+        let end = partition.end();
+        self.replicate(place.clone());
+        self.waiting.push(Waiting { place, base_offset: end, end, reply });
         self.answer();
     }
 

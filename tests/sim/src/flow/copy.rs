@@ -157,6 +157,7 @@ impl Copy {
             self.advance_transaction();
             self.publish_positions();
             self.produce();
+            self.start_rounds();
         }
         if !self.is_stopping.get() {
             self.fetch();
@@ -167,9 +168,12 @@ impl Copy {
         let partitions = self.partitions.borrow();
         let shown = partitions.iter().map(|copied| {
             let replicator = &copied.replicator;
+            self.context.flow.note_late(&copied.place, replicator.position());
             let shown = Shown {
                 position: replicator.position().source_offset,
-                is_idle: replicator.is_idle() && !replicator.awaits_stored_position(),
+                is_idle: replicator.is_idle()
+                    && replicator.padding().is_none()
+                    && !replicator.awaits_stored_position(),
                 source_epoch: copied.source_epoch,
                 stopped_as: Some(replicator.state())
                     .filter(|state| state.is_stopped())

@@ -15,6 +15,8 @@ mod partition;
 mod positions;
 // The intake of fetch responses.
 mod fetch;
+// Markers and fillers.
+mod rounds;
 // What the flow left, and where its partitions begin.
 mod start;
 // The end of remote partitions.
@@ -65,6 +67,12 @@ pub(crate) struct Flow {
     pub(crate) policies: Cell<Policies>,
     /// How its batches travel to the target.
     pub(crate) line: Line,
+    /// It has `offsets = "same"`.
+    pub(crate) keeps_offsets: bool,
+    /// The run has refused records, retention or truncations.
+    pub(crate) may_lose_records: bool,
+    /// The first and last source offset of each range of late records that it has shown.
+    pub(crate) late: RefCell<BTreeMap<TopicPartition, BTreeSet<(i64, i64)>>>,
     /// Whether it is to run. A person pauses it.
     pub(crate) is_wanted: Cell<bool>,
     /// Everything was copied before it was paused, and nothing was written since.
@@ -117,6 +125,7 @@ pub(crate) struct FlowContext {
     source_state: StateTopic,
     fetches: Link,
     produces: Link,
+    rounds: Link,
     /// To the coordinator of transactions.
     coordinator: Link,
     groups_at_source: Link,
@@ -147,6 +156,7 @@ impl FlowContext {
             source_state: StateTopic::new(executor, to(&flow.source), flow.bug),
             fetches: to(&flow.source),
             produces: to(&flow.target).over(flow.line),
+            rounds: to(&flow.target).over(flow.line),
             coordinator: to(&flow.target),
             groups_at_source: to(&flow.source),
             groups_at_target: to(&flow.target),

@@ -3,8 +3,8 @@
 use strait_broker_core::topic_partition::TopicPartition;
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
-    Beginning, Delivery, PartitionLedger, PartitionReplicator, PartitionSlot, Position, Settings, SourceLog,
-    TransactionUse, WriteRules,
+    Abilities, Beginning, Delivery, PartitionLedger, PartitionReplicator, PartitionSlot, Position,
+    SameOffsetRules, Settings, SourceLog, TransactionUse, WriteRules,
 };
 use strait_replicator_core::rewrite::{RewriteRules, Rewriter};
 use strait_wire::batch::DecompressionLimit;
@@ -57,14 +57,24 @@ impl CopiedPartition {
         (place, is_compacted): (TopicPartition, bool),
         Beginning { position, adopt_sequences, .. }: Beginning,
         ledger: PartitionLedger,
-        bug: Option<Bug>,
+        flow: &super::Flow,
     ) -> Self {
+        let bug = flow.bug;
         let source = SourceLog::reaching(position.source_offset);
         let mut rewriter = Rewriter::new(RewriteRules::default());
         *rewriter.left_out() = ledger.left_out();
         let mut replicator = PartitionReplicator::new(SETTINGS, position, adopt_sequences);
         // Only its age sends a record of a topic that is not compacted into a transaction.
-        let lacks_transactions = bug == Some(Bug::OldWithoutTransaction) && !is_compacted;
+        let lacks_transactions =
+            flow.keeps_offsets || bug == Some(Bug::OldWithoutTransaction) && !is_compacted;
+        if flow.keeps_offsets {
+            replicator.keep_offsets(SameOffsetRules {
+                abilities: Abilities::ALL.into(),
+                may_delete: !is_compacted,
+                deletes_older_records: false,
+                codec: strait_wire::batch::Compression::None,
+            });
+        }
         replicator.set_rules(WriteRules {
             transactions: if lacks_transactions {
                 TransactionUse::Never

@@ -29,7 +29,7 @@ impl Copy {
             let beginning = context.begin(place, positions.remove(&name_of(place)), generation).await?;
             let ledger = ledgers.remove(&name_of(place)).unwrap_or_default();
             let mut copied =
-                CopiedPartition::new((place.clone(), *is_compacted), beginning, ledger, context.flow.bug);
+                CopiedPartition::new((place.clone(), *is_compacted), beginning, ledger, &context.flow);
             copied.replicator.restore_chunks(context.stored_chunks(place).await?);
             partitions.push(copied);
         }

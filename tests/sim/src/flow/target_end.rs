@@ -22,7 +22,8 @@ impl Copy {
             let (copy, place) = (self.clone(), copied.place.clone());
             if self.context.flow.has(Bug::ResendsWithoutLook) && !copied.replicator.adopts_sequences() {
                 let sequences = copied.replicator.position().sequences.clone();
-                let end = TargetEnd { sequences, log_end: question.from, batches: Some(Vec::new()) };
+                let end =
+                    TargetEnd { sequences, log_end: question.from, batches: Some(Vec::new()), extent: None };
                 self.context.spawn(async move { copy.on_target_end(index, question, Ok(end)) });
                 continue;
             }
@@ -42,6 +43,13 @@ impl Copy {
             known.map(|(id, entry)| (id, entry.last_sequence())).collect::<Vec<(i64, i32)>>()
         });
         let mut search = EndSearch::new(question, self.producers.identities(), log_end, producers.await?);
+        if question.needs_extent {
+            let of = place.clone();
+            let extent =
+                target.call(move |cluster| (cluster.partition(&of).start, cluster.partition(&of).end()));
+            let (log_start, leader_end) = extent.await?;
+            search.on_extent(log_start, leader_end);
+        }
         while let Some(offset) = search.next_offset() {
             let of = place.clone();
             let data = target.call(move |cluster| cluster.fetch(&of, offset, -1, false, SCAN_BYTES)).await?;

@@ -79,6 +79,9 @@ impl PartitionReplicator {
         let cut = self.cuts.range(first.source_base + 1..).next().copied().unwrap_or(i64::MAX);
         let (mut items, mut bytes) = (0, 0);
         for (index, item) in self.queue.iter().enumerate() {
+            if item.is_gap() {
+                break;
+            }
             let Some(batch) = data_of(item) else { continue };
             let is_alike = item.origin == first.origin && item.transactional == first.transactional;
             let fits =

@@ -13,8 +13,12 @@ use crate::rewrite::{Prepared, PreparedKind, SkipReason, SourceRun};
 const COALESCED_BATCH_BYTES: usize = 256 << 10;
 
 /// Why a response cannot be taken in to its end.
-enum IntakeError {
+pub(super) enum IntakeError {
     InDoubt,
+    /// The target's end must be read again at this time.
+    InDoubtUntil(u64),
+    /// The target lacks an ability that the partition needs.
+    Unable(String),
     Unreadable(BatchError),
 }
 
@@ -32,7 +36,8 @@ impl PartitionReplicator {
 
     /// The offset after what was fetched, however much is queued; `None` while the partition does not run.
     pub fn next_offset(&self) -> Option<i64> {
-        (matches!(self.phase, Phase::Running) && self.history_allows_fetch()).then_some(self.fetch_offset)
+        let is_allowed = self.history_allows_fetch() && !self.waits_for_padding();
+        (matches!(self.phase, Phase::Running) && is_allowed).then_some(self.fetch_offset)
     }
 
     /// Leader epoch of the batch before the fetch offset, for the source to compare; -1 when it is not known.
@@ -43,21 +48,35 @@ impl PartitionReplicator {
     /// Takes in the batches of a fetch of this generation, in order; `fetch_offset` is where the next one begins.
     pub fn on_fetched(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) {
         assert!(fetch_offset >= self.fetch_offset, "a fetch goes forward");
-        let fetched_from = std::mem::replace(&mut self.fetch_offset, fetch_offset);
-        let queued_before = self.queue.len();
-        let taken = self.enqueue_all(prepared, fetched_from).and_then(|()| self.coalesce_from(queued_before));
+        let taken = match self.padding() {
+            Some(_) => self.prepare_padding(&prepared),
+            None => self.take_in(prepared, fetch_offset),
+        };
         match taken {
             Ok(()) => self.rewind_to_admitted(),
             Err(IntakeError::InDoubt) => self.wait_out_late_requests(),
+            Err(IntakeError::InDoubtUntil(at_ms)) => self.wait_until(at_ms),
+            Err(IntakeError::Unable(detail)) => self.stop(PartitionState::Poisoned { detail }),
             Err(IntakeError::Unreadable(error)) => {
                 self.stop(PartitionState::Poisoned { detail: error.to_string() })
             }
         }
     }
 
+    fn take_in(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) -> Result<(), IntakeError> {
+        let fetched_from = std::mem::replace(&mut self.fetch_offset, fetch_offset);
+        let queued_before = self.queue.len();
+        self.enqueue_all(prepared, fetched_from)?;
+        self.enqueue_trailing_hole()?;
+        self.coalesce_from(queued_before.min(self.queue.len()))
+    }
+
     fn enqueue_all(&mut self, prepared: Vec<Prepared>, mut expected_offset: i64) -> Result<(), IntakeError> {
         for item in prepared {
             if self.rules.source_is_compacted && was_compacted(&item, expected_offset) {
+                if self.keeps_offsets() && self.uncounted_records() > 0 {
+                    self.note_holes(&item, expected_offset);
+                }
                 self.stop_counting();
             }
             expected_offset = item.source_next;
@@ -93,6 +112,9 @@ impl PartitionReplicator {
             return Ok(());
         }
         let Some(mut item) = self.without_written(item)? else { return Ok(()) };
+        if self.keeps_offsets() {
+            return self.enqueue_aligned(item);
+        }
         self.route(&mut item).map_err(|InDoubt| IntakeError::InDoubt)?;
         // A range without data moves the position at once when nothing before it waits.
         if item.records() == 0 && self.is_idle() {
@@ -137,17 +159,25 @@ impl PartitionReplicator {
         }
         let first = usize::try_from(written).unwrap_or(usize::MAX);
         let rest = (written < records).then(|| pieces::without_first(&item, first, limit)).transpose()?;
-        self.count_written(item.origin, &first_of(item.runs(), written), written);
+        let counted = first_of(item.runs(), written);
+        let counted_end = counted.last().map_or(item.source_base, |run| run.source_base + run.count);
+        self.count_written(item.origin, &counted, written);
         self.finish_stretch();
         self.position.source_offset = rest.as_ref().map_or(item.source_next, |rest| rest.source_base);
         self.position.leader_epoch = item.leader_epoch;
+        if self.keeps_offsets() {
+            // The offsets behind the last record that was counted may not be filled yet.
+            self.position.source_offset = counted_end;
+            self.position.target_offset = self.position.target_offset.max(counted_end);
+        }
         self.on_moved();
         Ok(rest)
     }
 
     /// The source offset up to which the target holds a stretch of a compacted topic beyond the position.
     pub(super) fn written_stretch_end(&self) -> Option<i64> {
-        let next = self.open_stretch().filter(|_| self.rules.source_is_compacted)?;
+        let next = if self.keeps_offsets() { Some(self.position.source_offset) } else { self.open_stretch() };
+        let next = next.filter(|_| self.rules.source_is_compacted)?;
         let (_, track) = self.tracks.iter().find(|(origin, _)| *origin == Origin::SOURCE)?;
         (track.already_written > 0).then_some(next + track.already_written)
     }
@@ -165,6 +195,7 @@ impl PartitionReplicator {
             self.count_written(Origin::SOURCE, &[SourceRun { source_base, index: 0, count }], count);
             (self.position.source_offset, self.position.leader_epoch) = (end, leader_epoch);
             self.stretch = Stretch::starting_at(&self.position);
+            self.on_offsets_counted();
             self.on_moved();
         }
     }

@@ -7,7 +7,7 @@
 use super::{InFlight, Origin, PartitionReplicator, Position};
 
 /// The longest time that a request is assumed to take until the target writes it: the timeout of produce requests.
-const LONGEST_DELAY_MS: u64 = 30_000;
+pub(super) const LONGEST_DELAY_MS: u64 = 30_000;
 
 /// What is known about requests with the source's own records, outside of transactions, that may still arrive.
 #[derive(Clone, Copy, Debug)]
@@ -58,6 +58,7 @@ impl PartitionReplicator {
     }
 
     pub(super) fn on_unanswered(&mut self, sent: &InFlight) {
+        self.doubt_again();
         if sent.transactional || sent.origin != Origin::SOURCE {
             return;
         }
@@ -71,6 +72,7 @@ impl PartitionReplicator {
     /// The target's end is read now. If the time is over, it shows every request that will ever arrive.
     pub(super) fn on_reading_end(&mut self, now_ms: u64) {
         self.is_waiting_out = false;
+        self.on_reading_aligned_end(now_ms);
         self.late.take_if(|late| late.is_over(now_ms));
         if let Some(late) = &mut self.late {
             late.until_ms.get_or_insert(now_ms.saturating_add(LONGEST_DELAY_MS));
@@ -84,7 +86,11 @@ impl PartitionReplicator {
 
     /// Drops the queue, and reads the target's end again when no late request can arrive any more.
     pub(super) fn wait_out_late_requests(&mut self) {
-        self.recover_at(self.late.and_then(|late| late.until_ms).unwrap_or(0));
+        self.wait_until(self.late.and_then(|late| late.until_ms).unwrap_or(0));
+    }
+
+    pub(super) fn wait_until(&mut self, at_ms: u64) {
+        self.recover_at(at_ms);
         self.is_waiting_out = true;
     }
 }

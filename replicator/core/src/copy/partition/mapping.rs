@@ -30,6 +30,7 @@ impl PartitionReplicator {
 
     fn map_run(&mut self, run: Run) {
         push(&mut self.map, run);
+        self.note_shift(run);
         self.last_copied = Some((run.source_base + run.count - 1, run.target_base + run.count - 1));
     }
 
@@ -90,12 +91,14 @@ impl PartitionReplicator {
 
     /// Forgets chunks of what the source no longer holds, and returns those that are no longer needed.
     pub fn forget_below(&mut self, source_log_start: i64) -> Vec<i64> {
+        self.forget_late_below(source_log_start);
         self.map.forget_below(source_log_start)
     }
 
     /// Nothing of before can be translated any more: the map restarts at the position.
     pub(super) fn restart_map(&mut self) {
-        self.map = OffsetMap::new(self.position.source_offset, self.position.target_offset);
+        let Position { source_offset, target_offset, .. } = self.position;
+        self.map = OffsetMap::new(source_offset, target_offset);
     }
 
     /// The position moved.

@@ -20,6 +20,8 @@ mod outcome;
 mod recovery;
 // Which batches are written in a transaction.
 mod routing;
+// Every record at its source offset.
+mod same_offsets;
 // Stamping what is sent.
 mod send;
 // Truncation and divergence of the source's log.
@@ -42,6 +44,8 @@ use late_requests::LateRequests;
 pub use recovery::EndEffect;
 use routing::Stretch;
 pub use routing::{DEFAULT_PRODUCER_EXPIRATION_MS, old_after_ms};
+use same_offsets::SameOffsets;
+pub use same_offsets::{Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch};
 use source_history::SourceHistory;
 pub use source_history::TargetRecord;
 pub(super) use source_history::{Truncation, TruncationKind};
@@ -136,6 +140,8 @@ pub enum Wants {
     Produce,
     /// A transaction that this partition is part of.
     Transaction,
+    /// A [`Round`], because the partition keeps its offsets.
+    Round,
 }
 
 /// A single record that the target refuses for what it holds.
@@ -254,6 +260,8 @@ pub struct PartitionReplicator {
     late: Option<LateRequests>,
     /// The partition is recovering because it waits until no late request can arrive.
     is_waiting_out: bool,
+    /// Set with `offsets = "same"`.
+    same: Option<Box<SameOffsets>>,
     failures: u32,
 }
 
@@ -308,6 +316,7 @@ impl PartitionReplicator {
             look: Look::default(),
             late: Some(LateRequests::of_earlier_instance(&position)),
             is_waiting_out: false,
+            same: None,
             failures: 0,
             position,
         }
@@ -374,7 +383,7 @@ impl PartitionReplicator {
 
     /// Whether an operator's reset or skip can be carried out now.
     pub fn takes_requests(&self) -> bool {
-        self.is_idle() && !self.awaits_stored_position() && !self.is_held
+        self.is_idle() && !self.awaits_stored_position() && !self.must_store() && !self.is_held
     }
 
     /// Whether the sequences of the target have still to be taken over.

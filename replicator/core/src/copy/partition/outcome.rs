@@ -56,7 +56,11 @@ impl PartitionReplicator {
         self.position.target_offset = target_offset;
         self.map_acked(&sent.runs, base_offset);
         self.on_moved();
-        self.settle_skipped();
+        if self.keeps_offsets() {
+            self.on_aligned_batch();
+        } else {
+            self.settle_skipped();
+        }
         progress
     }
 

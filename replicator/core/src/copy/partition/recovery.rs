@@ -30,7 +30,8 @@ impl PartitionReplicator {
         self.poll_target_end(now_ms).then(|| EndQuestion {
             generation: self.generation,
             from: self.position.target_offset,
-            needs_sequences: !self.is_new_at_target && !self.needs_log_end_only(),
+            needs_sequences: !self.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
+            needs_extent: self.keeps_offsets(),
             needs_batches: self.searches_batches,
         })
     }
@@ -87,6 +88,9 @@ impl PartitionReplicator {
         if matches!(self.phase, Phase::Running) {
             return self.on_looked(now_ms);
         }
+        if self.on_aligned_end(tail, now_ms) {
+            return;
+        }
         let adopted = self.adopt_sequences;
         if adopted && tail.sequences.is_empty() {
             self.on_first_start();
@@ -123,7 +127,11 @@ impl PartitionReplicator {
                 return self.reset(now_ms);
             }
         }
-        if let Some((records, target_offset)) = skipped_sequences(&self.position, tail) {
+        // While offsets are counted, a stored sequence is only a lower bound.
+        let counts_offsets = self.keeps_offsets() && self.rules.source_is_compacted;
+        if let Some((records, target_offset)) =
+            skipped_sequences(&self.position, tail).filter(|_| !counts_offsets)
+        {
             let detail = format!(
                 "the target is missing {records} records before its offset {target_offset}: it refused them, and wrote \
                  later ones because it had expired the flow's producer. The copy is complete below source offset {}; \
@@ -151,11 +159,12 @@ impl PartitionReplicator {
             Beyond::Records(written) => {
                 self.searches_batches = false;
                 self.tracks.clear();
-                let nothing_beyond = written.is_empty();
-                for (origin, already_written) in written {
-                    self.track(origin).already_written = already_written;
+                for (origin, already_written) in &written {
+                    self.track(*origin).already_written = *already_written;
                 }
-                if nothing_beyond {
+                if self.keeps_offsets() {
+                    self.on_counted(&written, tail);
+                } else if written.is_empty() {
                     self.position.target_offset = self.position.target_offset.max(tail.log_end);
                 }
                 self.phase = Phase::Running;
@@ -317,6 +326,7 @@ impl PartitionReplicator {
         self.on_moved();
         self.fetch_offset = source_offset;
         self.fetched_epoch = -1;
+        self.pad_if_behind();
     }
 
     /// Takes the target's end for what was written, after it lost records: the next batch follows it. Returns the
@@ -347,6 +357,7 @@ impl PartitionReplicator {
         if let Some(from) = from {
             self.place_at(from);
         }
+        self.pad_if_behind();
         self.resume(now_ms);
         from
     }

@@ -12,6 +12,9 @@ use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
 impl PartitionReplicator {
     /// What the next batch needs.
     pub fn wants(&self) -> Wants {
+        if let Some(wants) = self.wants_aligned() {
+            return wants;
+        }
         if self.queued_data == 0 || !matches!(self.phase, Phase::Running) {
             return Wants::Nothing;
         }
@@ -55,7 +58,10 @@ impl PartitionReplicator {
         match self.wants() {
             Wants::Produce => {}
             Wants::Transaction if in_transaction => {}
-            Wants::Transaction | Wants::Nothing => return None,
+            Wants::Transaction | Wants::Round | Wants::Nothing => return None,
+        }
+        if self.keeps_offsets() {
+            return self.send_aligned(identities, room);
         }
         while let Some(skipped) = self.queue.pop_front_if(|item| data_of(item).is_none()) {
             self.pass_behind(&skipped);
@@ -81,7 +87,7 @@ impl PartitionReplicator {
         }
     }
 
-    fn stamp(&mut self, item: &Prepared, records: i64, identities: &Identities) -> Stamp {
+    pub(super) fn stamp(&mut self, item: &Prepared, records: i64, identities: &Identities) -> Stamp {
         let identity =
             if item.transactional { identities.transactional() } else { identities.of(item.origin) };
         let identity = identity.expect("a batch is queued when its identity is known");
@@ -93,7 +99,7 @@ impl PartitionReplicator {
         }
     }
 
-    fn send(&mut self, batch: &ClosedBatch, item: &Prepared, stamp: Stamp) -> Outgoing {
+    pub(super) fn send(&mut self, batch: &ClosedBatch, item: &Prepared, stamp: Stamp) -> Outgoing {
         let (records, size) = (records_of(batch), batch.size());
         let stamped = batch.restamp(stamp);
         let max_timestamp = batch.header().max_timestamp;

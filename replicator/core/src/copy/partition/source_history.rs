@@ -100,7 +100,9 @@ pub(super) struct SourceHistory {
 impl PartitionReplicator {
     /// Whether [`LossRules::poll`](crate::copy::LossRules::poll) has something to do for this partition.
     pub fn needs_loss_rules(&self) -> bool {
-        self.due_truncation().is_some() || self.comparison().is_some_and(|asked| !asked.is_requested)
+        self.must_store()
+            || self.due_truncation().is_some()
+            || self.comparison().is_some_and(|asked| !asked.is_requested)
     }
 
     /// Whether the position has jumped and the state topic does not have it yet. Nothing is fetched until it does.

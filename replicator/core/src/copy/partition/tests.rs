@@ -44,7 +44,7 @@ fn position(offset: i64) -> Position {
 }
 
 fn ours(offset: i64) -> TargetEnd {
-    TargetEnd { sequences: Sequences::beginning_at(offset), log_end: offset, batches: None }
+    TargetEnd { sequences: Sequences::beginning_at(offset), log_end: offset, batches: None, extent: None }
 }
 
 fn nothing() -> TargetEnd {

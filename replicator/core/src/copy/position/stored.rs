@@ -4,7 +4,7 @@
 //! not know. Values that were added later are listed there under names that no cluster has, so that workers of an
 //! earlier version can still read the record during a rolling upgrade or after a rollback.
 
-use super::{Origin, Position, Sequence};
+use super::{Alignment, Origin, Position, Sequence};
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
@@ -23,13 +23,17 @@ impl Position {
             (CONTINUES_BY_SEQUENCE, self.continues_by_sequence.into()),
         ];
         let added = added.into_iter().filter(|(_, value)| *value != 0);
+        let alignment = self.alignment.iter().flat_map(Alignment::to_names).map(|name| (name, 1));
         StoredPosition {
             generation,
             source_topic_id: self.source_topic_id,
             leader_epoch: self.leader_epoch,
             source_offset: self.source_offset,
             target_offset: self.target_offset,
-            sequences: sequences.chain(added.map(|(name, value)| (name.to_owned(), value))).collect(),
+            sequences: sequences
+                .chain(added.map(|(name, value)| (name.to_owned(), value)))
+                .chain(alignment)
+                .collect(),
             map: self.map.clone(),
         }
     }
@@ -52,8 +56,16 @@ impl Position {
             target_offset: stored.target_offset,
             marker_follows: added(MARKER_FOLLOWS) != 0,
             continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
+            alignment: stored.alignment(),
             map: stored.map.clone(),
         }
+    }
+}
+
+impl StoredPosition {
+    /// `None` if the partition is not copied with `offsets = "same"`.
+    pub fn alignment(&self) -> Option<Alignment> {
+        Alignment::from_names(self.sequences.iter().map(|(name, _)| name.as_str()))
     }
 }
 

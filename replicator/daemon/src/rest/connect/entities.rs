@@ -77,6 +77,8 @@ fn states(state: StateName) -> (&'static str, &'static str) {
         StateName::Running
         | StateName::Waiting
         | StateName::Throttled
+        | StateName::Padding
+        | StateName::Shifted
         | StateName::BlockedByTransaction
         | StateName::Skipped => ("RUNNING", "RUNNING"),
         StateName::Paused => ("PAUSED", "PAUSED"),

@@ -98,6 +98,8 @@ fn held_up(partition: &PartitionFacts, facts: &Facts) -> Option<(bool, String)> 
     match partition.state {
         StateName::Running
         | StateName::Throttled
+        | StateName::Padding
+        | StateName::Shifted
         | StateName::Standby
         | StateName::Fenced
         | StateName::Skipped

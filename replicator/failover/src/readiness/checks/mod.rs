@@ -12,6 +12,8 @@ mod synced;
 mod access;
 // Verifications and drills.
 mod rehearsed;
+// Equal offsets.
+mod same_offsets;
 
 use super::facts::Facts;
 use super::{Check, CheckResult, Level};
@@ -100,6 +102,7 @@ pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
         Check::OtherWriters => access::other_writers(facts, &mut findings),
         Check::ReverseFlow => access::reverse_flow(facts, &mut findings),
         Check::Credentials => access::credentials(facts, &mut findings),
+        Check::SameOffsets => same_offsets::check(facts, &mut findings),
         Check::Drill => rehearsed::drill(facts, &mut findings),
     };
     findings.result(check, otherwise)

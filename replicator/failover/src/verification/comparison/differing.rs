@@ -81,6 +81,7 @@ impl Comparison {
             }
             if let Some(seen) = ours.get(index).filter(|_| index < ends.0) {
                 self.tally.add(At::Both, self.source.batch_time, 1, seen.mark(self.times));
+                self.compare_offsets(follows.0, follows.1, 1);
             }
             (at, at_target) = (index + 1, place + 1);
         }

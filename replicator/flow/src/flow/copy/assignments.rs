@@ -88,7 +88,8 @@ impl CopyTask {
         let moved = copied.assignment.target.leader != assignment.target.leader
             || copied.assignment.target.topic_id != assignment.target.topic_id;
         if moved {
-            copied.pipeline = 0;
+            (copied.pipeline, copied.wants_round) = (0, false);
+            self.targets.get(copied.assignment.target.leader).1.rounds.ready.retain(|ready| *ready != index);
             if std::mem::take(&mut copied.ready) {
                 self.targets.get(copied.assignment.target.leader).1.remove_ready(index);
             }
@@ -96,6 +97,7 @@ impl CopyTask {
         let flow = &self.context.flow;
         let has_new_settings = copied.assignment.differs_in_settings(&assignment);
         copied.update(assignment, flow);
+        self.apply_offset_rules(index);
         if moved {
             self.with_partition(index, |copied| copied.replicator.reset(now_ms));
         } else if has_new_settings && self.retry_refused_partition(index) {
@@ -128,6 +130,7 @@ impl CopyTask {
         // It may have been asked for while the flow was paused.
         copied.request = self.context.live.borrow().requests.get(&copied.assignment.name).cloned();
         self.copied.push(Some(copied));
+        self.apply_offset_rules(index);
         if let Some(stopped_at) = recreated_at {
             self.apply_loss_rules(index, |rules| rules.on_recreated(stopped_at));
         }

@@ -94,7 +94,8 @@ impl CopyTask {
             );
         }
         match taken {
-            None | Some(Ok(())) => {}
+            None => {}
+            Some(Ok(())) => self.say_stopped(index, "the records that were fetched can't be copied"),
             Some(Err(IntakeError::UnknownProducers)) => self.classify(index, unknown),
             Some(Err(IntakeError::Poison(poison))) => self.on_poison(index, &poison),
             Some(Err(IntakeError::Batch(error))) => {

@@ -197,7 +197,7 @@ fn policies(configured: LossPolicies) -> Policies {
 }
 
 /// The record at an offset of the target, or `None` if retention or compaction has removed it.
-async fn record_at(
+pub(super) async fn stored_record(
     reader: &PartitionReader,
     leader: &Leader,
     offset: i64,
@@ -205,14 +205,24 @@ async fn record_at(
     limit: DecompressionLimit,
 ) -> Result<Option<TargetRecord>, PartitionError> {
     // A broker returns one batch however few bytes are asked for.
-    let found = match reader.fetch(leader, offset, 1).await {
-        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => None,
+    match reader.fetch(leader, offset, 1).await {
+        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => Ok(None),
         fetched => {
             let bytes = fetched?.records.unwrap_or_default().into_bytes();
-            TargetRecord::find(bytes, offset, identities, limit)
-                .map_err(|error| reader.batch(offset, error))?
+            TargetRecord::find(bytes, offset, identities, limit).map_err(|error| reader.batch(offset, error))
         }
-    };
+    }
+}
+
+/// The same for a comparison with the source, which warns if the record is gone.
+async fn record_at(
+    reader: &PartitionReader,
+    leader: &Leader,
+    offset: i64,
+    identities: &Identities,
+    limit: DecompressionLimit,
+) -> Result<Option<TargetRecord>, PartitionError> {
+    let found = stored_record(reader, leader, offset, identities, limit).await?;
     if found.is_none() {
         warn!(
             topic = reader.topic,

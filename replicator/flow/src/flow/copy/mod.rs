@@ -46,6 +46,10 @@ mod reachability;
 mod requests;
 // Refused partitions are tried again.
 mod retries;
+// Batches, markers and fillers of partitions that keep their offsets.
+mod rounds;
+// The target's abilities, copies and late records of such partitions.
+mod same_offsets;
 // Settings that change while the flow runs.
 mod settings;
 // The end of remote partitions, read before anything is sent.
@@ -63,8 +67,8 @@ use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
-    Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings, Side,
-    TransactionCycle, Verdicts, Wants,
+    Abilities, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings,
+    Side, TransactionCycle, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
@@ -98,6 +102,7 @@ use map_chunks::{MapChunks, Stored};
 use offset_syncs::OffsetSyncs;
 use partition::CopiedPartition;
 use produce::TargetSide;
+pub use same_offsets::padding_codec;
 pub use target_end::records_beyond;
 pub(super) use transaction::coordinator::{TransactionError, coordinator, initialize};
 
@@ -175,6 +180,11 @@ enum Event {
     RangesFetched(RangeFetch, Result<FetchResponse, ConnectionError>),
     /// With broker and pipeline.
     Produced(i32, usize, Result<ProduceResponse, ConnectionError>),
+    RoundConnected(i32, Result<Connection, ConnectionError>),
+    Round(i32, rounds::RoundEnded),
+    Probed(Abilities),
+    /// Partitions with the offset at which the target no longer has a copy.
+    CopiesRemoved(Vec<(usize, i64)>),
     /// Something can start that waited for its time.
     Timer,
     SettingsChanged,
@@ -235,6 +245,9 @@ pub(super) struct CopyTask {
     rate_limit: TokenBucket,
     /// One for each table of `topic_settings`.
     topic_rate_limits: Vec<TokenBucket>,
+    /// Counts fillers and markers.
+    padding_limit: TokenBucket,
+    same_offsets: same_offsets::SameOffsets,
     totals: Totals,
     traffic: Arc<FlowTraffic>,
     offset_syncs: OffsetSyncs,
@@ -281,6 +294,8 @@ impl CopyTask {
             has_topic_without_id: false,
             rate_limit: TokenBucket::default(),
             topic_rate_limits: Vec::new(),
+            padding_limit: TokenBucket::default(),
+            same_offsets: same_offsets::SameOffsets::default(),
             totals: Totals::default(),
             offset_syncs: OffsetSyncs::default(),
             hand_over: HandOver::default(),
@@ -385,6 +400,7 @@ impl CopyTask {
             self.advance_transaction(now_ms);
             self.publish_positions();
             self.produce(now_ms);
+            self.start_rounds(now_ms);
         }
         if !self.stopping {
             self.fetch(now_ms);
@@ -411,6 +427,10 @@ impl CopyTask {
             Event::Fetched(fetch, result) => self.on_fetched(fetch, result),
             Event::RangesFetched(fetch, result) => self.on_ranges_fetched(fetch, result),
             Event::Produced(id, pipeline, result) => self.on_produced(id, pipeline, result),
+            Event::RoundConnected(id, opened) => self.on_round_connected(id, opened),
+            Event::Round(id, ended) => self.on_round(id, ended),
+            Event::Probed(abilities) => self.on_probed(abilities),
+            Event::CopiesRemoved(removed) => self.on_copies_removed(removed),
             Event::Timer => {}
             Event::SettingsChanged => self.follow_settings(),
             Event::LeaseChanged => self.watch_lease(),
@@ -438,6 +458,7 @@ impl CopyTask {
         !has_news
             && !self.stopping
             && !self.rate_limit.is_in_debt()
+            && !self.padding_limit.is_in_debt()
             && !self.topic_rate_limits.iter().any(TokenBucket::is_in_debt)
             && !self.transaction.is_needed()
             && self.sources.iter_mut().all(|(_, (broker, _))| broker.connection.is_some())
@@ -487,6 +508,11 @@ impl CopyTask {
         }
         match copied.replicator.wants() {
             Wants::Nothing => {}
+            Wants::Round => {
+                if !copied.is_padding_halted() && !std::mem::replace(&mut copied.wants_round, true) {
+                    target.rounds.ready.push_back(index);
+                }
+            }
             Wants::Transaction if !self.transaction.takes(index, copied.replicator.generation()) => {
                 self.transaction.want(index)
             }
@@ -518,6 +544,7 @@ impl CopyTask {
         self.publish_offset_syncs();
         self.look_for_open_transactions();
         self.retry_refused();
+        self.watch_offsets();
         self.do_requests();
     }
 

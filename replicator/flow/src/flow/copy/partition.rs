@@ -38,6 +38,16 @@ pub(in crate::flow) struct CopiedPartition {
     left_session_after_ms: u64,
     /// Stands in its target's list of partitions to produce.
     pub(in crate::flow) ready: bool,
+    /// The same for its target's list of partitions that want a round.
+    pub(super) wants_round: bool,
+    /// Its topic has `offsets = "same"`.
+    pub(super) keeps_offsets: bool,
+    /// It is not known yet what the target can do for that.
+    pub(super) awaits_abilities: bool,
+    /// Where the remote partition ended when its padding was first shown, and when that was.
+    pub(super) padded_since: Option<(i64, Instant)>,
+    /// The first offset of the newest range of late records that was logged.
+    pub(super) logged_late: Option<i64>,
     /// Which connection to its target's leader it uses.
     pub(super) pipeline: usize,
     /// While it is fetched in ranges and not in a session.
@@ -98,7 +108,12 @@ impl CopiedPartition {
         now_ms: u64,
     ) -> Self {
         let (position, rules) = (assignment.position.clone(), rules(&assignment, flow));
-        let write_rules = write_rules(&assignment, flow, &rules);
+        let mut write_rules = write_rules(&assignment, flow, &rules);
+        let keeps_offsets = flow.keeps_offsets(&assignment.name.topic);
+        if keeps_offsets {
+            // The marker of a transaction of ours would take a record's offset.
+            write_rules.transactions = TransactionUse::Never;
+        }
         let mut replicator = PartitionReplicator::new(settings, position.clone(), assignment.adopt_sequences);
         replicator.set_rules(write_rules);
         Self {
@@ -109,6 +124,11 @@ impl CopiedPartition {
             rewriter: Rewriter::new(rules),
             replicator,
             ready: false,
+            wants_round: false,
+            keeps_offsets,
+            awaits_abilities: keeps_offsets,
+            padded_since: None,
+            logged_late: None,
             pipeline: 0,
             ranges: None,
             counted_range_bytes: 0,
@@ -160,7 +180,7 @@ impl CopiedPartition {
 
     /// What to ask in the session with the source's leader, if anything.
     pub(in crate::flow) fn wanted(&self) -> Option<FetchPosition> {
-        if self.is_paused || self.is_throttled || self.request.is_some() {
+        if self.is_paused || self.is_throttled || self.awaits_abilities || self.request.is_some() {
             return None;
         }
         self.session_offset().map(|fetch_offset| FetchPosition {
@@ -281,7 +301,7 @@ impl CopiedPartition {
         } else {
             status.in_state(state.name(), state.to_string())
         };
-        status.fetched_from(
+        self.with_offsets(status).fetched_from(
             self.wanted().filter(|_| self.is_end_followed).map(|_| self.assignment.source.leader),
         )
     }

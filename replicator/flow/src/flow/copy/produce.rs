@@ -129,7 +129,9 @@ impl CopyTask {
             copied.replicator.set_old_before(sent_ms - self.context.old_after_ms);
             let wants = copied.replicator.wants();
             let in_transaction = self.transaction.takes(index, copied.replicator.generation());
-            if wants == Wants::Nothing || (wants == Wants::Transaction && !in_transaction) {
+            if matches!(wants, Wants::Nothing | Wants::Round)
+                || (wants == Wants::Transaction && !in_transaction)
+            {
                 changed.push(index);
                 continue;
             }
@@ -256,7 +258,7 @@ impl CopyTask {
         }
     }
 
-    fn on_refused(&mut self, index: usize, code: ErrorCode) {
+    pub(super) fn on_refused(&mut self, index: usize, code: ErrorCode) {
         self.count_target_error(&code);
         let Some(copied) = self.copied[index].as_ref() else { return };
         if copied.replicator.state().is_stopped() {

@@ -214,6 +214,7 @@ impl CopyTask {
     fn partitions(&mut self) -> (Vec<PartitionStatus>, u64) {
         self.news.status = false;
         self.end_refusals();
+        self.report_offsets();
         self.end_partition_error();
         let (started, unreachable) = (self.started, &self.conditions.unreachable);
         let at = |at_ms| started + Duration::from_millis(at_ms);

@@ -11,6 +11,7 @@ impl CopyTask {
     pub(super) fn reset_rate_limits(&mut self) {
         let (flow, shards, now_ms) = (&self.context.flow, self.shard_count(), self.now_ms());
         self.rate_limit = TokenBucket::new(flow.rate_limit_at(unix_ms()), shards, now_ms);
+        self.padding_limit = TokenBucket::new(flow.padding_rate_limit, shards, now_ms);
         let limits = flow.topic_settings.iter().map(|table| table.rate_limit_bytes.unwrap_or(0));
         self.topic_rate_limits = limits.map(|limit| TokenBucket::new(limit, shards, now_ms)).collect();
     }
@@ -20,6 +21,7 @@ impl CopyTask {
         // The flow's limit depends on the time of day.
         self.rate_limit.set_limit(self.context.flow.rate_limit_at(unix_ms()), self.shard_count());
         self.rate_limit.refill(now_ms);
+        self.padding_limit.refill(now_ms);
         for table in 0..self.topic_rate_limits.len() {
             self.update_topic_rate_limit(table, |bucket| bucket.refill(now_ms));
         }

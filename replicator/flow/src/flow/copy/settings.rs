@@ -14,6 +14,7 @@ impl CopyTask {
                 copied.follow(&assignment, &self.context.flow);
                 copied.is_throttled = false;
                 copied.request = live.requests.get(&copied.assignment.name).cloned();
+                self.apply_offset_rules(index);
                 self.touch(index);
             }
         }

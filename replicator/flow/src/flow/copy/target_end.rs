@@ -156,7 +156,7 @@ impl CopyTask {
         }
         let is_stopped = copied.replicator.state().is_stopped();
         if let PartitionState::Diverged { .. } = copied.replicator.state() {
-            self.say_stopped(index, "the target skipped records");
+            self.say_stopped(index, "the remote partition does not continue the copy");
         }
         if effect.must_store_position {
             self.publisher.store_position(index, &mut self.copied);

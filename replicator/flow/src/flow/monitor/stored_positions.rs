@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::Cluster;
-use strait_replicator_core::state_record::{Key, State, Value};
+use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use tokio::time::{Instant, timeout};
 use tracing::debug;
 
@@ -13,7 +13,7 @@ use super::cluster::WatchedCluster;
 use crate::configuration::Flow;
 use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
-use crate::status::PartitionStatus;
+use crate::status::{PartitionStatus, SameOffsetsStatus};
 use crate::store::Store;
 
 /// Between lists of the source's topics.
@@ -22,7 +22,7 @@ const LIST_INTERVAL: Duration = Duration::from_secs(30);
 const READ_LIMIT: Duration = Duration::from_secs(5);
 
 /// Topic and partition, with its position.
-type Positions = BTreeMap<(String, i32), i64>;
+type Positions = BTreeMap<(String, i32), (i64, Option<SameOffsetsStatus>)>;
 
 /// Selected partitions of the source.
 struct Listed {
@@ -59,8 +59,11 @@ impl<'a> StoredPositions<'a> {
         let positions = self.positions(&source.cluster_id()?, target.cluster().await).await;
         let listed = self.listed.as_ref()?;
         let partitions = listed.partitions.iter().map(|(topic, partition, remote_topic)| {
-            let position = positions.get(&(topic.clone(), *partition)).copied();
-            PartitionStatus::new((topic, *partition), remote_topic, position, None, listed.at)
+            let (position, same_offsets) = positions.get(&(topic.clone(), *partition)).cloned().unzip();
+            let mut status =
+                PartitionStatus::new((topic, *partition), remote_topic, position, None, listed.at);
+            status.same_offsets = same_offsets.flatten();
+            status
         });
         Some(partitions.collect())
     }
@@ -76,8 +79,15 @@ impl<'a> StoredPositions<'a> {
         let partitions = self.view.state.iter().filter_map(|(key, value)| match (key, value) {
             (Key::Position { flow, topic, partition, .. }, Value::Position(position)) if *flow == id => {
                 let remote = policy.remote_topic(self.flow.name_of_source(), topic);
-                let position = Some(position.source_offset);
-                Some(PartitionStatus::new((topic, *partition), &remote, position, None, now))
+                let mut status = PartitionStatus::new(
+                    (topic, *partition),
+                    &remote,
+                    Some(position.source_offset),
+                    None,
+                    now,
+                );
+                status.same_offsets = same_offsets_of(position);
+                Some(status)
             }
             _ => None,
         });
@@ -131,13 +141,18 @@ async fn follow(target: Cluster, view: &mut StateView) -> Result<(), StateError>
     Ok(())
 }
 
+fn same_offsets_of(position: &StoredPosition) -> Option<SameOffsetsStatus> {
+    let padding_offsets = (position.source_offset - position.target_offset).max(0);
+    position.alignment().map(|alignment| SameOffsetsStatus::new(&alignment, padding_offsets))
+}
+
 fn positions_of(state: &State, flow: &str, source_cluster_id: &str) -> Positions {
     let positions = state.iter().filter_map(|(key, value)| match (key, value) {
         (
             Key::Position { flow: of, source_cluster_id: source, topic, partition },
             Value::Position(position),
         ) if of == flow && source == source_cluster_id => {
-            Some(((topic.clone(), *partition), position.source_offset))
+            Some(((topic.clone(), *partition), (position.source_offset, same_offsets_of(position))))
         }
         _ => None,
     });

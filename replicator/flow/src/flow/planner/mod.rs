@@ -396,6 +396,7 @@ impl Planner {
                     held,
                     target_max_message_bytes: settings.max_message_bytes(remote),
                     target_log_append_time: settings.is_log_append_time(remote),
+                    target_may_delete: settings.may_delete_records(remote),
                     source_is_compacted: settings.is_compacted(&topic.name),
                     refills_until: self.refills.get(&name).copied().unwrap_or(0),
                     name,

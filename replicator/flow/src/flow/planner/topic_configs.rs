@@ -151,6 +151,11 @@ impl Settings {
         value_of(&self.target, remote, "max.message.bytes")?.parse().ok()
     }
 
+    /// Where the target does not report its policy, DeleteRecords is tried.
+    pub(super) fn may_delete_records(&self, remote: &str) -> bool {
+        value_of(&self.target, remote, "cleanup.policy").is_none_or(|policy| policy.contains("delete"))
+    }
+
     pub(super) fn is_log_append_time(&self, remote: &str) -> bool {
         value_of(&self.target, remote, "message.timestamp.type") == Some("LogAppendTime")
     }

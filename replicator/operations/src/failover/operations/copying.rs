@@ -69,6 +69,7 @@ impl Steps {
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
+            leg.check_padded(&ends).await?;
             leg.check_target_kept_copy(&self.context).await?;
             return unchanged(format!(
                 "the copy has reached the end of {}",

@@ -27,6 +27,8 @@ mod groups;
 mod guard;
 // Whether an address leads to the right cluster.
 mod identity;
+// Offsets that a failover skips.
+mod jump;
 // The state topics of both clusters.
 mod known_state;
 // The daemon that carries an operation out.

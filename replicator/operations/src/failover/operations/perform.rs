@@ -91,10 +91,17 @@ impl Steps {
 
     pub(super) async fn open(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
         let moves_clients = operation.state == OperationState::Running;
+        let mut jumped = None;
         if side == Side::Target && moves_clients {
+            // Once the switch point is stored, applications may have written.
+            if operation.kind == OperationKind::Failover && self.switch_point().operation != operation.id {
+                jumped = self.jump(findings).await?;
+            }
             self.mark_switch_point(findings).await?;
         }
         let opened = writes::open(self, side, moves_clients, findings).await?;
+        let opened =
+            jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened));
         self.serve_clients(side).await?;
         if operation.kind == OperationKind::Failover && moves_clients {
             let accounts =

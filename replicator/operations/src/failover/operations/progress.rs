@@ -224,6 +224,28 @@ impl Leg {
         Ok(behind.collect())
     }
 
+    /// With `offsets = "same"`, a position can be at the source's end while the remote partition is still being filled up to it.
+    pub(super) async fn check_padded(&self, ends: &Offsets) -> Result<(), NotDone> {
+        if !self.flow.may_keep_offsets() {
+            return Ok(());
+        }
+        let unfilled = self.stored().await?.into_iter().filter_map(|(place, position)| {
+            let is_aligned = position.alignment().is_some_and(|alignment| !alignment.is_padding);
+            let offsets = position.source_offset - position.target_offset;
+            (!is_aligned && ends.contains_key(&place) && self.flow.keeps_offsets(&place.0))
+                .then_some((place, offsets))
+        });
+        let unfilled: Offsets = unfilled.collect();
+        match unfilled.is_empty() {
+            true => Ok(()),
+            false => Err(NotDone::not_yet(format!(
+                "offsets to be filled at {}: {}",
+                self.flow.target,
+                named(&unfilled)
+            ))),
+        }
+    }
+
     /// A flow notices that its target has lost records only when it next writes there, so an idle partition looks level.
     pub(super) async fn check_target_kept_copy(&self, context: &FailoverContext) -> Result<(), NotDone> {
         let id = self.flow.id();

@@ -20,8 +20,14 @@ use crate::control::Edit;
 use crate::failover::way_back::{DERIVED, Reverse, narrowed, with_moved_topics};
 
 /// The states of a flow that copies.
-const COPYING: [StateName; 4] =
-    [StateName::Running, StateName::Throttled, StateName::Standby, StateName::BlockedByTransaction];
+const COPYING: [StateName; 6] = [
+    StateName::Running,
+    StateName::Padding,
+    StateName::Shifted,
+    StateName::Throttled,
+    StateName::Standby,
+    StateName::BlockedByTransaction,
+];
 
 impl Steps {
     /// Stops copying the operation's topics from the source.

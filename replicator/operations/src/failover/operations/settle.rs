@@ -39,6 +39,11 @@ pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
             let topics = export(steps, &leg, unsent).await?;
             unchanged(format!("{records} records are in {}", topics.join(", ")))
         }
+        Unsent::Replay if unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)) => {
+            Err(NotDone::lasting(
+                "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
+            ))
+        }
         Unsent::Replay if compacted_topics(&leg, unsent).await?.is_empty() => {
             replay(steps, &leg, findings).await
         }

@@ -7,6 +7,7 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, OperationKind, Side, Superseded};
 use strait_failover::report::Findings;
 use strait_failover::way_back::WayBack;
+use strait_replicator_core::copy::Alignment;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Refill;
@@ -134,6 +135,11 @@ impl Steps {
                 leader_epoch: -1,
                 source_offset,
                 target_offset: home_ends.get(&place).copied().unwrap_or(0),
+                // The flow passes over the offsets that both sides have, and fills those of a jump.
+                sequences: match back.flow.keeps_offsets(&remote.0) {
+                    true => Alignment::default().to_names().map(|name| (name, 1)).collect(),
+                    false => Vec::new(),
+                },
                 ..StoredPosition::default()
             };
             let (flow, source_cluster_id, (topic, partition)) =

@@ -45,6 +45,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     findings.partitions = steps.accounts(Direction::Forward, &positions, Some(&ends)).await?;
     findings.has_source_lost_records = repair.is_some();
     findings.unsent = (repair.is_none() || records > 0).then_some(unsent);
+    steps.check_jump(leg, findings);
     let (source, target) = (&leg.flow.source, &leg.flow.target);
     let Some(repair) = repair else {
         return unchanged(format!("{records} records of {source} never reached {target}"));

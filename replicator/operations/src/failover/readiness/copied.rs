@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use strait_failover::readiness::facts::{
-    CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SyncState, SyncedFacts,
+    CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SameOffsetsFacts, SyncState, SyncedFacts,
 };
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::{Delivery, Flow};
@@ -127,6 +127,17 @@ pub(super) fn copy_facts(
         error: status.last_error,
         ..CopyFacts::default()
     }
+}
+
+pub(super) fn same_offsets_facts(status: &FlowStatus, flow: &Flow) -> Vec<SameOffsetsFacts> {
+    let partitions =
+        status.partitions.iter().filter(|one| flow.may_keep_offsets() && flow.keeps_offsets(&one.topic));
+    let facts = |one: &PartitionStatus| SameOffsetsFacts {
+        topic: one.topic.clone(),
+        partition: one.partition,
+        alignment: one.same_offsets.as_ref().map(|status| status.alignment.clone()),
+    };
+    partitions.map(facts).collect()
 }
 
 fn partition_facts(partition: PartitionStatus) -> PartitionFacts {

@@ -131,6 +131,7 @@ impl Looker {
             copy: CopyFacts {
                 has_application_topics: !of_applications.is_empty(),
                 is_shared,
+                same_offsets: super::copied::same_offsets_facts(&status, flow),
                 ..copy_facts(status, &mut self.rates, kept, now_ms)
             },
         })

@@ -21,7 +21,8 @@ impl Work<'_> {
         logs: &Logs,
     ) -> Result<i64, LogError> {
         let topic = &copied.name.topic;
-        let was_never_copied = copied.begin.target == 0 && !self.sides.starts_at_earliest(topic);
+        let is_first_copy = copied.begin.target == 0 || logs.rules.known.keeps_offsets;
+        let was_never_copied = is_first_copy && !self.sides.starts_at_earliest(topic);
         let first_copied = if was_never_copied { copied.begin.source } else { 0 };
         let Some(retention_ms) = self.sides.settings(topic).retention_ms else { return Ok(first_copied) };
         let oldest_kept_ms = unix_ms().saturating_sub(retention_ms).max(0);

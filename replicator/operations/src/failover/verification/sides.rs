@@ -202,6 +202,7 @@ impl Sides {
             known: Known {
                 // Applications and other flows write to a topic that keeps its name.
                 has_other_writers: self.have_clients_moved || self.remote_topic(topic) == *topic,
+                keeps_offsets: self.flow.keeps_offsets(topic),
                 losses: copied.losses.clone(),
             },
         }

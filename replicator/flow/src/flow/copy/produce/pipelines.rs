@@ -12,6 +12,7 @@ use strait_wire::message::produce::ProduceRequest;
 use tokio::time::Instant;
 
 use crate::flow::copy::pool::{IDLE_MS, Pool};
+use crate::flow::copy::rounds::Rounds;
 use crate::flow::copy::{CopyTask, Taken};
 
 /// A partition that holds this much is busy; all are if the first connection has twice as much in flight.
@@ -29,6 +30,7 @@ pub(in crate::flow::copy) struct TargetSide {
     pub(in crate::flow::copy) recovering: BTreeSet<usize>,
     pub(in crate::flow::copy) is_reading_ends: bool,
     pub(in crate::flow::copy) request_limit: RequestLimit,
+    pub(in crate::flow::copy) rounds: Rounds,
 }
 
 /// The requests on one connection.
@@ -64,6 +66,7 @@ impl Default for TargetSide {
             recovering: BTreeSet::new(),
             is_reading_ends: false,
             request_limit: RequestLimit::default(),
+            rounds: Rounds::default(),
         }
     }
 }
@@ -88,7 +91,9 @@ impl TargetSide {
 
     /// For a response.
     pub(in crate::flow::copy) fn is_waiting(&self) -> bool {
-        self.is_reading_ends || self.pipelines.iter().any(|pipeline| !pipeline.in_flight.is_empty())
+        self.is_reading_ends
+            || self.rounds.is_busy
+            || self.pipelines.iter().any(|pipeline| !pipeline.in_flight.is_empty())
     }
 
     pub(in crate::flow::copy) fn close_idle(&mut self, pool: &mut Pool, now_ms: u64) {

@@ -29,6 +29,7 @@ pub async fn records_beyond(
             from: position.target_offset,
             needs_sequences: true,
             needs_batches: false,
+            needs_extent: false,
         },
     };
     let end = reader.read(&[request]).await?.pop().transpose()?;

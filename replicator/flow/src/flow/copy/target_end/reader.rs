@@ -13,10 +13,13 @@ use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 
 use crate::flow::assignment::End;
+use crate::flow::same_offsets::leader_ends;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const SCAN_BYTES: i32 = 1 << 20;
+
+type Extents = HashMap<TopicPartition, Result<(i64, i64), ErrorCode>>;
 
 /// Why a tail could not be read.
 #[derive(Debug, thiserror::Error)]
@@ -67,11 +70,27 @@ impl EndReader {
         // The log's end first: batches that are written meanwhile then are behind it.
         let ends = self.offsets(asked, LATEST).await?;
         let producers = self.producers(asked).await?;
+        let extents = self.extents(asked).await?;
         let mut tails = Vec::with_capacity(asked.len());
         for one in asked {
-            tails.push(self.tail(one, &ends, &producers).await);
+            tails.push(self.tail(one, &ends, &producers, &extents).await);
         }
         Ok(tails)
+    }
+
+    /// The log's start and the leader's log end, for the partitions that ask for them.
+    async fn extents(&self, asked: &[EndRequest]) -> Result<Extents, EndError> {
+        let asked: Vec<EndRequest> = asked.iter().filter(|one| one.question.needs_extent).cloned().collect();
+        if asked.is_empty() {
+            return Ok(Extents::new());
+        }
+        let starts = self.offsets(&asked, EARLIEST).await?;
+        let ends = leader_ends(&self.connection, &Vec::from_iter(starts.keys().cloned()))?.await?;
+        let extents = starts.into_iter().filter_map(|(place, start)| {
+            let end = *ends.get(&place)?;
+            Some((place, start.and_then(|start| Ok((start, end?)))))
+        });
+        Ok(extents.collect())
     }
 
     async fn tail(
@@ -79,6 +98,7 @@ impl EndReader {
         asked: &EndRequest,
         ends: &HashMap<TopicPartition, Result<i64, ErrorCode>>,
         producers: &HashMap<TopicPartition, Result<Vec<ProducerState>, ErrorCode>>,
+        extents: &Extents,
     ) -> Result<TargetEnd, EndError> {
         let place = (asked.target.topic.clone(), asked.partition);
         let refused = |code| EndError::Refused { topic: place.0.clone(), partition: place.1, code };
@@ -92,6 +112,10 @@ impl EndReader {
         let remembered: Vec<_> =
             remembered.iter().map(|producer| (producer.producer_id, producer.last_sequence)).collect();
         let mut search = EndSearch::new(asked.question, &self.identities, log_end, remembered);
+        if asked.question.needs_extent {
+            let (log_start, leader_end) = extents.get(&place).ok_or_else(missing)?.map_err(refused)?;
+            search.on_extent(log_start, leader_end);
+        }
         while let Some(offset) = search.next_offset() {
             match self.fetch(asked, offset).await {
                 Err(error) if error.code() == Some(ErrorCode::OFFSET_OUT_OF_RANGE) => {

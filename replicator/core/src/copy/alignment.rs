@@ -1,0 +1,118 @@
+//! What a position records about a partition that is copied with `offsets = "same"`.
+
+use std::fmt;
+
+/// Older ranges are merged beyond this number, so that a position stays small.
+const MOST_LATE_RANGES: usize = 8;
+const SAME: &str = "#same";
+const PADDING: &str = "#padding";
+const LATE: &str = "#late:";
+const LAST_COPY: &str = "#copy:";
+
+/// Where a remote partition does not, or does not yet, have the offsets of its source.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Alignment {
+    /// The remote partition ends below the position, and is being filled up to it. Nothing that lies between is a record.
+    pub is_padding: bool,
+    /// The records that have another offset at the target, oldest first.
+    pub late: Vec<LateRange>,
+    /// The last offset that holds a copy of a later record, until the target's log cleaner has removed that copy.
+    pub last_copy: Option<i64>,
+}
+
+/// Source offsets whose records are at higher offsets of the target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LateRange {
+    pub first_offset: i64,
+    pub last_offset: i64,
+    /// The largest difference. It is negative if the target lost acknowledged markers, so that the records came early.
+    pub shift: i64,
+}
+
+impl fmt::Display for LateRange {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { first_offset, last_offset, shift } = self;
+        let direction = if *shift < 0 { "lower" } else { "higher" };
+        write!(
+            formatter,
+            "source offsets {first_offset} to {last_offset} are up to {} {direction} at the target",
+            shift.abs()
+        )
+    }
+}
+
+impl Alignment {
+    /// Adds a range. `continues` means that no record with an equal offset lies between it and the newest one.
+    pub(super) fn add_late(&mut self, range: LateRange, continues: bool) {
+        match self.late.last_mut() {
+            Some(newest) if continues || range.first_offset <= newest.last_offset + 1 => {
+                *newest = hull(*newest, range)
+            }
+            Some(_) | None => self.late.push(range),
+        }
+        if self.late.len() > MOST_LATE_RANGES {
+            let oldest = self.late.remove(0);
+            self.late[0] = hull(oldest, self.late[0]);
+        }
+    }
+
+    /// The names under which a stored position lists it.
+    pub fn to_names(&self) -> impl Iterator<Item = String> {
+        let late = self
+            .late
+            .iter()
+            .map(|late| format!("{LATE}{}:{}:{}", late.first_offset, late.last_offset, late.shift));
+        let flags = [SAME].into_iter().chain(self.is_padding.then_some(PADDING)).map(str::to_owned);
+        flags.chain(late).chain(self.last_copy.map(|offset| format!("{LAST_COPY}{offset}")))
+    }
+
+    /// `None` if the position was stored without `offsets = "same"`.
+    pub fn from_names<'a>(names: impl Iterator<Item = &'a str> + Clone) -> Option<Self> {
+        let late = names.clone().filter_map(|name| {
+            let mut numbers = name.strip_prefix(LATE)?.split(':').map(|number| number.parse().ok());
+            Some(LateRange {
+                first_offset: numbers.next()??,
+                last_offset: numbers.next()??,
+                shift: numbers.next()??,
+            })
+        });
+        names.clone().any(|name| name == SAME).then(|| Self {
+            is_padding: names.clone().any(|name| name == PADDING),
+            late: late.collect(),
+            last_copy: names.clone().find_map(|name| name.strip_prefix(LAST_COPY)?.parse().ok()),
+        })
+    }
+}
+
+fn hull(one: LateRange, other: LateRange) -> LateRange {
+    LateRange {
+        first_offset: one.first_offset.min(other.first_offset),
+        last_offset: one.last_offset.max(other.last_offset),
+        shift: if one.shift.min(other.shift) < 0 {
+            one.shift.min(other.shift)
+        } else {
+            one.shift.max(other.shift)
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ranges_are_bounded_and_survive_storing() {
+        let mut alignment = Alignment { is_padding: true, last_copy: Some(1 << 40), ..Alignment::default() };
+        for first_offset in (0..100).step_by(10) {
+            alignment.add_late(
+                LateRange { first_offset, last_offset: first_offset + 2, shift: 1 + first_offset },
+                false,
+            );
+        }
+        assert_eq!(alignment.late.len(), MOST_LATE_RANGES);
+        assert_eq!(alignment.late[0], LateRange { first_offset: 0, last_offset: 22, shift: 21 });
+        let names = Vec::from_iter(alignment.to_names());
+        assert_eq!(Alignment::from_names(names.iter().map(String::as_str)), Some(alignment));
+        assert_eq!(Alignment::from_names(["#shift"].into_iter()), None);
+    }
+}

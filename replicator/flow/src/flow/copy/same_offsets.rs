@@ -1,0 +1,180 @@
+//! What the copy task does besides rounds for partitions that keep their offsets: it tries the target's abilities, watches for the
+//! log cleaner to remove copies, and reports late records.
+
+use std::sync::Arc;
+
+use strait_replicator_core::copy::{Abilities, PartitionState, SameOffsetRules, StateName};
+use strait_wire::batch::Compression;
+use tokio::time::Instant;
+use tracing::{debug, error, info};
+
+use super::losses::stored_record;
+use super::partition::CopiedPartition;
+use super::{CopyTask, Event};
+use crate::configuration::{Flow, GapPadding};
+use crate::flow::same_offsets::{probe, scratch_topic};
+use crate::partition_reader::{Leader, PartitionReader};
+use crate::status::{PartitionStatus, SameOffsetsStatus};
+
+/// Ticks between two probes while a partition lacks an ability.
+const PROBE_TICKS: u64 = 150;
+/// Ticks between two looks for copies at the target.
+const COPIES_TICKS: u64 = 30;
+
+/// What the task knows of the target for `offsets = "same"`.
+#[derive(Default)]
+pub(super) struct SameOffsets {
+    /// `None` before the first probe has ended.
+    abilities: Option<Arc<Abilities>>,
+    is_probing: bool,
+    is_looking_for_copies: bool,
+}
+
+/// The codec of fillers and copies.
+pub fn padding_codec(flow: &Flow) -> Compression {
+    let is_refused = flow.recompression().is_some_and(|codec| codec.compression == Compression::None);
+    if is_refused { Compression::None } else { Compression::Zstd }
+}
+
+impl CopyTask {
+    /// Gives a partition the current rules, if it keeps its offsets. It fetches nothing before the target's abilities are known.
+    pub(super) fn apply_offset_rules(&mut self, index: usize) {
+        let flow = &self.context.flow;
+        let Some(copied) = self.copied[index].as_mut().filter(|copied| copied.keeps_offsets) else { return };
+        copied.awaits_abilities = self.same_offsets.abilities.is_none();
+        copied.replicator.keep_offsets(SameOffsetRules {
+            abilities: self.same_offsets.abilities.clone().unwrap_or_else(|| Arc::new(Abilities::ALL)),
+            may_delete: copied.assignment.target_may_delete,
+            deletes_older_records: flow.retention_gap_padding == GapPadding::Fillers,
+            codec: padding_codec(flow),
+        });
+    }
+
+    pub(super) fn watch_offsets(&mut self) {
+        if !self.context.flow.may_keep_offsets() || !self.owns_flow() {
+            return;
+        }
+        let is_due = self.is_due(PROBE_TICKS);
+        let needs_probe =
+            |copied: &CopiedPartition| copied.awaits_abilities || is_due && copied.lacks_ability();
+        let may_probe = !self.same_offsets.is_probing && (is_due || self.same_offsets.abilities.is_none());
+        if may_probe && self.copied.iter().flatten().any(needs_probe) {
+            self.same_offsets.is_probing = true;
+            let (target, flow) = (self.context.target.clone(), &self.context.flow);
+            let topic = scratch_topic(&self.context.route.transactional_id(&self.context.shard));
+            let (factor, codec) = (flow.replication_factor, padding_codec(flow));
+            self.events
+                .push(Box::pin(async move { Event::Probed(probe(&target, &topic, factor, codec).await) }));
+        }
+        if self.is_due(COPIES_TICKS) && !self.same_offsets.is_looking_for_copies {
+            self.look_for_copies();
+        }
+    }
+
+    pub(super) fn on_probed(&mut self, abilities: Abilities) {
+        self.same_offsets.is_probing = false;
+        if self.same_offsets.abilities.as_deref() == Some(&abilities) {
+            return;
+        }
+        info!(flow = %self.context.shard, ?abilities, "tried what the target can do to keep offsets");
+        self.same_offsets.abilities = Some(Arc::new(abilities));
+        for index in 0..self.copied.len() {
+            self.apply_offset_rules(index);
+            if self.copied[index].as_ref().is_some_and(CopiedPartition::lacks_ability) {
+                self.retry_refused_partition(index);
+            }
+            self.touch(index);
+        }
+    }
+
+    fn look_for_copies(&mut self) {
+        let with_copies = self.copied.iter().enumerate().filter_map(|(index, copied)| {
+            let (offset, assignment) =
+                (copied.as_ref()?.replicator.last_copy()?, &copied.as_ref()?.assignment);
+            let (target, partition) = (&assignment.target, assignment.name.partition);
+            let reader = PartitionReader::new(self.context.target.clone(), target.topic.clone(), partition);
+            Some((index, offset, reader, Leader { id: target.leader, topic_id: target.topic_id }))
+        });
+        let asked: Vec<_> = with_copies.collect();
+        if asked.is_empty() {
+            return;
+        }
+        self.same_offsets.is_looking_for_copies = true;
+        let (identities, limit) =
+            (self.context.identities.clone(), self.context.settings.decompression_limit);
+        self.events.push(Box::pin(async move {
+            let mut removed = Vec::new();
+            for (index, offset, reader, leader) in asked {
+                match stored_record(&reader, &leader, offset, &identities, limit).await {
+                    Ok(Some(record)) if record.written_as.is_some() => {}
+                    Ok(_) => removed.push((index, offset)),
+                    Err(error) => debug!(%error, "failed to look for copies at the target"),
+                }
+            }
+            Event::CopiesRemoved(removed)
+        }));
+    }
+
+    pub(super) fn on_copies_removed(&mut self, removed: Vec<(usize, i64)>) {
+        self.same_offsets.is_looking_for_copies = false;
+        for (index, offset) in removed {
+            self.with_partition(index, |copied| copied.replicator.on_copy_removed(offset));
+        }
+    }
+
+    /// Logs each range of late records once, and notes when each padding began.
+    pub(super) fn report_offsets(&mut self) {
+        for copied in self.copied.iter_mut().flatten().filter(|copied| copied.keeps_offsets) {
+            let filled = copied.replicator.padding().map(|(end, _)| end).filter(|end| *end > 0);
+            copied.padded_since = filled.map(|end| copied.padded_since.unwrap_or((end, Instant::now())));
+            let newest =
+                copied.replicator.position().alignment.as_ref().and_then(|alignment| alignment.late.last());
+            if let Some(late) = newest.filter(|late| copied.logged_late != Some(late.first_offset)) {
+                copied.logged_late = Some(late.first_offset);
+                let name = &copied.assignment.name;
+                error!(
+                    flow = %self.context.shard, topic = %name.topic, partition = name.partition,
+                    "the partition is shifted: {late}, because another writer or a delayed request took offsets there"
+                );
+            }
+        }
+    }
+}
+
+impl CopiedPartition {
+    fn lacks_ability(&self) -> bool {
+        self.keeps_offsets
+            && self.poison.is_none()
+            && matches!(self.replicator.state(), PartitionState::Poisoned { .. })
+    }
+
+    /// A pause or an operator's request stops the padding between two rounds.
+    pub(super) fn is_padding_halted(&self) -> bool {
+        (self.is_paused || self.request.is_some()) && self.replicator.padding().is_some()
+    }
+
+    /// Adds to a status what differs from the source's offsets.
+    pub(super) fn with_offsets(&self, mut status: PartitionStatus) -> PartitionStatus {
+        let Some(alignment) = self.replicator.position().alignment.as_ref().filter(|_| self.keeps_offsets)
+        else {
+            return status;
+        };
+        let padding = self.replicator.padding();
+        status.same_offsets =
+            Some(SameOffsetsStatus::new(alignment, padding.map_or(0, |(end, goal)| goal - end)));
+        match (status.state, padding, alignment.late.last()) {
+            (StateName::Running, Some((end, goal)), _) => {
+                let speed = self.padded_since.filter(|(from, _)| end > *from);
+                let left = speed
+                    .map(|(from, at)| at.elapsed().as_secs_f64() * (goal - end) as f64 / (end - from) as f64);
+                let left = left.map_or(String::new(), |seconds| format!(", about {} s left", seconds.ceil()));
+                status.in_state(
+                    StateName::Padding,
+                    format!("the remote partition has {end} of {goal} offsets{left}"),
+                )
+            }
+            (StateName::Running, None, Some(late)) => status.in_state(StateName::Shifted, late.to_string()),
+            _ => status,
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! For topics with `offsets = "same"`: what the target can do, and what their padding will take.
+
+use strait_client::{ClientConfig, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::padding_codec;
+use strait_replicator_flow::flow::same_offsets::{probe, scratch_topic};
+use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_wire::batch::{Compression, Entry, closed_batches};
+
+use super::report::{Finding, Level, MatchingTopic};
+
+/// About what one broker takes, with fillers that are compressed.
+const FILLERS_PER_SECOND: u64 = 5_000_000;
+
+/// This is the only part of the check that writes: it creates a scratch topic at the target, and deletes it.
+pub(super) async fn check(
+    flow: &Flow,
+    topics: &[MatchingTopic],
+    clusters: [&ClientConfig; 2],
+) -> Vec<Finding> {
+    let topics: Vec<&MatchingTopic> = topics.iter().filter(|one| flow.keeps_offsets(&one.topic)).collect();
+    let finding = |level, found| Finding::new(level, &flow.id(), "offsets", found);
+    let looked = async {
+        let (source, target) =
+            (Cluster::connect(clusters[0].clone()).await?, Cluster::connect(clusters[1].clone()).await?);
+        let scratch = scratch_topic(&format!("check of {}", flow.id()));
+        let abilities = probe(&target, &scratch, flow.replication_factor, padding_codec(flow)).await;
+        Ok::<_, ClientError>((abilities, needs(&source, &target, &topics).await?))
+    };
+    let (abilities, (padding, transactional)) = match looked.await {
+        Ok(looked) => looked,
+        Err(error) => {
+            return vec![finding(Level::Failure, format!("equal offsets were not tested: {error}"))];
+        }
+    };
+    let tenths_of_bytes = if padding_codec(flow) == Compression::None { 89 } else { 9 };
+    let rate =
+        Some(flow.padding_rate_limit).filter(|limit| *limit > 0).unwrap_or(u64::MAX).min(FILLERS_PER_SECOND);
+    let (seconds, megabytes) = (padding.div_ceil(rate), (padding * tenths_of_bytes).div_ceil(10_000_000));
+    let fillers = match abilities.fillers {
+        Ok(()) if padding == 0 => {
+            finding(Level::Ok, "the target can pad partitions, and none needs it now".to_owned())
+        }
+        Ok(()) => finding(
+            Level::Ok,
+            format!(
+                "padding would write {padding} fillers: about {seconds} s, and {megabytes} MB for each replica until they are deleted"
+            ),
+        ),
+        Err(reason) => finding(
+            if padding > 0 { Level::Failure } else { Level::Warning },
+            format!("partitions that do not begin at offset 0 cannot be copied, because {reason}"),
+        ),
+    };
+    let markers = match (abilities.markers, transactional) {
+        (Ok(()), _) => finding(Level::Ok, "the target takes the markers that transactions need".to_owned()),
+        (Err(reason), Some(topic)) => finding(
+            Level::Failure,
+            format!("{topic} has transactions and cannot be copied, because {reason}"),
+        ),
+        (Err(reason), None) => finding(
+            Level::Warning,
+            format!(
+                "topics with transactions cannot be copied, and a failover cannot jump, because {reason}"
+            ),
+        ),
+    };
+    vec![fillers, markers]
+}
+
+/// The offsets between the end of each remote partition and the start of its source, and a topic that is known to have transactions.
+async fn needs(
+    source: &Cluster,
+    target: &Cluster,
+    topics: &[&MatchingTopic],
+) -> Result<(u64, Option<String>), ClientError> {
+    let existing = target.refresh(None).await?;
+    let (mut places, mut remote_places) = (Vec::new(), Vec::new());
+    for one in topics {
+        let remote = existing.topics.get(&one.remote_topic);
+        for partition in (0..).take(one.partitions) {
+            places.push((one.topic.clone(), partition));
+            remote_places.extend(
+                remote
+                    .and_then(|topic| topic.partitions.get(&partition))
+                    .map(|_| (one.remote_topic.clone(), partition)),
+            );
+        }
+    }
+    let isolation = IsolationLevel::ReadUncommitted;
+    let ends = target.list_offsets(&remote_places, ListOffsetsAt::Latest, isolation).await?;
+    let ends: std::collections::BTreeMap<_, _> =
+        ends.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect();
+    let remote_names: std::collections::BTreeMap<_, _> =
+        topics.iter().map(|one| (&one.topic, &one.remote_topic)).collect();
+    let mut padding = 0;
+    for ((topic, partition), start) in
+        source.list_offsets(&places, ListOffsetsAt::Earliest, isolation).await?
+    {
+        let end = remote_names.get(&topic).and_then(|remote| ends.get(&((*remote).clone(), partition)));
+        padding +=
+            u64::try_from(start.map_or(0, |start| start.offset) - end.copied().unwrap_or(0)).unwrap_or(0);
+    }
+    let mut transactional = None;
+    for (topic, partition) in places.into_iter().filter(|(_, partition)| *partition == 0) {
+        if transactional.is_none()
+            && has_transactions(PartitionReader::new(source.clone(), topic.clone(), partition)).await
+        {
+            transactional = Some(topic);
+        }
+    }
+    Ok((padding, transactional))
+}
+
+/// Whether the partition's last offset belongs to a transaction. The flow itself finds any others before it copies them.
+async fn has_transactions(reader: PartitionReader) -> bool {
+    let (Ok(Some(leader)), Ok(end)) = (reader.leader().await, reader.offset(ListOffsetsAt::Latest).await)
+    else {
+        return false;
+    };
+    let Ok(data) = reader.fetch(&leader, (end - 1).max(0), 1).await else { return false };
+    let mut batches = closed_batches(data.records.unwrap_or_default().into_bytes());
+    matches!(batches.next(), Some(Ok(Entry::Closed(batch))) if batch.header().attributes.is_transactional())
+}

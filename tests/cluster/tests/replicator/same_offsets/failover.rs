@@ -1,0 +1,64 @@
+//! No offset names two different records after a failover, and the offsets are equal again after the failback.
+
+use serde_json::json;
+use strait_cluster_tests::bridge::{Bridge, FLOW};
+use strait_cluster_tests::{topic, wait};
+
+use super::logs::{assert_equal, committed, wait_for_bounds, write_now, write_transactions};
+use super::wait_for_check;
+
+const SAME_FOR_ORDERS: &str =
+    "rename = \"identity\"\ntopic_settings = [{ topics = ['orders'], offsets = \"same\" }]";
+
+#[test]
+fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let (east, west) = (&*bridge.east, &*bridge.west);
+    topic::create(east, "orders", 1, &[]).expect("a topic");
+    write_transactions(east, "orders", 0..4);
+    let mut strait = bridge.strait("jump", "orders", SAME_FOR_ORDERS);
+    assert_equal(&mut strait, [east, west], "orders");
+    wait_for_check(&mut strait, "ok");
+
+    for (verb, writes_at, copies_to, numbers) in
+        [("promote", west, east, 10..12), ("failback", east, west, 12..14)]
+    {
+        let report = strait.operate(FLOW, verb, &json!({})).expect("moved");
+        assert_eq!(report["operation"]["state"], "done", "{report:#}");
+        write_now(writes_at, "orders", numbers.start * 100..numbers.end * 100);
+        assert_equal(&mut strait, [writes_at, copies_to], "orders");
+    }
+
+    strait.stop(wait::HANG).expect("stopped");
+    write_now(east, "orders", 2_000..2_020);
+    let tail_end = topic::ends(east, "orders").expect("the end")[&0];
+    east.kill().and_then(|()| strait.restart()).expect("the source is lost");
+    strait.wait_up().expect("started again");
+    let report = strait.operate(FLOW, "failover", &json!({ "force": true })).expect("failed over");
+    assert_eq!(report["operation"]["state"], "done", "{report:#}");
+    write_now(west, "orders", 3_000..3_050);
+    let after_tail = |kafka| {
+        Vec::from_iter(committed(kafka, "orders").into_iter().filter(|(offset, ..)| *offset >= tail_end))
+    };
+    assert_eq!(
+        after_tail(west).len(),
+        50,
+        "a consumer that stored the end of the tail gets every new record"
+    );
+
+    east.restart().expect("the source is back");
+    let report =
+        strait.operate(FLOW, "failback", &json!({ "unsent": "drop", "force": true })).expect("failed back");
+    assert_eq!(report["operation"]["state"], "done", "{report:#}");
+    let unsent = &report["findings"]["unsent"][0];
+    assert_eq!(
+        (&unsent["records"], &unsent["last_offset"]),
+        (&json!(20), &json!(tail_end - 1)),
+        "{report:#}"
+    );
+    assert!(report["findings"]["not_covered"].to_string().contains("within the jump"), "{report:#}");
+    write_now(east, "orders", 4_000..4_010);
+    wait_for_bounds(&mut strait, [east, west], "orders", wait::HANG);
+    assert_eq!((after_tail(east).len(), after_tail(east)), (60, after_tail(west)));
+    wait_for_check(&mut strait, "ok");
+}

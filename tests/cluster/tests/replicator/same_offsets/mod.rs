@@ -1,0 +1,35 @@
+//! `offsets = "same"`: librdkafka reads the same record at the same offset of both clusters, or Strait says where it does not.
+
+mod failover;
+mod faults;
+mod kills;
+mod logs;
+
+use serde_json::{Value, json};
+use strait_cluster_tests::bridge::FLOW;
+use strait_cluster_tests::strait::Strait;
+use strait_cluster_tests::wait::{self, Attempt};
+
+const SAME: &str = "offsets = \"same\"\nrename = \"identity\"";
+
+/// Waits until the readiness check of equal offsets has a level, and returns what it found.
+fn wait_for_check(strait: &mut Strait, level: &str) -> String {
+    let look = |strait: &Strait| {
+        let readiness = strait.change("POST", &format!("/v1/flows/{FLOW}/readiness:evaluate"), &json!({}))?;
+        let mut checks = readiness["checks"].as_array().into_iter().flatten();
+        let check = checks.find(|check| check["check"] == "same_offsets").cloned().unwrap_or_default();
+        Ok(if check["level"] == level {
+            Attempt::Done(check["found"].to_string())
+        } else {
+            Attempt::NotYet(check.to_string())
+        })
+    };
+    strait.wait(&format!("the check of equal offsets is {level}"), wait::HANG, look).expect("the level")
+}
+
+/// A full verification that has ended.
+fn verify(strait: &mut Strait) -> Value {
+    let begun = strait.change("POST", &format!("/v1/flows/{FLOW}/verify"), &json!({})).expect("begun");
+    let path = format!("/v1/flows/{FLOW}/verifications/{}", begun["id"].as_str().expect("an id"));
+    strait.wait_answer(&path, |verification| !verification["ended_at_ms"].is_null()).expect("ended")
+}
