@@ -247,6 +247,7 @@ pub(super) fn paused(is_paused: bool) -> Edit {
     post, path = "/v1/flows/{flow}/restart", tag = "flows", params(ChangeQuery), security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The flow restarts, on all workers.", body = Change),
+        (status = 409, description = "The flow is fenced on this instance, which only a restart of the process ends."),
         (status = 412, description = "The flow was changed meanwhile."),
         (status = 502, description = "The target can't store the change."),
     )
