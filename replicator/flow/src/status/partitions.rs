@@ -127,10 +127,16 @@ impl PartitionStatus {
         self.lag_measured_at_ms = Some(now_ms - i64::try_from(age.as_millis()).unwrap_or(0));
         let Some(position) = self.position else { return };
         let records = (end.offset - position).max(0);
-        self.lag_records = Some(records);
         let is_level = records == 0 && age < FRESH_FOR;
+        // An old end still proves a backlog, but not that there is none.
+        self.lag_records = (records > 0 || is_level).then_some(records);
         let behind = if is_level { Duration::ZERO } else { now.saturating_duration_since(self.level_at) };
         self.lag_seconds = Some(behind.as_secs_f64());
+    }
+
+    /// Everything up to the last known end of the source is copied, however old that end is.
+    pub fn has_reached_known_end(&self) -> bool {
+        self.lag_seconds.is_some() && self.lag_records.is_none_or(|records| records == 0)
     }
 
     /// It is meant to be copied now.
@@ -146,8 +152,9 @@ pub(super) fn total_lag<'a>(
 ) -> (Option<i64>, Option<f64>) {
     let records: i64 = partitions.clone().filter_map(|partition| partition.lag_records).sum();
     let seconds = partitions.clone().filter_map(|partition| partition.lag_seconds).fold(0.0, f64::max);
-    let is_known = partitions.clone().all(|partition| partition.lag_records.is_some());
-    ((is_known || records > 0).then_some(records), (is_known || seconds > 0.0).then_some(seconds))
+    let has_records = partitions.clone().all(|partition| partition.lag_records.is_some());
+    let has_seconds = partitions.clone().all(|partition| partition.lag_seconds.is_some());
+    ((has_records || records > 0).then_some(records), (has_seconds || seconds > 0.0).then_some(seconds))
 }
 
 /// One topic of a flow, summed over its partitions.
@@ -200,7 +207,7 @@ mod tests {
     fn lag_is_what_was_measured_last_and_grows_when_nothing_is_measured() {
         let cases = [
             ("told by a fetch", Some(10), Some((10, 99)), None, (Some(0), Some(0.0))),
-            ("the source is silent", Some(10), Some((10, 50)), None, (Some(0), Some(50.0))),
+            ("the source is silent", Some(10), Some((10, 50)), None, (None, Some(50.0))),
             ("measured beside the copy", Some(10), Some((10, 50)), Some((10, 98)), (Some(0), Some(0.0))),
             ("grown beside the copy", Some(10), Some((10, 50)), Some((15, 98)), (Some(5), Some(50.0))),
             ("an older measurement", Some(10), Some((15, 99)), Some((10, 98)), (Some(5), Some(50.0))),

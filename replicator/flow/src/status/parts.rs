@@ -256,6 +256,13 @@ impl FlowStatus {
             }
             self.errors.push(error);
         }
+        // Nobody knows what a source that does not answer has accepted since.
+        if failure_of(clusters, &self.source).is_some() {
+            let lags = self.partitions.iter_mut().map(|partition| &mut partition.lag_records);
+            for lag in lags.chain([&mut self.lag_records]) {
+                lag.take_if(|records| *records == 0);
+            }
+        }
     }
 
     /// The state that it is shown with. Parts can be asked for it often, as nothing else is looked at.

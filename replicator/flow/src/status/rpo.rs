@@ -68,7 +68,7 @@ fn of_partition(
     // Time that is still to come says nothing: such a producer's clock is wrong.
     let newest_ms = counts.and_then(|counts| counts.newest_ms).filter(|newest_ms| *newest_ms <= now_ms);
     let since_newest =
-        newest_ms.filter(|_| partition.lag_records != Some(0)).map(|at_ms| seconds_since(at_ms, now_ms));
+        newest_ms.filter(|_| !partition.has_reached_known_end()).map(|at_ms| seconds_since(at_ms, now_ms));
     let seconds = match since_newest {
         Some(since_newest) if was_level => behind.min(since_newest),
         Some(since_newest) => since_newest,

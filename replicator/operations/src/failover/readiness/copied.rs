@@ -96,7 +96,7 @@ pub(super) fn remote_partitions(status: &FlowStatus, flow: &Flow) -> Vec<RemoteP
     let has_producer_id = flow.delivery != Delivery::AtLeastOnce;
     let partitions = status.partitions.iter().map(|partition| RemotePartition {
         place: (partition.remote_topic.clone(), partition.partition),
-        end: partition.target_offset.filter(|_| has_producer_id && partition.lag_records == Some(0)),
+        end: partition.target_offset.filter(|_| has_producer_id && partition.has_reached_known_end()),
     });
     partitions.collect()
 }

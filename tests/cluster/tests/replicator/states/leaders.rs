@@ -28,12 +28,12 @@ pub(crate) fn missing_are_shown(bridge: &Bridge) {
     fill(&bridge.east, "led-there", "old", 0..10);
     fill(&bridge.west, "led-back", "old", 0..10);
     for (flow, topic) in partitions {
-        wait_lag(&mut strait, (flow, topic), "running", 0, SOON);
+        wait_lag(&mut strait, (flow, topic), "running", Some(0), SOON);
     }
     second.kill().expect("killed");
     fill(&bridge.west, "led-back", "old", 10..15);
-    wait_lag(&mut strait, (BACK, "led-back"), "unreachable", 5, SHOWN_WITHIN);
-    wait_lag(&mut strait, (FLOW, "led-there"), "unreachable", 0, SHOWN_WITHIN);
+    wait_lag(&mut strait, (BACK, "led-back"), "unreachable", Some(5), SHOWN_WITHIN);
+    wait_lag(&mut strait, (FLOW, "led-there"), "unreachable", None, SHOWN_WITHIN);
     for (side, (flow, topic)) in ["source", "target"].into_iter().zip(partitions) {
         let what = format!("{topic} without a leader");
         let detail = strait.wait(&what, SOON, |strait| {
@@ -49,14 +49,22 @@ pub(crate) fn missing_are_shown(bridge: &Bridge) {
     assert!(unready.contains(FLOW) && unready.contains(BACK), "{unready}");
     second.restart().expect("started again");
     for (flow, topic) in partitions {
-        wait_lag(&mut strait, (flow, topic), "running", 0, SOON);
+        wait_lag(&mut strait, (flow, topic), "running", Some(0), SOON);
     }
 }
 
-fn wait_lag(strait: &mut Strait, (flow, topic): (&str, &str), state: &str, lag: i64, limit: Duration) {
+fn wait_lag(
+    strait: &mut Strait,
+    (flow, topic): (&str, &str),
+    state: &str,
+    lag: Option<i64>,
+    limit: Duration,
+) {
     let shown = strait.wait(&format!("{topic} is {state}"), limit, |strait| {
         let (partition, whole) = (strait.partition(flow, topic, 0)?, strait.flow(flow)?);
-        let is_so = partition["state"] == state && whole["state"] == state && partition["lag_records"] == lag;
+        let is_so = partition["state"] == state
+            && whole["state"] == state
+            && partition["lag_records"].as_i64() == lag;
         Ok(if is_so { Attempt::Done(()) } else { Attempt::NotYet(format!("{partition}\n{whole}")) })
     });
     shown.expect("the state");

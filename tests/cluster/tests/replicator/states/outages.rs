@@ -208,11 +208,14 @@ fn outages_are_shown_and_pass() {
     place.fill(100..120);
     place.wait("all outages are shown", SHOWN_WITHIN, |case, flow| {
         // Nobody knows what a source has that does not answer; that it is not known takes time to matter.
-        let lag = if case.side == SOURCE { 0 } else { 20 };
+        let lag = (case.side != SOURCE).then_some(20);
         let seconds = flow["lag_seconds"].as_f64().unwrap_or_default();
         let error = flow["last_error"].as_str().unwrap_or_default();
         let is_named = error.contains(&case.aliases()[case.side]);
-        flow["state"] == case.outage.state() && flow["lag_records"] == lag && seconds > 1.0 && is_named
+        flow["state"] == case.outage.state()
+            && flow["lag_records"].as_i64() == lag
+            && seconds > 1.0
+            && is_named
     });
     let unready = place.strait.get_text("/readyz").expect_err("not ready").to_string();
     for case in &place.cases {
