@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::daemon::{DaemonArguments, Request, WatchArguments, rows_of};
+use super::daemon::{DaemonArguments, Request, WatchArguments, failover_note, rows_of, shown_state};
 use super::kafka::{Columns, Output, preview, print, print_answer, printable};
 use crate::{Cause, Failure, output};
 
@@ -73,14 +73,14 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
         let ready = list(&readiness["flows"]).find(|one| one["flow"] == id);
         let until_ms = flow["paused_until_ms"].as_u64();
         attention.extend(problem_of(flow, ready));
-        let state = state_for_people(flow);
+        let state = shown_state(flow);
         if !active["split_brain_at_ms"].is_null() && state == "failed_over" {
             let source = word(flow, "source");
             attention
                 .push(format!("Split brain: applications have written at {source} since {id} failed over."));
         }
-        if state == "failed_over" {
-            notes.push(format!("{id} has failed over; {}.", word(&flow["inactive"], "next_step")));
+        if let Some(note) = failover_note(flow) {
+            notes.push(format!("{note}."));
         } else if state == "paused" {
             let end = until_ms.map(|ms| {
                 humantime::format_rfc3339_seconds(
@@ -108,15 +108,6 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
     Ok(
         json!({ "version": version["version"], "started_at_ms": version["started_at_ms"], "clusters": clusters, "flows": rows, "attention": attention, "notes": notes }),
     )
-}
-
-/// REST calls a flow `paused` also if it copies nothing because clients work at its target.
-fn state_for_people(flow: &Value) -> &str {
-    match (word(flow, "state"), flow["inactive"]["is_failed_over"].as_bool()) {
-        ("paused", Some(true)) => "failed_over",
-        ("paused", Some(false)) => "inactive",
-        (state, _) => state,
-    }
 }
 
 fn of_cluster(cluster: &Value, attention: &mut Vec<String>) -> Value {

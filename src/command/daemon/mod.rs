@@ -6,6 +6,8 @@ mod address;
 mod change;
 // Tokens and trusted certificates.
 mod credentials;
+// The state of a flow as people see it.
+mod flow_state;
 // Requests and answers.
 mod http;
 // What errors mean.
@@ -27,6 +29,7 @@ use http::Server;
 
 pub(super) use address::checked_address;
 pub(super) use change::{ChangeArguments, change_rows, show_change};
+pub(super) use flow_state::{failover_note, shown_state};
 pub(super) use http::{Answer, Request, agent, public_agent};
 pub(super) use values::show_values;
 pub(super) use wait::WaitArguments;

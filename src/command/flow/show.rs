@@ -5,7 +5,9 @@ use serde_json::Value;
 
 use super::filter::PartitionFilter;
 use super::topics;
-use crate::command::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
+use crate::command::daemon::{
+    DaemonArguments, Request, WatchArguments, failover_note, flow, show, shown_state,
+};
 use crate::command::kafka::{Columns, Output, printable};
 use crate::{Cause, Failure};
 
@@ -227,15 +229,11 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
 
 /// Shows people which paused flows have failed over, and what to do next. Programs read this in the field `inactive`.
 fn with_next_steps(mut answer: Value) -> Value {
-    for flow in answer["flows"].as_array_mut().into_iter().flatten().filter(|flow| flow["state"] == "paused")
-    {
-        let Some(is_failed_over) = flow["inactive"]["is_failed_over"].as_bool() else { continue };
-        flow["state"] = if is_failed_over { "failed_over" } else { "inactive" }.into();
-        if let (true, Some(id), Some(next_step)) =
-            (is_failed_over, flow["id"].as_str(), flow["inactive"]["next_step"].as_str())
-        {
-            crate::output::tell(&format!("{id} has failed over; {next_step}"));
+    for flow in answer["flows"].as_array_mut().into_iter().flatten() {
+        if let Some(note) = failover_note(flow) {
+            crate::output::tell(&note);
         }
+        flow["state"] = shown_state(flow).into();
     }
     answer
 }
