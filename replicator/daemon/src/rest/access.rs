@@ -16,7 +16,8 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
     let action = path.rsplit(['/', ':']).next().unwrap_or_default();
     match (method, path) {
         // It only reads.
-        (&Method::POST, "/v1/flows/{flow}/offsets:translate" | "/v1/flows/{flow}/readiness:evaluate") => {
+        (&Method::POST, "/v1/flows/{flow}/offsets:translate" | "/v1/flows/{flow}/readiness:evaluate")
+        | (&Method::PUT, "/connector-plugins/{plugin}/config/validate") => {
             Need { role: Role::Viewer, is_open_without_tokens: true }
         }
         (
@@ -62,6 +63,7 @@ mod tests {
             ("GET /metrics", Role::Viewer, true),
             ("POST /v1/flows/{flow}/offsets:translate", Role::Viewer, true),
             ("POST /v1/flows/{flow}/readiness:evaluate", Role::Viewer, true),
+            ("PUT /connector-plugins/{plugin}/config/validate", Role::Viewer, true),
             ("POST /v1/flows/{flow}/groups:sync", Role::Operator, true),
             ("POST /v1/flows/{flow}/groups/{group}/sync", Role::Operator, true),
             ("POST /v1/workers/{worker}/drain", Role::Operator, true),

@@ -3,9 +3,12 @@
 
 // A flow as connectors, in Connect's JSON.
 mod entities;
+// The keys of a connector, and what is wrong with their values.
+mod validation;
 
 use std::sync::Arc;
 
+use axum::extract::rejection::JsonRejection;
 use axum::extract::{Path, Query, Request, State};
 use axum::http::{Method, StatusCode, header};
 use axum::middleware::{Next, from_fn};
@@ -80,6 +83,7 @@ pub(super) fn routes(connect: Connect) -> Router {
         .route("/connectors/{name}/stop", put(pause))
         .route("/connectors/{name}/restart", post(restart))
         .route("/connector-plugins", get(list_plugins))
+        .route("/connector-plugins/{plugin}/config/validate", put(validate_config))
         .method_not_allowed_fallback(async || {
             let message = "connectors are the flows of Strait's configuration, and are changed there";
             error(StatusCode::METHOD_NOT_ALLOWED, message)
@@ -252,6 +256,26 @@ async fn list_plugins() -> Json<Value> {
     let plugin =
         |kind: Kind| json!({ "class": kind.class(), "type": "source", "version": env!("CARGO_PKG_VERSION") });
     Json(Kind::ALL.into_iter().map(plugin).collect())
+}
+
+async fn validate_config(
+    State(connect): State<Connect>,
+    Path(plugin): Path<String>,
+    body: Result<Json<Map<String, Value>>, JsonRejection>,
+) -> Result<Json<Value>, ConnectError> {
+    let Json(given) = body.map_err(|rejection| error(rejection.status(), rejection.body_text()))?;
+    let kind = Kind::named(&plugin).ok_or_else(|| {
+        let known = Kind::ALL.map(Kind::class).join(", ");
+        error(StatusCode::NOT_FOUND, format!("there is no plugin {plugin}; expected one of {known}"))
+    })?;
+    let text = |key: &str| given.get(key).and_then(Value::as_str);
+    if let Some(other) = text("connector.class").filter(|class| Kind::named(class) != Some(kind)) {
+        let message = format!("connector.class is {other}; expected {plugin}, as in the path");
+        return Err(error(StatusCode::BAD_REQUEST, message));
+    }
+    let connector = text("name").and_then(|name| find(&connect, name).ok()).filter(|one| one.kind == kind);
+    let current = connector.map(|connector| connector.config(&connect.status.cluster_statuses()));
+    Ok(Json(validation::validate(&kind.class(), &given, current.as_ref())))
 }
 
 /// Does it by the flow's main connector alone: who pauses its checkpoints does not mean to stop the copy.

@@ -154,15 +154,42 @@ async fn a_flow_is_controlled_as_connectors() {
         (format!("PUT /connectors/{name}/pause?dry_run=true"), 400),
         (format!("POST /connectors/{name}/tasks/0/restart?dry_run=true"), 400),
         (format!("DELETE /connectors/{name}"), 405),
+        ("PUT /connector-plugins/FileStreamSink/config/validate".to_owned(), 404),
     ] {
         let (found, answer) = served.ask(&line).await;
         assert_eq!(found, status, "{line}");
         assert!(status < 400 || answer["error_code"] == status && answer["message"].is_string(), "{answer}");
     }
+    let (status, validated) = served.ask("PUT /connector-plugins/MirrorSource/config/validate").await;
+    assert_eq!((status, &validated["name"]), (200, &connector["info"]["config"]["connector.class"]));
+    let configs = validated["configs"].as_array().expect("a list");
+    for key in connector["info"]["config"].as_object().expect("an object").keys() {
+        assert!(configs.iter().any(|config| config["definition"]["name"] == **key), "{key} is not defined");
+    }
     let done = served.done.lock().expect("no panic").clone();
     let expected = [Action::Pause, Action::Resume, Action::Pause, Action::Restart];
     assert_eq!(done, expected.map(|action| ("east--west".to_owned(), action)));
     assert_eq!(served.ask("GET /").await.1["version"], env!("CARGO_PKG_VERSION"));
+}
+
+#[tokio::test]
+async fn the_lag_is_unknown_while_the_source_does_not_answer() {
+    let served = Served::new().await;
+    served.show_partitions(0);
+    assert_eq!(served.ask("GET /v1/flows/east--west").await.1["lag_records"], 0);
+    served.status.set_cluster("east", Err((StateName::Unreachable, "refused".to_owned())));
+    assert_eq!(served.ask("GET /v1/flows/east--west").await.1["lag_records"], Value::Null);
+}
+
+#[tokio::test]
+async fn a_fenced_flow_is_not_said_to_restart() {
+    let served = Served::new().await;
+    served.status.update_shard(&Shard::whole("east--west"), |shard| shard.leave_to_others(StateName::Fenced));
+    for query in ["", "?dry_run=true"] {
+        let (status, problem) = served.ask(&format!("POST /v1/flows/east--west/restart{query}")).await;
+        let detail = problem["detail"].as_str().unwrap_or_default();
+        assert!(status == 409 && detail.contains("Restart this process"), "{status} {detail}");
+    }
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ const OTHER: &str = "other/";
 /// How many entries of each kind are kept.
 const LIMITS: [(&str, usize); 2] = [(CHANGE, 800), (OTHER, 200)];
 /// Ends of paths that only read, although their method is POST.
-const QUERIES: [&str; 3] = ["/offsets:translate", "/readiness:evaluate", "/config:plan"];
+const QUERIES: [&str; 4] = ["/config/validate", "/offsets:translate", "/readiness:evaluate", "/config:plan"];
 
 /// Entries in JSON by their names, which sort by kind and then by time.
 type Entries = BTreeMap<String, String>;
@@ -43,6 +43,11 @@ struct Known {
 impl AuditLog {
     pub fn new(calls: Audit, instance: String) -> Self {
         Self { calls, instance, known: Arc::default() }
+    }
+
+    /// The name under which this daemon writes its entries.
+    pub fn instance(&self) -> &str {
+        &self.instance
     }
 
     /// Entries of all daemons, the newest last. No cluster is waited for.

@@ -21,6 +21,14 @@ impl Kind {
         }
     }
 
+    /// As Connect finds a plugin: by its class, with or without the package and the ending `Connector`.
+    pub(super) fn named(name: &str) -> Option<Self> {
+        let is_named = |kind: &Self| {
+            kind.class() == name || kind.name() == name || kind.name().strip_suffix("Connector") == Some(name)
+        };
+        Self::ALL.into_iter().find(is_named)
+    }
+
     pub(super) fn class(self) -> String {
         format!("org.apache.kafka.connect.mirror.{}", self.name())
     }
