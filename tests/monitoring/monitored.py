@@ -8,6 +8,7 @@ STRAIT_MONITORING_LOGS   a folder to keep logs in
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -18,6 +19,9 @@ import urllib.request
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STRAIT = os.environ.get("STRAIT_BIN", str(ROOT / "target/ci/strait"))
 PORT = int(os.environ.get("STRAIT_MONITORING_PORT", "29500"))
+# What `scaled` divides the times of the rules by.
+SCALE = 20
+UNITS = {"s": 1, "m": 60, "h": 3600}
 
 EAST, WEST, EAST_HTTP, WEST_HTTP, FIRST, SECOND, STEADY, RESTARTED, PROMETHEUS = (
     f"127.0.0.1:{PORT + index}" for index in range(9)
@@ -76,6 +80,20 @@ def configuration(http, instance, flows, extra=""):
     return text
 
 
+def scaled(rules):
+    """The rules with all times divided: those of `for`, of ranges, and limits of ages in seconds."""
+
+    def shorter(match):
+        seconds = int(match[2]) * UNITS[match[3]] / SCALE
+        return f"{match[1]}{max(1, round(seconds))}s{match[4]}"
+
+    rules = re.sub(r"(for: )(\d+)([smh])()$", shorter, rules, flags=re.MULTILINE)
+    rules = re.sub(r"(\[)(\d+)([smh])(\])", shorter, rules)
+    return re.sub(
+        r"(time\(\) - .* > )(\d+)$", lambda match: match[1] + str(int(match[2]) // SCALE), rules, flags=re.MULTILINE
+    )
+
+
 def programs():
     """The folder with those of Prometheus."""
     found = subprocess.run([ROOT / "tests/peers/prometheus"], check=True, capture_output=True, text=True)
@@ -110,13 +128,13 @@ class Monitored:
     def promtool(self, *arguments, **options):
         return subprocess.run([f"{programs()}/promtool", *arguments], capture_output=True, **options)
 
-    def prometheus(self, rewrite=lambda rules: rules):
+    def prometheus(self, rewrite=lambda rules: rules, daemons=(FIRST, SECOND, STEADY, RESTARTED)):
         """Starts it with the project's rules, each file changed by `rewrite`."""
         rules = self.folder / "rules"
         rules.mkdir()
         for path in (ROOT / "deploy/prometheus/rules").glob("*.yml"):
             (rules / path.name).write_text(rewrite(path.read_text()))
-        jobs = {"strait": [FIRST, SECOND, STEADY, RESTARTED], "strait-broker": [EAST_HTTP, WEST_HTTP]}
+        jobs = {"strait": list(daemons), "strait-broker": [EAST_HTTP, WEST_HTTP]}
         settings = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": ["rules/*.yml"],
