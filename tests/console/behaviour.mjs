@@ -1,7 +1,7 @@
 // What holds for pages whatever they show.
 
 import assert from 'node:assert/strict';
-import { TOKEN } from './world.mjs';
+import { TOKENS } from './world.mjs';
 
 const FLOW = '/console/flows/east--west';
 
@@ -9,7 +9,7 @@ const FLOW = '/console/flows/east--west';
 export async function readableWithoutScript(open) {
   const { context, page } = await open({ javaScriptEnabled: false });
   await page.goto(FLOW);
-  await page.getByRole('table', { name: /^Topics/ }).getByText('invoices', { exact: true }).waitFor();
+  await page.getByRole('figure', { name: 'Lag in records' }).getByText(/^Latest/).waitFor();
   assert.equal(await page.getByRole('button', { name: 'Pause' }).count(), 0);
   await page.getByText('Command lines', { exact: true }).click();
   await page.getByText('strait flow pause east--west').first().waitFor();
@@ -33,10 +33,10 @@ export async function keepsItsPlace(open) {
   await refreshed();
   assert.equal(await search.inputValue(), 'ord');
   assert.equal(await page.evaluate(() => document.activeElement.id), 'find');
-  await page.goto(FLOW);
-  await page.getByText('Command lines', { exact: true }).click();
+  await page.goto(`${FLOW}/settings`);
+  await page.getByText(/^[0-9]+ defaults$/).click();
   await refreshed();
-  assert.ok(await page.getByText('strait flow pause east--west').first().isVisible());
+  assert.ok(await page.getByRole('table', { name: 'Defaults' }).isVisible());
   assert.deepEqual(complaints, []);
   await context.close();
 }
@@ -51,16 +51,14 @@ export async function askedForToken(open, { addressWithTokens }) {
   await token.fill('wrong');
   await page.keyboard.press('Enter');
   await page.getByRole('alert').getByText(/token/).waitFor();
-  await token.fill(TOKEN);
+  await token.fill(TOKENS.carol);
   await page.keyboard.press('Enter');
   await page.getByRole('rowheader', { name: /east . west/ }).getByRole('link').click();
   await page.getByRole('navigation', { name: 'Flow' }).waitFor();
   assert.ok(await token.isHidden());
-  // A viewer is told what is missing.
-  await page.getByRole('button', { name: 'Pause', exact: true }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Pause', exact: true }).click();
-  await page.getByRole('dialog').getByText(/^Not done: .*operator/).waitFor();
-  await page.keyboard.press('Escape');
+  await page.getByRole('banner').getByText(/carol \(viewer\) closed . version [0-9]/).waitFor();
+  await page.getByText("The role viewer can't change anything here.").waitFor();
+  assert.equal(await page.getByRole('main').getByRole('button').count(), 0);
   await page.getByRole('button', { name: 'Sign out' }).click();
   await token.waitFor();
   await context.close();

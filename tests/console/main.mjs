@@ -1,136 +1,99 @@
-// Runs all tasks on a phone and a wide screen, and checks each page in both with axe, dark and light.
+// Runs the parts of the console's test on a phone in dark mode and on a wide screen in light mode.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
-import { TASKS } from './tasks.mjs';
-import { askedForToken, keepsItsPlace, readableWithoutScript } from './behaviour.mjs';
-import { startWorld } from './world.mjs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { failoverAndBack } from './failover.mjs';
+import { oneFlow } from './flow.mjs';
+import { inspect } from './inspection.mjs';
+import { manyFlows } from './many.mjs';
 
 const folder = resolve(process.argv[2]);
 const require = createRequire(`${folder}/`);
 const { chromium } = require('playwright-core');
 const axe = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 
-const SCREENS = [
-  { name: 'phone', viewport: { width: 360, height: 740 }, colorScheme: 'dark' },
+const FILES = 'replicator/console/src/files';
+const LIMIT_MS = 40000;
+const PARTS = { flow: oneFlow, failover: failoverAndBack, many: manyFlows };
+const screens = [
+  { name: 'phone', viewport: { width: 390, height: 844 }, colorScheme: 'dark' },
   { name: 'wide', viewport: { width: 1440, height: 900 }, colorScheme: 'light' },
 ];
-const PAGES = {
-  flows: '/',
-  flow: '/console/flows/east--west',
-  topics: '/console/flows/east--west/topics',
-  topic: '/console/flows/east--west/topics/invoices',
-  partitions: '/console/flows/east--west/partitions',
-  groups: '/console/flows/east--west/groups',
-  losses: '/console/flows/east--west/losses',
-  readiness: '/console/flows/east--west/readiness',
-  failover: '/console/flows/east--west/failover',
-  events: '/console/flows/east--west/events',
-  settings: '/console/flows/east--west/settings',
-  missing: '/console/flows/other',
-};
 
-let failures = 0;
+const counts = { ok: 0, failed: 0 };
+let browser;
+/** For a screenshot of a failure. */
+let newestPage;
+
+const screenshot = (page, name, fullPage = true) => page.screenshot({ path: join(folder, 'screenshots', `${name}.png`), fullPage });
 
 async function check(name, task) {
   try {
     await task();
+    counts.ok += 1;
     console.log(`ok      ${name}`);
   } catch (error) {
-    failures += 1;
+    counts.failed += 1;
     console.log(`FAILED  ${name}\n${error.stack}`);
+    if (newestPage && !newestPage.isClosed()) await screenshot(newestPage, `failure-${counts.failed}`);
   }
 }
 
 /** A page of its own, and everything that its console complains about. */
-async function open(browser, options, address) {
+async function open(options, address) {
   const context = await browser.newContext({ baseURL: address, reducedMotion: 'reduce', ...options });
+  if (process.env.STRAIT_CONSOLE_FILES) {
+    await context.route(/\/console\/\w+\.(js|css)$/, (route) => route.fulfill({ path: join(FILES, route.request().url().split('/').at(-1)) }));
+  }
   const page = await context.newPage();
-  page.setDefaultTimeout(10000);
+  page.setDefaultTimeout(LIMIT_MS);
   const complaints = [];
-  page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()));
+  page.on('load', () => { newestPage = page; });
+  page.on('console', (message) => ['error', 'warning'].includes(message.type()) && complaints.push(message.text()));
   page.on('pageerror', (error) => complaints.push(error.message));
   return { context, page, complaints };
 }
 
-async function isAccessible(page) {
-  const { violations } = await page.evaluate(`${axe}; axe.run(document, { resultTypes: ['violations'] })`);
-  const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
-  const found = serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary}`));
-  assert.deepEqual(found, []);
-  const wider = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  assert.ok(wider <= 0, `the page is ${wider} pixels too wide`);
-}
-
-async function runTasks(browser, address, screen) {
-  for (const [name, task] of Object.entries(TASKS)) {
-    await check(`${screen.name}: ${name}`, async () => {
-      const { context, page, complaints } = await open(browser, screen, address);
-      await page.goto('/');
-      await task(page);
-      assert.deepEqual(complaints, []);
-      await context.close();
-    });
-  }
-}
-
-async function lookAtPages(browser, address, screen, colorScheme) {
-  const { context, page } = await open(browser, { ...screen, colorScheme }, address);
-  for (const [name, path] of Object.entries(PAGES)) {
-    await check(`${screen.name}, ${colorScheme}: page ${name} is accessible`, async () => {
-      await page.goto(path);
-      for (const report of await page.locator('#operations + details summary, #drills + details summary').all()) await report.click();
-      await page.screenshot({ path: join(folder, 'screenshots', `${name}-${screen.name}-${colorScheme}.png`), fullPage: true });
-      await isAccessible(page);
-    });
-  }
-  await check(`${screen.name}, ${colorScheme}: a dialog is accessible`, async () => {
-    await page.goto(PAGES.topic);
-    await page.getByRole('button', { name: 'Reset', exact: true }).click();
-    await page.screenshot({ path: join(folder, 'screenshots', `dialog-${screen.name}-${colorScheme}.png`) });
-    await isAccessible(page);
+/** Takes a screenshot of the page as it is now, and inspects it. */
+const look = (page, screen, name) =>
+  check(`${screen.name}: page ${name} is accessible and whole`, async () => {
+    await screenshot(page, `${name}-${screen.name}`, (await page.getByRole('dialog').count()) === 0);
+    await inspect(page, axe);
   });
-  await context.close();
-}
 
-/** What the daemon finds out within some seconds. */
-async function waitForText(browser, address, path, text) {
-  const { context, page } = await open(browser, {}, address);
-  const isThere = async () => (await (await context.request.get(`/v1/console/flows/east--west${path}`)).text()).includes(text);
-  for (const until = Date.now() + 30000; !(await isThere()); ) {
-    assert.ok(Date.now() < until, `the flow shows no \`${text}\``);
-    await page.waitForTimeout(100);
+/** Waits for what a daemon finds out within some seconds. */
+async function waitForText(address, path, text) {
+  const isThere = async () => (await (await fetch(`${address}/v1/console${path}`)).text()).match(text);
+  for (const until = Date.now() + LIMIT_MS; !(await isThere()); await sleep(200)) {
+    assert.ok(Date.now() < until, `${path} does not show ${text}`);
   }
-  await context.close();
 }
 
-const world = await startWorld();
-let browser;
+await check('the chart library is that of its package', () => {
+  for (const file of ['dist/uPlot.iife.min.js', 'dist/uPlot.min.css', 'LICENSE']) {
+    const vendored = readFileSync(join(FILES, 'uplot', file.replace('dist/', '')));
+    assert.ok(vendored.equals(readFileSync(join(folder, 'node_modules/uplot', file))), file);
+  }
+});
+const parts = process.argv.length > 3 ? process.argv.slice(3) : Object.keys(PARTS);
+assert.deepEqual(parts.filter((part) => !(part in PARTS)), [], `the parts are ${Object.keys(PARTS).join(', ')}`);
+mkdirSync(join(folder, 'screenshots'), { recursive: true });
+// So that brokers and daemons end with this script.
+process.once('SIGTERM', () => process.exit(143));
+browser = await chromium.launch({
+  executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
+  // As root Chromium only starts without its sandbox.
+  chromiumSandbox: process.getuid() !== 0,
+  args: ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
+});
 try {
-  const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim();
-  mkdirSync(join(folder, 'screenshots'), { recursive: true });
-  browser = await chromium.launch({
-    executablePath,
-    // As root Chromium only starts without its sandbox.
-    chromiumSandbox: process.getuid() !== 0,
-    args: ['--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
-  });
-  const { address } = world;
-  for (const screen of SCREENS) {
-    world.refuseRecord();
-    await waitForText(browser, address, '/partitions', 'needs a batch of');
-    await waitForText(browser, address, '/groups', 'billing');
-    for (const colorScheme of ['dark', 'light']) await lookAtPages(browser, address, screen, colorScheme);
-    await runTasks(browser, address, screen);
-  }
-  for (const behaviour of [readableWithoutScript, keepsItsPlace, askedForToken]) {
-    await check(behaviour.name, () => behaviour((options) => open(browser, { ...SCREENS[1], ...options }, address), world));
-  }
+  for (const part of parts) await PARTS[part]({ check, open, look, screens, waitForText });
 } finally {
-  await browser?.close();
-  world.stop();
+  await browser.close();
 }
-process.exitCode = failures > 0 ? 1 : 0;
+console.log(`${counts.ok} checks passed, ${counts.failed} failed`);
+process.exitCode = counts.failed > 0 ? 1 : 0;

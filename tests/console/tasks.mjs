@@ -1,16 +1,11 @@
 // What an operator does with the console. Each task begins at the page of all flows.
 
 import assert from 'node:assert/strict';
+import { action, downloaded, heading, openFlow, section } from './steps.mjs';
 import { HOSTILE_GROUP } from './world.mjs';
 
 const FLOW = '/v1/flows/east--west';
 
-const heading = (page, name) => page.getByRole('heading', { name, exact: true }).waitFor();
-const openFlow = async (page) => {
-  await page.getByRole('rowheader', { name: /east . west/ }).getByRole('link').click();
-  await page.getByRole('navigation', { name: 'Flow' }).waitFor();
-};
-const section = (page, name) => page.getByRole('navigation', { name: 'Flow' }).getByRole('link', { name }).click();
 const openTopic = async (page, topic) => {
   await openFlow(page);
   await section(page, 'Topics');
@@ -20,38 +15,11 @@ const openTopic = async (page, topic) => {
   await heading(page, topic);
 };
 
-/** Opens an action's dialog, fills it in, and gives it and the calls that it sends. */
-async function action(page, name, fields) {
-  const calls = [];
-  const keep = (request) => {
-    if (request.method() === 'GET') return;
-    const url = new URL(request.url());
-    calls.push({ call: `${request.method()} ${url.pathname}`, query: Object.fromEntries(url.searchParams), body: request.postData() });
-  };
-  page.on('request', keep);
-  await page.getByRole('region', { name: 'Actions' }).getByRole('button', { name, exact: true }).click();
-  const dialog = page.getByRole('dialog');
-  for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text);
-  for (const folded of await dialog.locator('details:not([open]) summary').all()) await folded.click();
-  const command = await dialog.getByRole('region', { name: 'Command line' }).innerText();
-  const shown = await dialog.getByRole('region', { name: 'Call', exact: true }).innerText();
-  return {
-    dialog, command: command.trim(), shown, calls,
-    preview: () => dialog.getByRole('button', { name: 'Show what it would do' }).click(),
-    async confirm() {
-      await dialog.getByRole('button', { name, exact: true }).click();
-      await page.getByText(/^(Done|Asked for): /).waitFor();
-      page.off('request', keep);
-      return calls.at(-1);
-    },
-  };
-}
-
 export const TASKS = {
   async 'see whether something needs attention'(page) {
     await page.getByText('The flow needs attention').waitFor();
     const row = page.getByRole('table', { name: /^Flows/ }).getByRole('row', { name: /east . west/ });
-    await row.getByText('refused', { exact: true }).waitFor();
+    await row.getByText('1 partition stopped', { exact: true }).waitFor();
     await row.getByText('not ready', { exact: true }).waitFor({ timeout: 30000 });
     await row.getByText('east', { exact: true }).waitFor();
   },
@@ -60,16 +28,22 @@ export const TASKS = {
     await page.keyboard.press('Tab');
     assert.equal(await page.evaluate(() => document.activeElement.textContent), 'Skip to the content');
     await page.keyboard.press('Enter');
-    await page.keyboard.press('Tab');
+    for (let presses = 0; !/east . west/.test(await page.evaluate(() => document.activeElement.closest('a')?.textContent)); presses += 1) {
+      assert.ok(presses < 12, 'the flow is among the first links');
+      await page.keyboard.press('Tab');
+    }
     await page.keyboard.press('Enter');
     await page.getByRole('navigation', { name: 'Flow' }).waitFor();
   },
 
-  async 'see lag and rate of the last hour'(page) {
+  async 'read a value from a chart, and choose its range'(page) {
     await openFlow(page);
-    for (const chart of ['Lag', 'Lag in records', 'Records per second', 'Bytes per second']) {
-      await page.getByRole('img', { name: new RegExp(`^${chart} in the last hour: at most`) }).waitFor();
-    }
+    await page.getByRole('link', { name: '5 minutes', exact: true }).click();
+    await page.locator('[aria-current]', { hasText: /^5 minutes$/ }).waitFor();
+    assert.equal(await page.locator('.chart canvas').count(), 4);
+    const area = page.getByRole('img', { name: /^Lag in records: Latest/ }).locator('.u-over');
+    await area.hover({ position: { x: (await area.boundingBox()).width - 2, y: 20 } });
+    await page.getByRole('figure', { name: 'Lag in records' }).getByText(/^[0-9]+ at [0-9:]{8}$/).waitFor();
   },
 
   async 'find the partition that is stopped, and why'(page) {
@@ -88,6 +62,9 @@ export const TASKS = {
     assert.equal(skip.calls.at(-1).query.dry_run, 'true');
     const call = await skip.confirm();
     assert.deepEqual(call, { call: `POST ${FLOW}/topics/invoices/skip`, query: { reason: 'not needed' }, body: '{"partition": 0}' });
+    await page.getByRole('navigation', { name: 'Breadcrumbs' }).getByRole('link').first().click();
+    await section(page, 'Losses');
+    await page.getByRole('row', { name: /invoices 0 skipped by anonymous: not needed.* offset [0-9]+/ }).first().waitFor();
   },
 
   async 'rehearse a failover and read its report'(page) {
@@ -95,9 +72,32 @@ export const TASKS = {
     await openFlow(page);
     await section(page, 'Failover');
     await (await action(page, 'Rehearse', { Reason: 'every quarter' })).confirm();
-    const report = page.getByRole('region', { name: 'Drills' }).getByRole('group').first();
+    const report = page.getByRole('region', { name: 'Drills' }).locator('.report').first();
     await report.locator('summary').click();
     await page.getByRole('row', { name: /canary records through the flow passed/ }).waitFor();
+    assert.match(await downloaded(page, report.getByRole('link', { name: 'Markdown' })), /every quarter/);
+  },
+
+  async 'compare both sides'(page) {
+    await openFlow(page);
+    await section(page, 'Verification');
+    const verify = await action(page, 'Verify', { Topics: 'orders', Percent: '100' });
+    assert.equal(verify.command, 'strait flow verify east--west --topic orders --sample 100%');
+    assert.deepEqual(await verify.confirm(), { call: `POST ${FLOW}/verify`, query: {}, body: '{"topics": ["orders"], "sample": 1}' });
+    await page.getByRole('definition').getByText('passed').waitFor();
+    await page.getByRole('definition').getByText('300', { exact: true }).waitFor();
+  },
+
+  async 'see what the other drills would do'(page) {
+    await openFlow(page);
+    await section(page, 'Failover');
+    const isolate = await action(page, 'Isolate', { Minutes: '5' });
+    assert.equal(isolate.command, 'strait flow run-drill east--west isolate --for 5m');
+    await isolate.preview();
+    await isolate.dialog.getByText('It would do this').waitFor();
+    assert.equal(isolate.calls.at(-1).body, '{"mode": "isolate", "isolate_ms": 300000}');
+    await page.keyboard.press('Escape');
+    await (await action(page, 'Switchover drill', {})).dialog.getByText('orders is east.orders at the target').waitFor();
   },
 
   async 'ask for a failover and abort it'(page) {
@@ -106,11 +106,12 @@ export const TASKS = {
     const failover = await action(page, 'Fail over', { Reason: 'fire' });
     assert.equal(failover.command, 'strait flow failover east--west --reason fire');
     await failover.dialog.getByText('orders is east.orders at the target').waitFor();
-    assert.match(await failover.dialog.getByRole('listitem').first().innerText(), /^Records that would be lost/);
+    assert.match(await failover.dialog.getByRole('status').innerText(), /^Records that would be lost/);
+    await failover.dialog.getByText(/^Moves clients to west \(127.0.0.1:[0-9]+\)/).waitFor();
     assert.ok(await failover.dialog.getByRole('button', { name: 'Fail over', exact: true }).isDisabled(), 'the id is typed first');
     await failover.dialog.getByLabel('To confirm').fill('east--west');
     await failover.confirm();
-    const current = page.getByRole('region', { name: 'Current operation' });
+    const current = page.getByRole('group', { name: 'Current operation' });
     await current.getByText('awaiting approval').waitFor();
     const abort = await action(page, 'Abort', {});
     await abort.preview();
@@ -121,11 +122,11 @@ export const TASKS = {
 
   async 'pause a flow and resume it'(page) {
     await openFlow(page);
-    const pause = await action(page, 'Pause', { Reason: "the team's maintenance" });
-    assert.equal(pause.command, `strait flow pause east--west --reason 'the team'\\''s maintenance'`);
-    assert.equal(pause.shown.trim(), `POST ${FLOW}/pause?reason=the+team%27s+maintenance`);
+    const pause = await action(page, 'Pause', { Minutes: '30', Reason: "the team's maintenance" });
+    assert.equal(pause.command, `strait flow pause east--west --for 30m --reason 'the team'\\''s maintenance'`);
+    assert.equal(pause.shown.trim(), `POST ${FLOW}/pause?duration_ms=1800000&reason=the+team%27s+maintenance`);
     const paused = await pause.confirm();
-    assert.deepEqual(paused, { call: `POST ${FLOW}/pause`, query: { reason: "the team's maintenance" }, body: '{}' });
+    assert.deepEqual(paused, { call: `POST ${FLOW}/pause`, query: { duration_ms: '1800000', reason: "the team's maintenance" }, body: '{}' });
     const resumed = await (await action(page, 'Resume', {})).confirm();
     assert.deepEqual(resumed, { call: `POST ${FLOW}/resume`, query: {}, body: '{}' });
   },
@@ -141,7 +142,7 @@ export const TASKS = {
     await openFlow(page);
     const limit = await action(page, 'Limit rate', { 'Bytes per second': '1000000' });
     assert.equal(limit.command, 'strait flow limit east--west 1000000');
-    assert.deepEqual(await limit.confirm(), { call: `PATCH ${FLOW}`, query: {}, body: '{"rate_limit_bytes": 1000000}' });
+    assert.deepEqual(await limit.confirm(), { call: `POST ${FLOW}/limit`, query: {}, body: '{"rate_limit_bytes": 1000000}' });
     await (await action(page, 'Limit rate', { 'Bytes per second': '0' })).confirm();
   },
 
@@ -172,16 +173,21 @@ export const TASKS = {
     assert.equal(sync.command, 'strait group sync east--west');
     await sync.preview();
     await sync.dialog.getByText(/^billing: /).waitFor();
-    assert.deepEqual(sync.calls.at(-1), { call: `POST ${FLOW}/groups:sync`, query: {}, body: '{"dry_run": true}' });
+    assert.deepEqual(sync.calls.at(-1), { call: `POST ${FLOW}/groups:sync`, query: { dry_run: 'true' }, body: '{}' });
     await sync.confirm();
+    await page.getByRole('link', { name: HOSTILE_GROUP, exact: true }).click();
+    await heading(page, HOSTILE_GROUP);
+    await page.getByRole('table', { name: 'Offsets' }).getByRole('row', { name: /^orders [0-9]/ }).first().waitFor();
   },
 
-  async 'look up losses, events and settings'(page) {
+  async 'look up losses, ACLs, events and settings'(page) {
     await openFlow(page);
-    for (const name of ['Losses', 'Events', 'Settings']) {
+    for (const name of ['Losses', 'ACLs', 'Events', 'Settings']) {
       await section(page, name);
       await heading(page, name);
       assert.equal(await page.locator('[aria-current=page]').innerText().then((text) => text.split(' ')[0]), name);
     }
+    await section(page, 'Configs');
+    await page.getByRole('row', { name: /invoices.*max.message.bytes.*2000/ }).waitFor();
   },
 };

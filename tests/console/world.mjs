@@ -1,4 +1,4 @@
-// Two clusters and a flow between them, with one record that the target refuses.
+// Clusters and daemons for the console to show.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,11 +11,12 @@ const START_MS = 20000;
 /** A name that must stay text wherever it is shown. */
 export const HOSTILE_GROUP = `it's <b>"$(id)"</b>`;
 
-export const TOKEN = 'a-token-of-the-test';
+export const TOKENS = { alice: 'the-token-of-an-admin', bob: 'the-token-of-an-operator', carol: 'the-token-of-a-viewer' };
+const ROLES = { alice: 'admin', bob: 'operator', carol: 'viewer' };
 
 /** Starts a process and waits until its log has the address on which it listens. */
 function start(processes, folder, listening, ...words) {
-  const child = spawn(PROGRAM, words, { cwd: folder, env: { ...process.env, NO_COLOR: '1' }, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(PROGRAM, words, { cwd: folder, env: { ...process.env, NO_COLOR: '1', STRAIT_CACHE_DIR: join(folder, `cache-${processes.length}`) }, stdio: ['ignore', 'pipe', 'pipe'] });
   processes.push(child);
   let log = '';
   return new Promise((resolve, reject) => {
@@ -34,44 +35,57 @@ function start(processes, folder, listening, ...words) {
   });
 }
 
-function strait(bootstrap, input, ...words) {
+export function strait(bootstrap, input, ...words) {
   const ended = spawnSync(PROGRAM, [...words, '--bootstrap', bootstrap], { input, encoding: 'utf8', timeout: START_MS });
   if (ended.status !== 0) throw new Error(`strait ${words.join(' ')}: ${ended.stderr}`);
 }
 
-/** Two daemons for the same flow, of which the second one asks for a token; a refused record; and how to end it all. */
-export async function startWorld() {
+/** Runs `act` with functions that start brokers and daemons, and ends all of them afterwards. */
+export async function inWorld(act) {
   const folder = mkdtempSync(join(tmpdir(), 'strait-console-'));
   const processes = [];
   const stop = () => {
     for (const child of processes) child.removeAllListeners('exit').kill('SIGKILL');
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   };
+  process.once('exit', stop);
+  const tokens = join(folder, 'tokens');
+  writeFileSync(tokens, Object.entries(TOKENS).map(([name, token]) => `${name} ${ROLES[name]} ${token}\n`).join(''), { mode: 0o600 });
+  const brokers = new Map();
+  const broker = (name, listen = '127.0.0.1:0') => {
+    const address = start(processes, folder, /listening name="PLAINTEXT" address="([^"]+)"/, 'broker', '--data', name, '--listen', listen);
+    brokers.set(name, processes.at(-1));
+    return address;
+  };
+  const kill = (name) => new Promise((resolve) => brokers.get(name).once('exit', resolve).kill('SIGKILL'));
+  const daemon = async (name, { clusters, flows = [], hasTokens = false, more = '' }) => {
+    const lines = [
+      `instance_id = "${name}"\n${more}\n[http]\nlisten = "127.0.0.1:0"`,
+      hasTokens ? `tokens_file = "${tokens}"` : '',
+      ...Object.entries(clusters).map(([alias, address]) => `[clusters.${alias}]\nbootstrap = ["${address}"]`),
+      ...flows.map(([source, target, settings]) => `[[flows]]\nsource = "${source}"\ntarget = "${target}"\n${settings}`),
+    ];
+    writeFileSync(join(folder, `${name}.toml`), lines.join('\n'));
+    return `http://${await start(processes, folder, /http listening address=(\S+)/, 'replicate', '--config', `${name}.toml`)}`;
+  };
   try {
-    const broker = (name) =>
-      start(processes, folder, /listening name="PLAINTEXT" address="([^"]+)"/, 'broker', '--data', name, '--listen', '127.0.0.1:0');
-    const [east, west] = await Promise.all([broker('east'), broker('west')]);
-    strait(east, null, 'topic', 'create', 'orders', '--partitions', '3');
-    strait(east, null, 'topic', 'create', 'invoices', '--partitions', '1');
-    strait(west, null, 'topic', 'create', 'east.invoices', '--partitions', '1', '--config', 'max.message.bytes=2000');
-    strait(east, Array.from({ length: 300 }, (_, number) => `order ${number}`).join('\n'), 'produce', 'orders');
-    for (const group of ['billing', HOSTILE_GROUP]) {
-      strait(east, null, 'consume', 'orders', '--group', group, '--from', 'beginning', '--max-messages', '20');
-    }
-    const clusters = `[clusters.east]\nbootstrap = ["${east}"]\n[clusters.west]\nbootstrap = ["${west}"]\n`;
-    const flow = '\n[[flows]]\nsource = "east"\ntarget = "west"\nrefresh_interval_ms = 1000\noperations_need_approval = true\n';
-    const daemon = async (name, http) => {
-      const configuration = `instance_id = "${name}"\n[http]\nlisten = "127.0.0.1:0"\n${http}\n${clusters}${flow}`;
-      writeFileSync(join(folder, `${name}.toml`), configuration);
-      return `http://${await start(processes, folder, /http listening address=(\S+)/, 'replicate', '--config', `${name}.toml`)}`;
-    };
-    writeFileSync(join(folder, 'tokens'), `alice viewer ${TOKEN}\n`, { mode: 0o600 });
-    const address = await daemon('open', '');
-    const addressWithTokens = await daemon('closed', `tokens_file = "${join(folder, 'tokens')}"`);
-    const refuseRecord = () => strait(east, 'large '.repeat(1000), 'produce', 'invoices');
-    return { address, addressWithTokens, refuseRecord, stop };
-  } catch (error) {
+    await act({ broker, kill, daemon });
+  } finally {
+    process.off('exit', stop);
     stop();
-    throw error;
   }
+}
+
+/** Creates the topic orders with 300 records, and groups that have read some of them. */
+export function fillOrders(bootstrap, groups) {
+  strait(bootstrap, null, 'topic', 'create', 'orders', '--partitions', '3');
+  strait(bootstrap, Array.from({ length: 300 }, (_, number) => `order ${number}`).join('\n'), 'produce', 'orders');
+  for (const group of groups) strait(bootstrap, null, 'consume', 'orders', '--group', group, '--from', 'beginning', '--max-messages', '20');
+}
+
+/** Creates the topic invoices, and returns a function that writes a record to it which the target refuses. */
+export function prepareRefusal(source, target, remoteTopic) {
+  strait(source, null, 'topic', 'create', 'invoices', '--partitions', '1');
+  strait(target, null, 'topic', 'create', remoteTopic, '--partitions', '1', '--config', 'max.message.bytes=2000');
+  return () => strait(source, 'large '.repeat(1000), 'produce', 'invoices');
 }

@@ -1,111 +1,101 @@
-//! The last hour as a line. Colours and widths are in the style sheet.
+//! The data of charts, which charts.js draws. Without a script, the newest and the highest value are shown as text.
 
 use maud::{Markup, html};
 
-use crate::format::{clock, duration, grouped, per_second};
+use crate::format::{UNKNOWN, bytes_per_second, clock, duration, grouped, per_second};
+use crate::list::Query;
 use crate::view::Point;
 
-/// What a chart shows.
-const SPAN_MS: i64 = 3_600_000;
-/// Steps of half a minute: a line needs no more, and a page stays small.
-const STEPS: i64 = 120;
-const HEIGHT: f64 = 40.0;
+/// The ranges in minutes, with their names. The daemon keeps no more than the last one, which is the default.
+const RANGES: [(i64, &str); 3] = [(5, "5 minutes"), (15, "15 minutes"), (60, "1 hour")];
 
 /// One number of each point, and how it is written.
-pub(crate) struct Chart<'t> {
-    pub(crate) title: &'t str,
-    pub(crate) value: fn(&Point) -> Option<f32>,
-    pub(crate) text: fn(f64) -> String,
+pub(crate) struct Chart {
+    title: &'static str,
+    /// How charts.js writes values.
+    unit: &'static str,
+    value: fn(&Point) -> Option<f32>,
+    text: fn(f64) -> String,
 }
 
-pub(crate) const LAG: Chart<'static> =
-    Chart { title: "Lag", value: |point| point.lag_seconds, text: duration };
-pub(crate) const RATE: Chart<'static> =
-    Chart { title: "Records per second", value: |point| point.records_per_second, text: per_second };
-pub(crate) const LAG_RECORDS: Chart<'static> = Chart {
+pub(crate) const LAG: Chart =
+    Chart { title: "Lag", unit: "seconds", value: |point| point.lag_seconds, text: duration };
+pub(crate) const LAG_RECORDS: Chart = Chart {
     title: "Lag in records",
+    unit: "records",
     value: |point| point.lag_records,
     text: |records| grouped(records.round() as i64),
 };
+pub(crate) const RATE: Chart = Chart {
+    title: "Records per second",
+    unit: "rate",
+    value: |point| point.records_per_second,
+    text: per_second,
+};
+pub(crate) const BYTES: Chart = Chart {
+    title: "Bytes per second",
+    unit: "bytes",
+    value: |point| point.bytes_per_second,
+    text: bytes_per_second,
+};
 
-impl Chart<'_> {
-    pub(crate) fn draw(&self, points: &[Point], now_ms: i64) -> Markup {
-        let steps = self.steps(points, now_ms);
-        let highest = points.iter().filter(|point| point.at_ms > now_ms - SPAN_MS);
-        let highest = highest.filter_map(|point| Some((point.at_ms, (self.value)(point)?)));
-        let highest = highest.max_by(|one, other| one.1.total_cmp(&other.1));
-        let text = |value: f32| (self.text)(f64::from(value));
-        html! {
-            figure class="chart" {
-                figcaption { (self.title) }
-                @if let Some((at_ms, value)) = highest {
-                    @let label = format!(
-                        "{} in the last hour: at most {}, at {} UTC", self.title, text(value), clock(at_ms, now_ms)
-                    );
-                    // What is almost nothing looks like nothing.
-                    @let scale = value.max(1.0);
-                    svg viewBox={ "0 0 " (STEPS) " " (HEIGHT) } preserveAspectRatio="none" role="img" aria-label=(label) {
-                        path class="area" d=(path(&steps, scale, true)) {}
-                        path class="line" d=(path(&steps, scale, false)) {}
+/// Charts of the same points, and links that choose their range.
+pub(crate) fn charts(
+    charts: &[Chart],
+    points: &[Point],
+    now_ms: i64,
+    (path, query): (&str, &Query),
+) -> Markup {
+    let [.., longest] = RANGES;
+    let (minutes, _) =
+        RANGES.into_iter().find(|(minutes, _)| Some(*minutes) == query.minutes).unwrap_or(longest);
+    let points: Vec<&Point> = points.iter().filter(|point| point.at_ms > now_ms - minutes * 60_000).collect();
+    let times = json_list(points.iter().map(|point| (point.at_ms / 1000).to_string()));
+    html! {
+        section id="history" aria-labelledby="history-title" data-times=(times) data-now=(now_ms / 1000) {
+            div class="heading" {
+                h2 id="history-title" { "History" }
+                nav class="chips" aria-label="Range" {
+                    @for (range, label) in RANGES {
+                        @let chosen = Query { minutes: Some(range), ..query.clone() };
+                        a href=(chosen.address(path)) data-in-place aria-current=[(range == minutes).then_some("true")] { (label) }
                     }
-                    p class="scale" { "at most " (text(value)) " at " (clock(at_ms, now_ms)) }
-                } @else {
-                    p class="scale" { "No data yet: one point each 10 s." }
                 }
             }
+            div class="charts" { @for chart in charts { (chart.figure(&points, now_ms)) } }
         }
-    }
-
-    /// The highest value of each step.
-    fn steps(&self, points: &[Point], now_ms: i64) -> Vec<Option<f32>> {
-        let mut steps = vec![None; STEPS as usize + 1];
-        for point in points {
-            let at = (point.at_ms - now_ms + SPAN_MS) * STEPS / SPAN_MS;
-            let step = usize::try_from(at).ok().and_then(|at| steps.get_mut(at));
-            if let (Some(step), Some(value)) = (step, (self.value)(point)) {
-                *step = Some(step.map_or(value, |known: f32| known.max(value)));
-            }
-        }
-        steps
     }
 }
 
-/// A line with gaps where nothing is known, or the area below it.
-fn path(steps: &[Option<f32>], highest: f32, is_area: bool) -> String {
-    let height = |value: f32| {
-        let share = if highest > 0.0 { f64::from(value / highest) } else { 0.0 };
-        (1.0 + (HEIGHT - 2.0) * (1.0 - share)).round()
-    };
-    let mut path = String::new();
-    let mut begun: Option<usize> = None;
-    for (step, value) in steps.iter().enumerate() {
-        match (value, begun) {
-            (Some(value), None) => {
-                begun = Some(step);
-                let from = if is_area { format!("{HEIGHT}V") } else { String::new() };
-                path.push_str(&format!("M{step} {from}{}", height(*value)));
-                if !is_area {
-                    // One point alone is seen too.
-                    path.push_str("h.5");
-                }
-            }
-            (Some(value), Some(_)) => path.push_str(&format!("L{step} {}", height(*value))),
-            (None, Some(_)) => {
-                close(&mut path, is_area);
-                begun = None;
-            }
-            (None, None) => {}
-        }
-    }
-    if begun.is_some() {
-        close(&mut path, is_area);
-    }
-    path
+fn json_list(values: impl Iterator<Item = String>) -> String {
+    format!("[{}]", values.collect::<Vec<_>>().join(","))
 }
 
-fn close(path: &mut String, is_area: bool) {
-    if is_area {
-        path.push_str(&format!("V{HEIGHT}Z"));
+impl Chart {
+    fn figure(&self, points: &[&Point], now_ms: i64) -> Markup {
+        let value = |point: &Point| (self.value)(point).filter(|value| value.is_finite()).map(f64::from);
+        let values = points.iter().map(|point| match value(point) {
+            Some(value) => ((value * 10.0).round() / 10.0).to_string(),
+            None => "null".to_owned(),
+        });
+        let known = points.iter().filter_map(|point| Some((point.at_ms, value(point)?)));
+        let summary = match known.max_by(|one, other| one.1.total_cmp(&other.1)) {
+            Some((at_ms, highest)) => {
+                let newest = points.last().and_then(|point| value(point));
+                let newest = newest.map_or_else(|| UNKNOWN.to_owned(), self.text);
+                let peak = format!("; peak {} at {}", (self.text)(highest), clock(at_ms, now_ms));
+                format!("Latest {newest}{}", if highest > 0.0 { peak.as_str() } else { "" })
+            }
+            None if points.is_empty() => "No data yet; a point is added every 10 s".to_owned(),
+            None => "Unknown in this range".to_owned(),
+        };
+        html! {
+            figure class="chart" id={ "chart-" (self.unit) } data-unit=(self.unit) data-values=(json_list(values)) {
+                figcaption { (self.title) }
+                div class="plot scripted" data-drawn role="img" aria-label={ (self.title) ": " (summary) } {}
+                p class="note" { (summary) }
+            }
+        }
     }
 }
 
@@ -113,32 +103,28 @@ fn close(path: &mut String, is_area: bool) {
 mod tests {
     use super::*;
 
-    fn point(at_ms: i64, lag_seconds: Option<f32>) -> Point {
-        Point { at_ms, lag_seconds, lag_records: None, records_per_second: None, bytes_per_second: None }
-    }
-
     #[test]
-    fn a_line_has_gaps_where_nothing_is_known() {
+    fn a_chart_has_the_points_of_its_range_and_gaps_where_nothing_is_known() {
         let now = 1_798_115_465_000;
-        let chart = Chart { title: "Lag", value: |point| point.lag_seconds, text: duration };
-        let minute = |minute: i64, lag| point(now - minute * 60_000, lag);
-        let points = [
-            minute(61, Some(900.0)),
-            minute(60, Some(0.0)),
-            minute(59, Some(10.0)),
-            minute(58, None),
-            minute(1, Some(20.0)),
-            minute(0, Some(5.0)),
-        ];
-        let steps = chart.steps(&points, now);
-        assert_eq!(path(&steps[..4], 20.0, false), "M0 39h.5M2 20h.5");
-        assert_eq!(path(&[Some(0.0), Some(20.0)], 20.0, true), "M0 40V39L1 1V40Z");
-        assert_eq!(path(&[Some(0.0)], 0.0, false), "M0 39h.5");
-        let shown = chart.draw(&points, now).into_string();
-        assert!(
-            shown.contains(r#"aria-label="Lag in the last hour: at most 20 s, at 12:30:05 UTC""#),
-            "{shown}"
-        );
-        assert!(chart.draw(&[], now).into_string().contains("No data yet"));
+        let points = [(61, Some(900.0)), (20, Some(30.0)), (2, None), (1, Some(20.26)), (0, Some(5.0))];
+        let points = points.map(|(minutes, lag_seconds): (i64, _)| Point {
+            at_ms: now - minutes * 60_000,
+            lag_seconds,
+            lag_records: None,
+            records_per_second: None,
+            bytes_per_second: None,
+        });
+        let shown = |minutes| {
+            charts(&[LAG, RATE], &points, now, ("/", &Query { minutes, ..Query::default() })).into_string()
+        };
+        for (minutes, part) in [
+            (None, r#"data-values="[30,null,20.3,5]""#),
+            (Some(7), r#"data-values="[30,null,20.3,5]""#),
+            (Some(5), r#"data-values="[null,20.3,5]""#),
+            (Some(5), "Latest 5 s; peak 20 s at 12:30:05"),
+            (Some(5), "Unknown in this range"),
+        ] {
+            assert!(shown(minutes).contains(part), "{part}: {}", shown(minutes));
+        }
     }
 }

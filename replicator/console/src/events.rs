@@ -1,31 +1,27 @@
-//! State changes and calls of the REST interface as one table.
+//! State changes, operations and calls of the REST API as sentences.
 
 use maud::{Markup, html};
 
-use crate::format::{prose, time};
-use crate::link::{Section, flow as flow_link, topic as topic_link};
+use crate::format::{name, prose, time};
+use crate::link::{Section, decoded, flow as flow_link, topic as topic_link};
 use crate::state::badge;
 use crate::view::{Event, EventKind};
 
-/// The newest first. `with_flow` where they are of several flows.
-pub(crate) fn table(events: &[&Event], now_ms: i64, with_flow: bool) -> Markup {
+/// The newest `most` of the events, the newest first. `with_flow` where they are of several flows.
+pub(crate) fn list(events: &[Event], most: usize, now_ms: i64, with_flow: bool) -> Markup {
     html! {
         @if events.is_empty() {
             p class="empty" { "Nothing changed in the last hour." }
         } @else {
-            table {
-                caption class="hidden" { "Events of the last hour, the newest first" }
-                thead { tr { th scope="col" class="time" { "Time" } th scope="col" { "Event" } } }
-                tbody {
-                    @for event in events {
-                        tr {
-                            td class="time" { (time(event.at_ms, now_ms)) }
-                            td {
-                                @if with_flow && !event.flow.is_empty() {
-                                    a href=(flow_link(&event.flow, Section::Events)) { (event.flow) } " "
-                                }
-                                (text(event))
+            ol class="events" {
+                @for event in events.iter().rev().take(most) {
+                    li {
+                        (time(event.at_ms, now_ms))
+                        div {
+                            @if with_flow && !event.flow.is_empty() {
+                                a href=(flow_link(&event.flow, Section::Events)) { (name(&event.flow)) } ": "
                             }
+                            (text(event))
                         }
                     }
                 }
@@ -37,22 +33,37 @@ pub(crate) fn table(events: &[&Event], now_ms: i64, with_flow: bool) -> Markup {
 fn text(event: &Event) -> Markup {
     match &event.kind {
         EventKind::State { topic, from, to, reason } => html! {
-            @if let Some(topic) = topic { a href=(topic_link(&event.flow, topic)) { (topic) } ": " }
-            (badge(from)) " to " (badge(to))
-            @if !reason.is_empty() { p class="note" { (prose(reason)) } }
-        },
-        EventKind::Call { caller, method, path, reason, status } => html! {
-            @match deed(method, path).filter(|_| !was_refused(event)) {
-                Some(deed) => { (caller) " " (deed) "." }
-                None => { (caller) ": " code { (method) " " (path) } @if was_refused(event) { " was refused (" (status) ")" } }
+            @match topic {
+                Some(topic) => { "The topic " a href=(topic_link(&event.flow, topic)) { (name(topic)) } }
+                None => "The flow",
             }
-            @if let Some(reason) = reason { p class="note" { (reason) } }
+            " went from " (badge(from)) " to " (badge(to)) "."
+            @if !reason.is_empty() { p class="note brief" { (prose(reason)) } }
+        },
+        EventKind::Call { caller, method, path, reason, keys } => html! {
+            (name(caller)) " "
+            @match deed(method, path) {
+                Some(deed) => (name(&deed)),
+                None => { "called " code { (method) " " (name(path)) } }
+            }
+            @if method == "PATCH" && !keys.is_empty() { ": " code { (name(&keys.join(", "))) } } "."
+            @if let Some(reason) = reason { p class="note" { (name(reason)) } }
+        },
+        EventKind::Operation { kind, caller, cluster, result } => html! {
+            @let deed = match *kind {
+                "failover" => "failed over to",
+                "failback" => "failed back to",
+                "reverse" => "reversed the copy to",
+                _ => "moved clients to",
+            };
+            @if *result == "aborted" {
+                "The " (kind) " that " (name(caller)) " asked for was aborted."
+            } @else {
+                (name(caller)) " " (deed) " " strong { (name(cluster)) } ". "
+                a href=(flow_link(&event.flow, Section::Failover)) { "Result" } ": " (badge(result))
+            }
         },
     }
-}
-
-pub(crate) fn was_refused(event: &Event) -> bool {
-    matches!(event.kind, EventKind::Call { status: 400.., .. })
 }
 
 /// What a call of the REST interface did, as the rest of a sentence that begins with its caller.
@@ -61,6 +72,17 @@ fn deed(method: &str, path: &str) -> Option<String> {
     let deed = match (method, parts.as_slice()) {
         ("POST", ["flows"]) => "created a flow",
         ("POST", ["config:reload"]) => "reloaded the configuration",
+        ("POST", ["config:reset"]) => "removed changes that overrode the file",
+        ("PUT", ["log-level"]) => "changed the log level",
+        ("POST", ["workers", worker, "drain"]) => {
+            return Some(format!("changed whether the worker {} is drained", decoded(worker)?));
+        }
+        ("POST", ["flows", _, "groups", group, "sync"]) => {
+            return Some(format!("synced the group {}", decoded(group)?));
+        }
+        ("POST", ["flows", _, "verify"]) => "started a verification",
+        ("POST", ["flows", _, "verifications", _, "pause"]) => "paused a verification",
+        ("POST", ["flows", _, "verifications", _, "resume"]) => "resumed a verification",
         ("PATCH", ["flows", _]) => "changed the flow's settings",
         ("DELETE", ["flows", _]) => "deleted the flow",
         ("POST", ["flows", _, "pause"]) => "paused the flow",
@@ -81,6 +103,11 @@ fn deed(method: &str, path: &str) -> Option<String> {
                 "resume" => "resumed",
                 "reset" => "reset the position in",
                 "skip" => "skipped records of",
+                "add" => "added",
+                "remove" => "removed",
+                "limit" => "changed the rate limit of",
+                "recopy" => "started a new copy of",
+                "prune" => "deleted the copy of",
                 _ => return None,
             };
             return Some(format!("{verb} the topic {topic}"));

@@ -24,6 +24,15 @@ pub(crate) fn count(number: usize) -> String {
     grouped(i64::try_from(number).unwrap_or(i64::MAX))
 }
 
+pub(crate) fn total(number: u64) -> String {
+    grouped(i64::try_from(number).unwrap_or(i64::MAX))
+}
+
+/// `1 broker`, `3 brokers`.
+pub(crate) fn plural(number: usize, noun: &str) -> String {
+    format!("{} {noun}{}", count(number), if number == 1 { "" } else { "s" })
+}
+
 pub(crate) fn records(number: Option<i64>) -> String {
     number.map_or_else(|| UNKNOWN.to_owned(), grouped)
 }
@@ -69,14 +78,36 @@ pub(crate) fn lag(seconds: Option<f64>) -> String {
     seconds.map_or_else(|| UNKNOWN.to_owned(), duration)
 }
 
+/// Text that others chose, such as a name. Words stay whole unless they are too long for a phone; those may break after
+/// punctuation. Characters that would reorder the text around them are shown as escapes.
+pub(crate) fn name(text: &str) -> Markup {
+    const LONGEST_WORD: usize = 24;
+    let (mut pieces, mut piece) = (Vec::new(), String::new());
+    for word in text.split_inclusive(char::is_whitespace) {
+        let (is_long, mut unbroken) = (word.trim_end().chars().count() > LONGEST_WORD, 0);
+        for letter in word.chars() {
+            match letter {
+                '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => piece.extend(letter.escape_unicode()),
+                _ => piece.push(letter),
+            }
+            unbroken = if letter == '-' { 0 } else { unbroken + 1 };
+            if is_long && (unbroken == LONGEST_WORD || "._/,:=".contains(letter)) {
+                pieces.push(std::mem::take(&mut piece));
+                unbroken = 0;
+            }
+        }
+    }
+    html! { @for earlier in pieces { (earlier) wbr; } (piece) }
+}
+
 /// A message of the daemon, with what it has between backticks shown as code.
 pub(crate) fn prose(text: &str) -> Markup {
     let is_paired = text.matches('`').count().is_multiple_of(2);
     html! {
         @if is_paired {
-            @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } }
+            @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (name(part)) } } @else { (name(part)) } }
         } @else {
-            (text)
+            (name(text))
         }
     }
 }
@@ -146,6 +177,18 @@ mod tests {
     fn backticks_become_code_and_their_content_stays_text() {
         assert_eq!(prose("run `a <b>` now").into_string(), "run <code>a &lt;b&gt;</code> now");
         assert_eq!(prose("it`s").into_string(), "it`s");
+    }
+
+    #[test]
+    fn only_long_names_can_break() {
+        for (text, shown) in [
+            ("1,234 at 127.0.0.1:9092", "1,234 at 127.0.0.1:9092"),
+            ("payments.settlement_requests", "payments.<wbr>settlement_<wbr>requests"),
+            ("abcdefghijklmnopqrstuvwxyz", "abcdefghijklmnopqrstuvwx<wbr>yz"),
+            ("a\u{202e}<b>", "a\\u{202e}&lt;b&gt;"),
+        ] {
+            assert_eq!(name(text).into_string(), shown);
+        }
     }
 
     #[test]

@@ -10,77 +10,88 @@ mod state;
 mod link;
 // Long lists in pages.
 mod list;
+// Tables that can be sorted, and that fit a phone.
+mod table;
 // Where clients work, and what a failover would cost.
 mod standing;
-// The last hour as a line.
+// The data of charts.
 mod chart;
 // Clusters and flows as a picture.
 mod map;
 // What an operator can change.
 mod action;
-// What happened, as a table.
+// What happened, in sentences.
 mod events;
 // All flows.
 mod overview;
+// All clusters.
+mod clusters;
+// The workers that share flows.
+mod workers;
 // One flow.
 mod flow;
 // One topic of a flow.
 mod topic;
+// One consumer group of a flow.
+mod group;
+// The form that creates or edits a flow.
+mod form;
 // What is around each page.
 mod document;
+// Scripts, styles and the icon.
+mod files;
 
 #[cfg(test)]
 mod tests;
 
 use maud::Markup;
 
-pub use document::document;
+pub use document::{document, fragment};
+pub use files::{FILES, File};
 pub use link::{Page, Section};
 pub use list::Query;
-
-/// A file that pages use.
-#[derive(Clone, Copy, Debug)]
-pub struct File {
-    pub name: &'static str,
-    pub content_type: &'static str,
-    pub text: &'static str,
-}
-
-/// All that pages load.
-pub const FILES: [File; 3] = [
-    File {
-        name: "console.js",
-        content_type: "text/javascript; charset=utf-8",
-        text: include_str!("files/console.js"),
-    },
-    File {
-        name: "console.css",
-        content_type: "text/css; charset=utf-8",
-        text: include_str!("files/console.css"),
-    },
-    File { name: "icon.svg", content_type: "image/svg+xml", text: include_str!("files/icon.svg") },
-];
+use view::{FlowDetails, FlowForm, Group, Overview, Session, Worker};
 
 /// What pages may load and do: only what this server has.
 pub const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
                                   connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
 /// The content of the page of all flows.
-pub fn overview(overview: &view::Overview<'_>) -> String {
-    overview::content(overview).into_string()
+pub fn overview(overview: &Overview<'_>, query: &Query, session: &Session) -> String {
+    overview::content(overview, query, session).into_string()
+}
+
+/// The content of the page of all clusters.
+pub fn clusters(overview: &Overview<'_>) -> String {
+    clusters::content(overview).into_string()
+}
+
+/// The content of the page of workers. The error says why they are not known.
+pub fn workers(overview: &Overview<'_>, workers: &Result<Vec<Worker>, String>, session: &Session) -> String {
+    workers::content(overview, workers, session).into_string()
 }
 
 /// The content of a page of one flow.
-pub fn flow(details: &view::FlowDetails<'_>, section: Section, query: &Query) -> String {
-    flow::content(details, section, query).into_string()
+pub fn flow(details: &FlowDetails<'_>, section: Section, query: &Query, session: &Session) -> String {
+    flow::content(details, section, query, session).into_string()
 }
 
 /// The content of a topic's page. None where the flow has no such topic.
-pub fn topic(details: &view::FlowDetails<'_>, topic: &str, query: &Query) -> Option<String> {
-    topic::content(details, topic, query).map(Markup::into_string)
+pub fn topic(details: &FlowDetails<'_>, topic: &str, query: &Query, session: &Session) -> Option<String> {
+    topic::content(details, topic, query, session).map(Markup::into_string)
 }
 
-/// The content of a page about something that there is not.
+/// The content of a consumer group's page.
+pub fn group(details: &FlowDetails<'_>, group: &Group, query: &Query, session: &Session) -> String {
+    group::content(details, group, query, session).into_string()
+}
+
+/// The content of the page that creates or edits a flow.
+pub fn form(form: &FlowForm, session: &Session) -> String {
+    form::content(form, session).into_string()
+}
+
+/// The content of a page about something that does not exist.
 pub fn not_found(what: &str) -> String {
     document::not_found(what).into_string()
 }

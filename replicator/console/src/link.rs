@@ -9,8 +9,13 @@ const NAME: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_')
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Page {
     Overview,
+    Clusters,
+    Workers,
+    NewFlow,
+    EditFlow { flow: String },
     Flow { flow: String, section: Section },
     Topic { flow: String, topic: String },
+    Group { flow: String, group: String },
 }
 
 /// A part of what is known of a flow.
@@ -21,6 +26,9 @@ pub enum Section {
     Partitions,
     Groups,
     Losses,
+    Configs,
+    Acls,
+    Verification,
     Readiness,
     Failover,
     Events,
@@ -28,12 +36,15 @@ pub enum Section {
 }
 
 impl Section {
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 12] = [
         Self::Summary,
         Self::Topics,
         Self::Partitions,
         Self::Groups,
         Self::Losses,
+        Self::Configs,
+        Self::Acls,
+        Self::Verification,
         Self::Readiness,
         Self::Failover,
         Self::Events,
@@ -47,6 +58,9 @@ impl Section {
             Self::Partitions => "Partitions",
             Self::Groups => "Groups",
             Self::Losses => "Losses",
+            Self::Configs => "Configs",
+            Self::Acls => "ACLs",
+            Self::Verification => "Verification",
             Self::Readiness => "Readiness",
             Self::Failover => "Failover",
             Self::Events => "Events",
@@ -69,6 +83,13 @@ impl Page {
         let flow = |flow: &str, section| Self::Flow { flow: flow.to_owned(), section };
         match parts[..] {
             [] => Some(Self::Overview),
+            ["clusters"] => Some(Self::Clusters),
+            ["workers"] => Some(Self::Workers),
+            ["new"] => Some(Self::NewFlow),
+            ["flows", id, "edit"] => Some(Self::EditFlow { flow: id.to_owned() }),
+            ["flows", id, "groups", group] => {
+                Some(Self::Group { flow: id.to_owned(), group: group.to_owned() })
+            }
             ["flows", id] => Some(flow(id, Section::Summary)),
             ["flows", id, "topics", topic] => {
                 Some(Self::Topic { flow: id.to_owned(), topic: topic.to_owned() })
@@ -81,10 +102,27 @@ impl Page {
         }
     }
 
+    pub(crate) fn title(&self) -> &str {
+        match self {
+            Self::Overview => "Flows",
+            Self::Clusters => "Clusters",
+            Self::Workers => "Workers",
+            Self::NewFlow => "New flow",
+            Self::EditFlow { flow } | Self::Flow { flow, .. } => flow,
+            Self::Topic { topic, .. } => topic,
+            Self::Group { group, .. } => group,
+        }
+    }
+
     /// Its path below that of the console.
     pub fn path(&self) -> String {
         match self {
             Self::Overview => "/".to_owned(),
+            Self::Clusters => "/clusters".to_owned(),
+            Self::Workers => "/workers".to_owned(),
+            Self::NewFlow => "/new".to_owned(),
+            Self::EditFlow { flow } => format!("/flows/{}/edit", encoded(flow)),
+            Self::Group { flow, group } => format!("/flows/{}/groups/{}", encoded(flow), encoded(group)),
             Self::Flow { flow, section: Section::Summary } => format!("/flows/{}", encoded(flow)),
             Self::Flow { flow, section } => format!("/flows/{}/{}", encoded(flow), section.name()),
             Self::Topic { flow, topic } => format!("/flows/{}/topics/{}", encoded(flow), encoded(topic)),
@@ -92,7 +130,7 @@ impl Page {
     }
 }
 
-fn decoded(part: &str) -> Option<String> {
+pub(crate) fn decoded(part: &str) -> Option<String> {
     percent_decode_str(part).decode_utf8().ok().map(Into::into)
 }
 
@@ -113,6 +151,10 @@ pub(crate) fn topic(flow: &str, topic: &str) -> String {
     to(&Page::Topic { flow: flow.to_owned(), topic: topic.to_owned() })
 }
 
+pub(crate) fn group(flow: &str, group: &str) -> String {
+    to(&Page::Group { flow: flow.to_owned(), group: group.to_owned() })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -123,6 +165,11 @@ mod tests {
         let topic = |topic: &str| Page::Topic { flow: "a--b".to_owned(), topic: topic.to_owned() };
         let table = [
             ("/", Page::Overview),
+            ("/clusters", Page::Clusters),
+            ("/new", Page::NewFlow),
+            ("/flows/a--b/edit", Page::EditFlow { flow: "a--b".to_owned() }),
+            ("/flows/a--b/groups/a%2Fb", Page::Group { flow: "a--b".to_owned(), group: "a/b".to_owned() }),
+            ("/flows/a--b/acls", flow(Section::Acls)),
             ("/flows/a--b", flow(Section::Summary)),
             ("/flows/a--b/losses", flow(Section::Losses)),
             ("/flows/a--b/topics/orders", topic("orders")),

@@ -10,10 +10,10 @@ use crate::state::{tone, words};
 use crate::view::{Cluster, Flow};
 
 /// With more of them a picture tells less than the list.
-const MOST_CLUSTERS: usize = 12;
-const MOST_FLOWS: usize = 24;
-/// With more flows only their colours are shown.
-const MOST_LABELS: usize = 8;
+const MOST_CLUSTERS: usize = 6;
+const MOST_FLOWS: usize = 12;
+/// With more clusters the labels of flows would collide, so only their colours are shown.
+const MOST_CLUSTERS_WITH_LABELS: usize = 2;
 
 const WIDTH: f64 = 400.0;
 const NODE_WIDTH: f64 = 92.0;
@@ -26,15 +26,18 @@ const ALIAS_LETTERS: usize = 11;
 type Point = (f64, f64);
 
 pub(crate) fn map(clusters: &[Cluster<'_>], flows: &[Flow<'_>]) -> Markup {
+    let is_used = |alias: &str| flows.iter().any(|flow| flow.source == alias || flow.target == alias);
+    let clusters: Vec<&Cluster<'_>> = clusters.iter().filter(|cluster| is_used(cluster.alias)).collect();
     if clusters.is_empty() || clusters.len() > MOST_CLUSTERS || flows.len() > MOST_FLOWS {
         return html! {};
     }
-    let height = if clusters.len() < 3 { 170.0 } else { 300.0 };
+    let height = if clusters.len() < 3 { 140.0 } else { 300.0 };
     let place = |alias: &str| {
         let index = clusters.iter().position(|cluster| cluster.alias == alias)?;
         Some(place_of(index, clusters.len(), height))
     };
-    let has_labels = flows.len() <= MOST_LABELS;
+    let has_labels = clusters.len() <= MOST_CLUSTERS_WITH_LABELS;
+    let has_clients = |alias: &str| flows.iter().any(|flow| flow.clients.at.as_deref() == Some(alias));
     html! {
         svg class="map" viewBox={ "0 0 " (WIDTH) " " (height) } aria-hidden="true" focusable="false" {
             @for flow in flows {
@@ -42,8 +45,8 @@ pub(crate) fn map(clusters: &[Cluster<'_>], flows: &[Flow<'_>]) -> Markup {
                     (edge(flow, from, to, has_labels))
                 }
             }
-            @for cluster in clusters {
-                @if let Some(at) = place(cluster.alias) { (node(cluster, at)) }
+            @for cluster in &clusters {
+                @if let Some(at) = place(cluster.alias) { (node(cluster, at, has_clients(cluster.alias))) }
             }
         }
     }
@@ -58,10 +61,11 @@ fn place_of(index: usize, count: usize, height: f64) -> Point {
     (WIDTH / 2.0 + radius.0 * angle.cos(), height / 2.0 + radius.1 * angle.sin())
 }
 
-fn node(cluster: &Cluster<'_>, (x, y): Point) -> Markup {
+fn node(cluster: &Cluster<'_>, (x, y): Point, has_clients: bool) -> Markup {
     let (class, state) = match cluster.is_reached {
-        Some(true) => ("node", "reached"),
-        Some(false) => ("node bad", "unreachable"),
+        Some(true) if has_clients => ("node active", "clients here"),
+        Some(true) => ("node", "up"),
+        Some(false) => ("node bad", "down"),
         None => ("node off", "not asked yet"),
     };
     let short: String = match cluster.alias.char_indices().nth(ALIAS_LETTERS) {
@@ -98,6 +102,7 @@ fn edge(flow: &Flow<'_>, from: Point, to: Point, has_label: bool) -> Markup {
     );
     html! {
         a class={ "edge " (tone(flow.state).class()) } href=(link(flow.id, Section::Summary)) tabindex="-1" {
+            title { (flow.id) ": " (words(flow.state)) }
             path class="way" d=(path) {}
             path class="arrow" d="M-6 -6 6 0-6 6Z" transform={ "translate(" (fixed(top.0)) " " (fixed(top.1)) ") rotate(" (fixed(degrees)) ")" } {}
             @if has_label {
@@ -117,7 +122,7 @@ mod tests {
     use super::*;
 
     fn cluster(alias: &str) -> Cluster<'_> {
-        Cluster { alias, is_reached: Some(true) }
+        Cluster { alias, is_reached: Some(true), ..Cluster::default() }
     }
 
     #[test]
@@ -143,19 +148,21 @@ mod tests {
             source: "<east>",
             target: "a-cluster-with-a-long-name",
             state: "running",
+            clients: crate::view::Clients { at: Some("<east>".to_owned()), ..Default::default() },
             ..Flow::default()
         };
-        let shown = map(&clusters, &[flow]).into_string();
+        let shown = map(&clusters, std::slice::from_ref(&flow)).into_string();
         for part in [
             "&lt;east&gt;",
             ">a-cluster-w\u{2026}<",
             "href=\"/console/flows/e--w\"",
             "running, lag unknown",
             "edge good",
+            "node active",
         ] {
             assert!(shown.contains(part), "{part}: {shown}");
         }
-        let many: Vec<Cluster<'_>> = (0..13).map(|_| cluster("x")).collect();
-        assert_eq!(map(&many, &[]).into_string(), "");
+        let many: Vec<Cluster<'_>> = (0..13).map(|_| cluster("<east>")).collect();
+        assert_eq!(map(&many, &[flow]).into_string(), "");
     }
 }

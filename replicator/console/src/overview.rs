@@ -3,35 +3,78 @@
 use maud::{Markup, html};
 
 use crate::events;
-use crate::format::{count, lag, per_second, prose};
-use crate::link::{Section, flow as link};
+use crate::format::{count, lag, name, per_second, prose};
+use crate::link::{Page, Section, flow as link, to};
+use crate::list::{Listed, Query, Row, SortValue};
 use crate::map::map;
 use crate::standing;
-use crate::state::{Tone, badge, tone};
-use crate::view::{Event, Flow, Overview};
+use crate::state::{Tone, tone};
+use crate::table::{Column, cell, table};
+use crate::view::{Flow, Overview, Session};
 
 /// Events that are shown; those of a flow are on its page.
-const EVENTS: usize = 10;
+const EVENTS: usize = 8;
+/// With fewer flows, all are seen at a glance and nobody needs a filter.
+const FLOWS_FOR_FILTER: usize = 10;
 
-pub(crate) fn content(overview: &Overview<'_>) -> Markup {
-    let mut flows: Vec<&Flow<'_>> = overview.flows.iter().collect();
+const COLUMNS: [Column; 7] = [
+    Column::text("Flow").sorted_by("name"),
+    Column::text("State").sorted_by("state"),
+    Column::short("Clients work at").sorted_by("clients"),
+    Column::short("Failover").sorted_by("ready"),
+    Column::short("A failover would lose").sorted_by("loss"),
+    Column::number("Lag").sorted_by("lag"),
+    Column::number("Rate").sorted_by("rate"),
+];
+
+impl Row for Flow<'_> {
+    fn name(&self) -> &str {
+        self.id
+    }
+
+    fn state(&self) -> &str {
+        self.state
+    }
+
+    fn sort_value(&self, key: &str) -> Option<SortValue<'_>> {
+        let readiness = self.readiness.as_ref().filter(|_| standing::can_be_failed_over(self));
+        match key {
+            "clients" => self.clients.at.as_deref().map(SortValue::Text),
+            "ready" => Some(SortValue::Number(f64::from(u8::from(readiness?.is_ready)))),
+            "loss" => Some(SortValue::Number(readiness?.loss_records? as f64)),
+            "lag" => self.lag_seconds.map(SortValue::Number),
+            "rate" => Some(SortValue::Number(self.records_per_second)),
+            _ => None,
+        }
+    }
+}
+
+pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session) -> Markup {
+    let mut flows = overview.flows.clone();
     flows.sort_by_key(|flow| (!needs_attention(flow), tone(flow.state), flow.id));
-    let newest: Vec<&Event> =
-        overview.events.iter().rev().filter(|event| !events::was_refused(event)).take(EVENTS).collect();
+    let (path, listed) = (to(&Page::Overview), Listed::new(&flows, query));
+    let picture = map(&overview.clusters, &overview.flows);
     html! {
-        h1 { "Flows" }
-        (summary(&flows))
-        @for flow in &flows { (standing::banners(flow, overview.now_ms)) }
+        div class="heading" {
+            div { h1 { "Flows" } (summary(&flows)) }
+            @if (session.may_call)("POST", "/v1/flows") { a class="button scripted" href=(to(&Page::NewFlow)) { "New flow" } }
+        }
+        (standing::all_banners(&overview.flows, overview.now_ms))
+        (unreached(overview))
         @if flows.is_empty() {
-            p class="empty" { "No flow is configured. " code { "strait config template" } " prints a configuration to begin with." }
+            p class="empty" { "There is no flow yet. Create one here, or add it to the configuration file." }
         } @else {
-            div class="card" { (table(&flows)) }
+            section id="flows" aria-label="Flows" {
+                @if flows.len() >= FLOWS_FOR_FILTER || query.is_filter() { (listed.filter(&path, query, "Flows")) }
+                (table("Flows", COLUMNS, listed.rows.iter().copied().map(row), Some((&path, query))))
+                (listed.pager(&path, query))
+            }
         }
         div class="overview" {
-            div class="picture card" { (map(&overview.clusters, &overview.flows)) (unreached(overview)) }
+            @if !picture.0.is_empty() { div class="picture card" { (picture) } }
             section aria-labelledby="events" {
                 h2 id="events" { "Events" }
-                (events::table(&newest, overview.now_ms, true))
+                (events::list(&overview.events, EVENTS, overview.now_ms, true))
             }
         }
     }
@@ -42,7 +85,7 @@ fn needs_attention(flow: &Flow<'_>) -> bool {
 }
 
 /// Read aloud when it changes.
-fn summary(flows: &[&Flow<'_>]) -> Markup {
+fn summary(flows: &[Flow<'_>]) -> Markup {
     let urgent = flows.iter().filter(|flow| needs_attention(flow)).count();
     html! {
         p class="summary" role="status" {
@@ -61,35 +104,23 @@ fn summary(flows: &[&Flow<'_>]) -> Markup {
 fn unreached(overview: &Overview<'_>) -> Markup {
     let unreached = overview.clusters.iter().filter(|cluster| cluster.is_reached == Some(false));
     let unreached: Vec<&str> = unreached.map(|cluster| cluster.alias).collect();
-    html! { @if !unreached.is_empty() { p { "Clusters that do not answer: " strong { (unreached.join(", ")) } } } }
-}
-
-const COLUMNS: [&str; 6] = ["State", "Clients work at", "Failover", "A failover would lose", "Lag", "Rate"];
-
-fn table(flows: &[&Flow<'_>]) -> Markup {
-    let [state, clients, verdict, loss, behind, rate] = COLUMNS;
     html! {
-        table class="stacked" {
-            caption class="hidden" { "Flows, beginning with those that need attention" }
-            thead { tr {
-                th scope="col" { "Flow" }
-                @for title in COLUMNS { th scope="col" class=[[behind, rate].contains(&title).then_some("number")] { (title) } }
-            } }
-            tbody {
-                @for flow in flows {
-                    tr {
-                        th scope="row" { a href=(link(flow.id, Section::Summary)) { (flow.source) " \u{2192} " (flow.target) } }
-                        td data-title=(state) {
-                            div { (badge(flow.state)) @if let Some(error) = flow.errors.first() { p class="note" { (prose(error.error)) } } }
-                        }
-                        td data-title=(clients) { (standing::clients_at(flow)) }
-                        td data-title=(verdict) { (standing::verdict(flow)) }
-                        td data-title=(loss) { (standing::loss(flow)) }
-                        td data-title=(behind) class="number" { (lag(flow.lag_seconds)) }
-                        td data-title=(rate) class="number" { (per_second(flow.records_per_second)) }
-                    }
-                }
+        @if !unreached.is_empty() {
+            p class="banner danger" {
+                a href=(to(&Page::Clusters)) { "Clusters" } " that do not answer: " strong { (name(&unreached.join(", "))) }
             }
         }
     }
+}
+
+fn row(flow: &Flow<'_>) -> [Markup; 7] {
+    [
+        html! { a href=(link(flow.id, Section::Summary)) { (name(flow.source)) " \u{2192} " (name(flow.target)) } },
+        html! { (standing::state(flow)) @if let Some(error) = flow.errors.first() { p class="note brief" { (prose(error.error)) } } },
+        name(standing::clients_at(flow)),
+        standing::verdict(flow),
+        cell(standing::loss(flow)),
+        cell(lag(flow.lag_seconds)),
+        cell(per_second(flow.records_per_second)),
+    ]
 }

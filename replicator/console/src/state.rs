@@ -52,6 +52,10 @@ fn known(state: &str) -> Known {
     let (tone, meaning, advice) = match state {
         "running" => (Tone::Good, "Copying.", ""),
         "copied" | "synced" | "ok" | "ready" | "passed" | "done" => (Tone::Good, "", ""),
+        "up" | "written" | "exact" => (Tone::Good, "", ""),
+        "down" | "missing" | "differs" => (Tone::Bad, "", ""),
+        "unwanted" | "rough" => (Tone::Warning, "", ""),
+        "draining" | "rebalancing" => (Tone::Busy, "", ""),
         "waiting" => (
             Tone::Busy,
             "Waits for topics, partition leaders or answers.",
@@ -112,7 +116,9 @@ fn known(state: &str) -> Known {
             "A cluster refuses the login or an operation.",
             "Check credentials and the permissions of the flow's user.",
         ),
-        "fenced" => (Tone::Bad, "Another instance took the flow over.", "Restart this instance."),
+        "fenced" => {
+            (Tone::Bad, "Another instance took the flow over.", "Restart this process to make it a standby.")
+        }
         "skipped" => (Tone::Off, "A person had records left out.", ""),
         "missed_tombstones" => (
             Tone::Bad,
@@ -149,11 +155,16 @@ pub(crate) fn words(state: &str) -> String {
 
 /// The name of a state with its shape and colour.
 pub(crate) fn badge(state: &str) -> Markup {
+    labelled_badge(state, &words(state))
+}
+
+/// Other words with the shape and colour of a state.
+pub(crate) fn labelled_badge(state: &str, label: &str) -> Markup {
     let tone = tone(state);
     html! {
         span class={ "state " (tone.class()) } {
             svg class="mark" viewBox="0 0 16 16" aria-hidden="true" { path d=(tone.shape()) {} }
-            (words(state))
+            (label)
         }
     }
 }

@@ -1,14 +1,20 @@
 //! Whole pages: names stay text in all of them, and they stay small.
 
 use crate::view::{
-    Check, Clients, Cluster, Event, EventKind, Failover, Flow, FlowDetails, FlowError, Group, Loss,
-    NotCopied, Overview, Partition, Point, Readiness, Replay, Report, ReportStep, Setting, TopicRate,
+    Acl, Check, Clients, Cluster, Config, Difference, Event, EventKind, Failover, Flow, FlowDetails,
+    FlowError, FlowForm, FormKey, Group, GroupOffset, Input, Loss, NotCopied, Overview, Partition, Point,
+    Progress, Readiness, Replay, Report, ReportStep, Session, Setting, TopicRate, Verification, Worker,
 };
-use crate::{Query, Section, document, flow, overview, topic};
+use crate::{Page, Query, Section, clusters, document, flow, form, group, overview, topic, workers};
 
 const NOW_MS: i64 = 1_798_115_465_000;
 /// Ends an attribute and a tag of any kind, and begins another.
 const HOSTILE: &str = "'\"></code></script><img src=x onerror=alert(1)>";
+
+fn session(may_change: bool) -> Session {
+    let (name, instance) = (HOSTILE.to_owned(), HOSTILE.to_owned());
+    Session { name, role: "viewer", instance, version: "1", may_call: Box::new(move |_, _| may_change) }
+}
 
 fn point(at_ms: i64) -> Point {
     let value = Some(5.0);
@@ -58,8 +64,13 @@ fn hostile() -> FlowDetails<'static> {
         detail: HOSTILE,
         ..Partition::default()
     };
-    let call =
-        EventKind::Call { caller: text(), method: text(), path: text(), reason: Some(text()), status: 403 };
+    let call = EventKind::Call {
+        caller: text(),
+        method: text(),
+        path: text(),
+        reason: Some(text()),
+        keys: vec![text()],
+    };
     let report = Report {
         id: text(),
         kind: text(),
@@ -73,6 +84,8 @@ fn hostile() -> FlowDetails<'static> {
         failover: Failover {
             producers_at: Some(text()),
             consumers_at: text(),
+            source_bootstrap: vec![text()],
+            target_bootstrap: vec![text()],
             current: Some(report.clone()),
             can_abort: true,
             operations: vec![report.clone()],
@@ -88,7 +101,34 @@ fn hostile() -> FlowDetails<'static> {
         }],
         topic_rates: vec![TopicRate { topic: text(), records_per_second: 1.0 }],
         topic_history: vec![point(NOW_MS)],
-        groups: vec![Group { id: text(), state: "failed", reason: text() }],
+        groups: vec![Group {
+            id: text(),
+            reason: text(),
+            offsets: vec![GroupOffset { topic: text(), ..GroupOffset::default() }],
+            ..Group::default()
+        }],
+        is_synced_elsewhere: false,
+        configs: vec![Config {
+            topic: HOSTILE,
+            key: HOSTILE,
+            source_value: Some(HOSTILE),
+            ..Config::default()
+        }],
+        configs_compared_at_ms: Some(NOW_MS),
+        acls: vec![Acl { topic: HOSTILE, principal: HOSTILE, host: HOSTILE, ..Acl::default() }],
+        acl_sync: ("failed", HOSTILE),
+        verifications: Some(vec![
+            Verification {
+                id: text(),
+                state: "running",
+                author: text(),
+                scope: text(),
+                problems: vec![text()],
+                differing: vec![Difference { topic: text(), ..Difference::default() }],
+                ..Verification::default()
+            };
+            2
+        ]),
         group_count: 1,
         groups_error: Some(HOSTILE),
         losses: vec![Loss {
@@ -97,10 +137,17 @@ fn hostile() -> FlowDetails<'static> {
             reason: HOSTILE,
             first_offset: 1,
             last_offset: 2,
+            skipped_by: Some((text(), text())),
             at_ms: NOW_MS,
         }],
         events: vec![
             event(call),
+            event(EventKind::Operation {
+                kind: "failover",
+                caller: text(),
+                cluster: text(),
+                result: "passed",
+            }),
             event(EventKind::State { topic: Some(text()), from: "running", to: "refused", reason: text() }),
         ],
         settings: Some(vec![Setting {
@@ -116,18 +163,45 @@ fn hostile() -> FlowDetails<'static> {
 
 #[test]
 fn names_stay_text_in_every_page() {
-    let (details, query) =
-        (hostile(), Query { page: 1, find: HOSTILE.to_owned(), state: HOSTILE.to_owned() });
+    let (details, query) = (
+        hostile(),
+        Query {
+            page: 1,
+            find: HOSTILE.to_owned(),
+            state: HOSTILE.to_owned(),
+            sort: HOSTILE.to_owned(),
+            minutes: None,
+        },
+    );
     let all = Overview {
         now_ms: NOW_MS,
-        clusters: vec![Cluster { alias: HOSTILE, is_reached: Some(false) }],
+        clusters: vec![Cluster {
+            alias: HOSTILE,
+            is_reached: Some(false),
+            error: Some((HOSTILE, NOW_MS)),
+            ..Cluster::default()
+        }],
         flows: vec![hostile_flow()],
         events: details.events.clone(),
     };
-    let mut pages = vec![overview(&all), document(HOSTILE, None, HOSTILE)];
+    let session = session(true);
+    let worker = Worker { name: HOSTILE.to_owned(), shards: vec![HOSTILE.to_owned()], ..Worker::default() };
+    let inputs = [Input::Text, Input::Lines, Input::Json, Input::Choice(vec![HOSTILE.to_owned()])];
+    let keys =
+        inputs.map(|input| FormKey { input, value: HOSTILE.to_owned(), ..FormKey::default() }).to_vec();
+    let edited = FlowForm { flow: Some(HOSTILE.to_owned()), tag: Some(HOSTILE.to_owned()), keys };
+    let mut pages = vec![
+        document(Some(&Page::EditFlow { flow: HOSTILE.to_owned() }), Some((&session, "")), HOSTILE),
+        clusters(&all),
+        workers(&all, &Ok(vec![worker]), &session),
+        workers(&all, &Err(HOSTILE.to_owned()), &session),
+        form(&edited, &session),
+    ];
     for query in [&query, &Query::default()] {
-        pages.extend(Section::ALL.map(|section| flow(&details, section, query)));
-        pages.push(topic(&details, HOSTILE, query).expect("the topic"));
+        pages.push(overview(&all, query, &session));
+        pages.extend(Section::ALL.map(|section| flow(&details, section, query, &session)));
+        pages.push(topic(&details, HOSTILE, query, &session).expect("the topic"));
+        pages.push(group(&details, &details.groups[0], query, &session));
     }
     for page in pages {
         assert!(page.contains("&gt;&lt;img src=x"), "the name is shown: {page}");
@@ -138,7 +212,7 @@ fn names_stay_text_in_every_page() {
             "{page}"
         );
     }
-    assert!(topic(&details, "missing", &query).is_none());
+    assert!(topic(&details, "missing", &query, &session).is_none());
 }
 
 #[test]
@@ -155,7 +229,7 @@ fn pages_of_many_partitions_are_small_and_begin_with_what_needs_attention() {
     });
     let details = FlowDetails { now_ms: NOW_MS, partitions: partitions.collect(), ..FlowDetails::default() };
     for section in Section::ALL {
-        let page = flow(&details, section, &Query::default());
+        let page = flow(&details, section, &Query::default(), &session(true));
         assert!(page.len() < 60_000, "{section:?}: {} bytes", page.len());
         if matches!(section, Section::Summary | Section::Topics | Section::Partitions) {
             let first = page.split("<tbody>").nth(1).expect("a table").split("</tr>").next().expect("a row");
@@ -165,19 +239,68 @@ fn pages_of_many_partitions_are_small_and_begin_with_what_needs_attention() {
 }
 
 #[test]
-fn a_groups_row_says_why_it_is_not_synced() {
+fn a_groups_row_says_why_it_is_not_synced_and_leads_to_its_offsets() {
     let group = Group {
         id: "billing".to_owned(),
         state: "active_at_target",
         reason: "has 2 members there".to_owned(),
+        ..Group::default()
     };
     let details = FlowDetails { now_ms: NOW_MS, groups: vec![group], ..FlowDetails::default() };
-    let page = flow(&details, Section::Groups, &Query::default());
-    let row = page.split("<tbody>").nth(1).and_then(|rest| rest.split("</tbody>").next());
-    let expected = "<tr><th scope=\"row\">billing</th><td><span class=\"state busy\">\
-                    <svg class=\"mark\" viewBox=\"0 0 16 16\" aria-hidden=\"true\"><path d=\"M8 2A6 6 0 1 1 2 8\"></path></svg>\
-                    active at target</span><p class=\"note\">has 2 members there</p></td></tr>";
-    assert_eq!(row, Some(expected));
+    let page = flow(&details, Section::Groups, &Query::default(), &session(true));
+    let row = page.split("<tbody>").nth(1).expect("a table");
+    for part in
+        ["/groups/billing\">billing</a>", "active at target</span><p class=\"note\">has 2 members there</p>"]
+    {
+        assert!(row.contains(part), "{part}: {row}");
+    }
+}
+
+#[test]
+fn a_viewer_gets_no_buttons() {
+    let details = hostile();
+    for section in Section::ALL {
+        let page = |may_change| flow(&details, section, &Query::default(), &session(may_change));
+        assert!(page(true).contains("<dialog") && !page(false).contains("<dialog"), "{section:?}");
+    }
+    assert!(!form(&FlowForm::default(), &session(false)).contains("<form"));
+}
+
+#[test]
+fn the_summary_counts_stopped_partitions_and_tells_an_error_once() {
+    let summary = |state, stopped_partitions, states: [&'static str; 3]| {
+        let errors = vec![FlowError { error: "orders-0: the cause", since_ms: NOW_MS, at_ms: NOW_MS }];
+        let partition = |state| {
+            let detail = if state == "running" { "" } else { "the cause" };
+            Partition { topic: "orders", state, detail, ..Partition::default() }
+        };
+        let shown = Flow { state, partition_count: 3, stopped_partitions, errors, ..Flow::default() };
+        let details =
+            FlowDetails { flow: shown, partitions: states.map(partition).to_vec(), ..FlowDetails::default() };
+        flow(&details, Section::Summary, &Query::default(), &session(true))
+    };
+    let one = summary("refused", 1, ["refused", "running", "running"]);
+    let all = summary("unreachable", 0, ["unreachable"; 3]);
+    assert!(one.contains("1 partition stopped") && !all.contains("partition stopped"), "{one}");
+    assert_eq!([one, all].map(|page| page.matches("the cause").count()), [1, 1]);
+}
+
+#[test]
+fn a_running_operation_has_a_progress_bar() {
+    let progress = Progress {
+        kind: "promote",
+        state: "running",
+        step: Some("sync_groups"),
+        steps_done: 4,
+        steps: 9,
+        ..Progress::default()
+    };
+    let flows = vec![Flow {
+        clients: Clients { operation: Some(progress), ..Clients::default() },
+        ..Flow::default()
+    }];
+    let page = clusters(&Overview { flows, ..Overview::default() });
+    assert!(page.contains(r#"<progress value="4" max="9""#) && page.contains("Now: sync groups."), "{page}");
 }
 
 #[test]
@@ -190,7 +313,13 @@ fn the_overview_says_where_clients_work_and_what_a_failover_would_cost() {
         readiness,
         ..Flow::default()
     };
-    let page = |flows| overview(&Overview { now_ms: NOW_MS, flows, ..Overview::default() });
+    let page = |flows| {
+        overview(
+            &Overview { now_ms: NOW_MS, flows, ..Overview::default() },
+            &Query::default(),
+            &session(true),
+        )
+    };
 
     let behind = Readiness { loss_records: Some(1_200), loss_seconds: Some(90.0), ..Readiness::default() };
     let shown = page(vec![flow("unknown", "running", None), flow("behind", "running", Some(behind))]);

@@ -2,52 +2,57 @@
 
 use maud::{Markup, html};
 
-use crate::action;
-use crate::chart::{LAG_RECORDS, RATE};
-use crate::flow::{partitions, topics};
-use crate::format::{lag, records};
-use crate::link::{Section, flow as flow_link, topic as link};
+use crate::action::{self, toolbar};
+use crate::chart::{LAG_RECORDS, RATE, charts};
+use crate::flow::{breadcrumbs, partitions, topics};
+use crate::format::{lag, name, prose, records};
+use crate::link::{Section, topic as link};
 use crate::list::{Listed, Query};
+use crate::standing::banners;
 use crate::state::{badge, explanation};
-use crate::view::{FlowDetails, Partition};
+use crate::view::{FlowDetails, Partition, Session};
 
-pub(crate) fn content(details: &FlowDetails<'_>, name: &str, query: &Query) -> Option<Markup> {
+pub(crate) fn content(
+    details: &FlowDetails<'_>,
+    wanted: &str,
+    query: &Query,
+    session: &Session,
+) -> Option<Markup> {
     let flow = &details.flow;
     let topics = topics::of(details);
-    let topic = topics.iter().find(|topic| topic.name == name)?;
+    let topic = topics.iter().find(|topic| topic.name == wanted)?;
     let mut partitions: Vec<Partition<'_>> =
-        details.partitions.iter().filter(|one| one.topic == name).cloned().collect();
+        details.partitions.iter().filter(|one| one.topic == wanted).cloned().collect();
     partitions::sort(&mut partitions);
-    let refused = partitions.iter().find(|one| one.state == "refused").map(|one| one.partition);
-    let path = link(flow.id, name);
+    let path = link(flow.id, wanted);
     let listed = Listed::new(&partitions, query);
     Some(html! {
-        nav class="back" aria-label="Breadcrumbs" {
-            a href=(flow_link(flow.id, Section::Summary)) { (flow.source) " \u{2192} " (flow.target) }
-            " / "
-            a href=(flow_link(flow.id, Section::Topics)) { "Topics" }
+        (breadcrumbs(flow, Section::Topics))
+        div class="heading" {
+            div {
+                h1 { (name(wanted)) }
+                p class="summary" { (badge(topic.state)) " " span { "Remote topic: " (name(topic.remote_topic)) } }
+            }
+            @if !partitions.is_empty() { (toolbar("Topic actions", &action::topic::all(flow.id, wanted, &partitions), session)) }
         }
-        h1 { (name) }
-        p class="summary" { (badge(topic.state)) " " span { "Remote topic: " (topic.remote_topic) } }
-        @if topic.reason.is_empty() { (explanation(topic.state)) } @else { p class="error" { (topic.reason) } }
-        @if !partitions.is_empty() {
+        (banners(flow, details.now_ms))
+        @if partitions.is_empty() {
+            p class="error" { (prose(topic.reason)) }
+        } @else {
+            (explanation(topic.state))
             dl class="numbers card" {
                 div { dt { "Lag" } dd { (lag(topic.lag_seconds)) } }
                 div { dt { "Lag in records" } dd { (records(topic.lag_records)) } }
                 div { dt { "Rate" } dd { (topics::rate(topic)) } }
                 div { dt { "Partitions" } dd { (partitions.len()) } }
             }
-            @if !details.topic_history.is_empty() {
-                div class="charts card" {
-                    (LAG_RECORDS.draw(&details.topic_history, details.now_ms))
-                    (RATE.draw(&details.topic_history, details.now_ms))
-                }
-            }
-            (action::actions(&action::of_topic(flow.id, name, refused)))
             section aria-labelledby="partitions" {
                 h2 id="partitions" { "Partitions" }
-                (partitions::table(&listed.rows, None))
+                (partitions::list(&listed.rows, None, Some((&path, query))))
                 (listed.pager(&path, query))
+            }
+            @if !details.topic_history.is_empty() {
+                (charts(&[LAG_RECORDS, RATE], &details.topic_history, details.now_ms, (&path, query)))
             }
         }
     })

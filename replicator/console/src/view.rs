@@ -1,5 +1,18 @@
 //! What pages are made of: plain values, filled by the daemon. Times are milliseconds since 1970; what is not known is None.
 
+/// Who looks at a page, and which daemon shows it.
+pub struct Session {
+    /// The name of the caller's token or certificate.
+    pub name: String,
+    pub role: &'static str,
+    pub instance: String,
+    pub version: &'static str,
+    pub may_call: MayCall,
+}
+
+/// Whether the caller may call a method on a route, such as `/v1/flows/{flow}/pause`.
+pub type MayCall = Box<dyn Fn(&str, &str) -> bool + Send + Sync>;
+
 /// All flows of a daemon.
 #[derive(Clone, Debug, Default)]
 pub struct Overview<'a> {
@@ -11,11 +24,29 @@ pub struct Overview<'a> {
 }
 
 /// A cluster by its alias.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Cluster<'a> {
     pub alias: &'a str,
     /// None before it was asked.
     pub is_reached: Option<bool>,
+    /// Why it does not answer, and since when.
+    pub error: Option<(&'a str, i64)>,
+    pub bootstrap: &'a [String],
+    pub id: Option<&'a str>,
+    /// Each with its id, address and rack.
+    pub brokers: Vec<String>,
+}
+
+/// A member of the `worker_group` at one target.
+#[derive(Clone, Debug, Default)]
+pub struct Worker {
+    pub name: String,
+    pub target: String,
+    /// That of its HTTP server.
+    pub address: String,
+    pub state: String,
+    pub partition_count: usize,
+    pub shards: Vec<String>,
 }
 
 /// One flow and its last hour.
@@ -28,9 +59,9 @@ pub struct Flow<'a> {
     pub lag_records: Option<i64>,
     pub lag_seconds: Option<f64>,
     pub records_per_second: f64,
-    pub bytes_per_second: f64,
     pub partition_count: usize,
-    pub records_total: u64,
+    /// Partitions that have stopped at a loss or at a refused record, if that is the flow's state.
+    pub stopped_partitions: usize,
     pub errors: Vec<FlowError<'a>>,
     /// The oldest first.
     pub history: Vec<Point>,
@@ -51,8 +82,21 @@ pub struct Clients {
     /// Topics whose clients work at the target while the others stay.
     pub moved_topics: Vec<String>,
     pub split_brain_at_ms: Option<i64>,
-    /// The kind and state of the operation that has not ended.
-    pub operation: Option<(&'static str, &'static str)>,
+    /// The operation that has not ended.
+    pub operation: Option<Progress>,
+}
+
+/// How far an operation is.
+#[derive(Clone, Debug, Default)]
+pub struct Progress {
+    pub kind: &'static str,
+    pub state: &'static str,
+    pub requested_by: String,
+    pub started_at_ms: i64,
+    /// The step that runs.
+    pub step: Option<&'static str>,
+    pub steps_done: usize,
+    pub steps: usize,
 }
 
 /// A flow with all that its pages show.
@@ -70,6 +114,15 @@ pub struct FlowDetails<'a> {
     pub group_count: usize,
     /// Why groups could not be read or synced.
     pub groups_error: Option<&'a str>,
+    /// Another instance syncs groups, configs and ACLs, so what is known of them here is stale.
+    pub is_synced_elsewhere: bool,
+    pub configs: Vec<Config<'a>>,
+    pub configs_compared_at_ms: Option<i64>,
+    pub acls: Vec<Acl<'a>>,
+    /// The state of the ACL sync as a whole, and its reason.
+    pub acl_sync: (&'a str, &'a str),
+    /// The newest first. None where they are not known, and on pages that do not show them.
+    pub verifications: Option<Vec<Verification>>,
     /// The newest last.
     pub losses: Vec<Loss<'a>>,
     /// The newest last.
@@ -86,6 +139,8 @@ pub struct Failover {
     /// The cluster that takes writes; none for a moment of an operation.
     pub producers_at: Option<String>,
     pub consumers_at: String,
+    pub source_bootstrap: Vec<String>,
+    pub target_bootstrap: Vec<String>,
     /// The operation that has not ended.
     pub current: Option<Report>,
     pub can_abort: bool,
@@ -199,15 +254,86 @@ pub struct TopicRate {
 }
 
 /// A consumer group of the source.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Group {
     pub id: String,
     pub state: &'static str,
     pub reason: String,
+    pub partition_count: usize,
+    /// Empty except on the group's own page.
+    pub offsets: Vec<GroupOffset>,
+}
+
+/// A group's place in one partition.
+#[derive(Clone, Debug, Default)]
+pub struct GroupOffset {
+    pub topic: String,
+    pub partition: i32,
+    pub source_offset: i64,
+    pub target_offset: Option<i64>,
+    pub translation: &'static str,
+    /// What the last sync did with it.
+    pub sync: Option<&'static str>,
+}
+
+/// A topic config that differs between source and target.
+#[derive(Clone, Debug, Default)]
+pub struct Config<'a> {
+    pub topic: &'a str,
+    pub key: &'a str,
+    pub source_value: Option<&'a str>,
+    pub target_value: Option<&'a str>,
+    pub state: &'a str,
+    pub reason: &'a str,
+}
+
+/// An ACL of copied topics.
+#[derive(Clone, Debug, Default)]
+pub struct Acl<'a> {
+    pub topic: &'a str,
+    pub pattern: &'a str,
+    pub principal: &'a str,
+    pub host: &'a str,
+    pub operation: &'a str,
+    pub permission: &'a str,
+    pub state: String,
+    pub reason: &'a str,
+}
+
+/// A comparison of both sides.
+#[derive(Clone, Debug, Default)]
+pub struct Verification {
+    pub id: String,
+    /// `running`, `paused` or `failed`; once it is done, `passed`, `differs` or `incomplete`.
+    pub state: &'static str,
+    pub author: String,
+    pub started_at_ms: i64,
+    /// What is compared, in words.
+    pub scope: String,
+    pub partitions: usize,
+    pub partitions_done: usize,
+    pub records: u64,
+    pub differences: u64,
+    /// This and the following fields are filled only for the newest verification.
+    pub fraction_done: f64,
+    /// Why it does not continue, and what it could not compare.
+    pub problems: Vec<String>,
+    pub differing: Vec<Difference>,
+}
+
+/// Consecutive records that are not the same at both sides.
+#[derive(Clone, Debug, Default)]
+pub struct Difference {
+    pub topic: String,
+    pub partition: i32,
+    pub kind: &'static str,
+    pub records: u64,
+    pub source_offset: i64,
+    pub target_offset: i64,
 }
 
 /// Source offsets that will never be copied; -1 where an end of the range is not known.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Loss<'a> {
     pub topic: &'a str,
     pub partition: i32,
@@ -215,6 +341,8 @@ pub struct Loss<'a> {
     pub first_offset: i64,
     pub last_offset: i64,
     pub at_ms: i64,
+    /// Who skipped these offsets, and why.
+    pub skipped_by: Option<(String, String)>,
 }
 
 /// What happened to a flow.
@@ -229,8 +357,10 @@ pub struct Event {
 pub enum EventKind {
     /// The flow, or one of its topics, has another state.
     State { topic: Option<String>, from: &'static str, to: &'static str, reason: String },
-    /// Somebody called the REST interface.
-    Call { caller: String, method: String, path: String, reason: Option<String>, status: u16 },
+    /// Somebody changed something by the REST API, such as these keys of a flow.
+    Call { caller: String, method: String, path: String, reason: Option<String>, keys: Vec<String> },
+    /// An operation towards this cluster has ended.
+    Operation { kind: &'static str, caller: String, cluster: String, result: &'static str },
 }
 
 /// A key of a flow's configuration.
@@ -244,4 +374,46 @@ pub struct Setting {
     pub at_ms: Option<i64>,
     pub by: Option<String>,
     pub reason: Option<String>,
+}
+
+/// The form that creates or edits a flow.
+#[derive(Clone, Debug, Default)]
+pub struct FlowForm {
+    /// None for a new flow.
+    pub flow: Option<String>,
+    /// The ETag of the settings that the form shows.
+    pub tag: Option<String>,
+    pub keys: Vec<FormKey>,
+}
+
+/// A key of a flow's configuration, as a field.
+#[derive(Clone, Debug, Default)]
+pub struct FormKey {
+    pub name: &'static str,
+    pub section: &'static str,
+    pub documentation: &'static str,
+    /// Empty if the field itself shows what is allowed.
+    pub allowed: String,
+    pub input: Input,
+    /// As the field shows it.
+    pub value: String,
+    pub is_required: bool,
+    /// A change takes effect without a restart of the flow.
+    pub is_live: bool,
+    pub is_default: bool,
+    /// The value comes from a change by REST.
+    pub is_overridden: bool,
+}
+
+/// How a value is entered.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Input {
+    #[default]
+    Text,
+    Number,
+    Boolean,
+    Choice(Vec<String>),
+    /// A list of strings, one on each line.
+    Lines,
+    Json,
 }

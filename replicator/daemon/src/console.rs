@@ -3,26 +3,31 @@
 //! A page comes with its data, unless that needs a token: browsers send none with a page, so its script then asks for the data
 //! below `/v1/console/`.
 
-// Operations and drills as pages take them.
-mod reports;
+// The keys of a flow as the fields of a form.
+mod form;
 // The last hour.
 mod history;
+// Operations and drills as pages take them.
+mod reports;
 // What other routes tell.
 mod rest_values;
+// Verifications as pages take them.
+mod verifications;
 // The status as pages take it.
 mod views;
 
 use std::collections::HashMap;
 
 use axum::Router;
-use axum::extract::{Query, State};
-use axum::http::{HeaderName, StatusCode, Uri, header};
+use axum::extract::{Extension, Query, State};
+use axum::http::{HeaderName, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use strait_console::view::Flow;
+use strait_console::view::{Flow, FlowDetails, Overview, Session};
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
+use strait_http::{Caller, Need};
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
+use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::failover::Failover;
 
 use history::SharedHistory;
@@ -31,21 +36,30 @@ use history::SharedHistory;
 const DOCUMENTS: &str = "/console";
 const CONTENTS: &str = "/v1/console";
 
+/// The daemon that the console shows.
+#[derive(Clone)]
+pub(crate) struct Daemon {
+    pub(crate) status: DaemonStatus,
+    pub(crate) failover: Failover,
+    pub(crate) instance: String,
+    /// Documents then have no data, so that everybody may load them.
+    pub(crate) needs_token: bool,
+    /// What a route asks of its caller. Pages offer only what the caller may do.
+    pub(crate) need: fn(&Method, Option<&str>) -> Need,
+}
+
 #[derive(Clone)]
 struct Console {
-    status: DaemonStatus,
-    failover: Failover,
+    daemon: Daemon,
     history: SharedHistory,
     /// All other routes.
     rest: Router,
-    needs_token: bool,
 }
 
-/// Adds the console to the routes of the REST interface. With `needs_token` documents have no data, so that everybody may load
-/// them.
-pub(crate) fn beside(rest: Router, status: DaemonStatus, failover: Failover, needs_token: bool) -> Router {
-    let history = history::start(status.clone());
-    let console = Console { status, failover, history, rest: rest.clone(), needs_token };
+/// Adds the console to the routes of the REST interface.
+pub(crate) fn beside(rest: Router, daemon: Daemon) -> Router {
+    let history = history::start(daemon.status.clone());
+    let console = Console { daemon, history, rest: rest.clone() };
     let pages = Router::new()
         .route("/", get(document))
         .route("/console", get(document))
@@ -57,7 +71,12 @@ pub(crate) fn beside(rest: Router, status: DaemonStatus, failover: Failover, nee
 }
 
 /// A whole page, or a file that pages use.
-async fn document(State(console): State<Console>, uri: Uri, Query(query): Query<Parameters>) -> Response {
+async fn document(
+    State(console): State<Console>,
+    Extension(caller): Extension<Caller>,
+    uri: Uri,
+    Query(query): Query<Parameters>,
+) -> Response {
     let path = uri.path().strip_prefix(DOCUMENTS).unwrap_or_default();
     if let Some(file) = FILES.iter().find(|file| path.strip_prefix('/') == Some(file.name)) {
         let headers = [(header::CONTENT_TYPE, file.content_type), (header::CACHE_CONTROL, "no-cache")];
@@ -65,23 +84,25 @@ async fn document(State(console): State<Console>, uri: Uri, Query(query): Query<
     }
     let page = Page::parse(path);
     let source = format!("{CONTENTS}{}", page.as_ref().map_or_else(|| path.to_owned(), Page::path));
-    if console.needs_token {
-        return html(StatusCode::OK, strait_console::document("", None, &source));
+    if console.daemon.needs_token {
+        return html(StatusCode::OK, strait_console::document(page.as_ref(), None, &source));
     }
-    let title = match &page {
-        Some(Page::Flow { flow, .. }) => flow,
-        Some(Page::Topic { topic, .. }) => topic,
-        Some(Page::Overview) | None => "Flows",
-    };
-    let (status, content) = console.content(page.as_ref(), query).await;
-    html(status, strait_console::document(title, Some(&content), &source))
+    let session = console.session(caller);
+    let (status, content) = console.content_or_not_found(page.as_ref(), query, &session).await;
+    html(status, strait_console::document(page.as_ref(), Some((&session, &content)), &source))
 }
 
 /// What the page's script asks for.
-async fn content(State(console): State<Console>, uri: Uri, Query(query): Query<Parameters>) -> Response {
+async fn content(
+    State(console): State<Console>,
+    Extension(caller): Extension<Caller>,
+    uri: Uri,
+    Query(query): Query<Parameters>,
+) -> Response {
     let page = Page::parse(uri.path().strip_prefix(CONTENTS).unwrap_or_default());
-    let (status, content) = console.content(page.as_ref(), query).await;
-    html(status, content)
+    let session = console.session(caller);
+    let (status, content) = console.content_or_not_found(page.as_ref(), query, &session).await;
+    html(status, strait_console::fragment(&session, &content))
 }
 
 type Parameters = HashMap<String, String>;
@@ -92,6 +113,8 @@ fn asked(mut parameters: Parameters) -> strait_console::Query {
         page: text("page").parse().unwrap_or(1),
         find: text("find").trim().to_owned(),
         state: text("state"),
+        sort: text("sort"),
+        minutes: text("minutes").parse().ok(),
     }
 }
 
@@ -107,53 +130,155 @@ fn html(status: StatusCode, text: String) -> Response {
 }
 
 impl Console {
-    async fn content(&self, page: Option<&Page>, query: Parameters) -> (StatusCode, String) {
-        let missing = |what: &str| (StatusCode::NOT_FOUND, strait_console::not_found(what));
-        let query = asked(query);
-        let (flow, section, topic) = match page {
-            Some(Page::Overview) => return (StatusCode::OK, self.overview().await),
-            Some(Page::Flow { flow, section }) => (flow, *section, None),
-            Some(Page::Topic { flow, topic }) => (flow, Section::Topics, Some(topic)),
-            None => return missing("such page"),
+    fn session(&self, Caller { name, role, .. }: Caller) -> Session {
+        let (need, needs_token) = (self.daemon.need, self.daemon.needs_token);
+        let may_call = move |method: &str, route: &str| {
+            let need = method.parse::<Method>().map(|method| need(&method, Some(route)));
+            need.is_ok_and(|need| role >= need.role || need.is_open_without_tokens && !needs_token)
         };
-        let Some(status) = self.status.flow(flow) else { return missing(&format!("flow {flow}")) };
-        let settings = rest_values::settings(&self.rest, flow).await;
-        let calls = rest_values::calls(&self.rest, unix_ms()).await;
-        let history = self.history.of_flow(flow, topic.map(String::as_str));
-        let has_groups = matches!(section, Section::Summary | Section::Groups);
-        let mut details = views::details(&status, history, has_groups);
-        details.settings = settings;
-        self.add_standing(&mut details.flow, &status);
-        if section == Section::Failover {
-            details.failover = reports::of_flow(&self.failover, &status);
+        Session {
+            name,
+            role: role.name(),
+            instance: self.daemon.instance.clone(),
+            version: env!("CARGO_PKG_VERSION"),
+            may_call: Box::new(may_call),
         }
-        details.events.extend(calls.into_iter().filter(|call| call.flow == *flow));
-        details.events.sort_by_key(|event| event.at_ms);
-        match topic {
-            None => (StatusCode::OK, strait_console::flow(&details, section, &query)),
-            Some(topic) => match strait_console::topic(&details, topic, &query) {
-                Some(content) => (StatusCode::OK, content),
-                None => missing(&format!("topic {topic} in flow {flow}")),
-            },
+    }
+
+    async fn content_or_not_found(
+        &self,
+        page: Option<&Page>,
+        query: Parameters,
+        session: &Session,
+    ) -> (StatusCode, String) {
+        let content = match page {
+            Some(page) => self.content(page, &asked(query), session).await,
+            None => Err("such page".to_owned()),
+        };
+        match content {
+            Ok(content) => (StatusCode::OK, content),
+            Err(what) => (StatusCode::NOT_FOUND, strait_console::not_found(&what)),
         }
+    }
+
+    /// The error names what does not exist.
+    async fn content(
+        &self,
+        page: &Page,
+        query: &strait_console::Query,
+        session: &Session,
+    ) -> Result<String, String> {
+        let status = &self.daemon.status;
+        let find = |flow: &str| status.flow(flow).ok_or_else(|| format!("flow {flow}"));
+        let clusters = status.cluster_statuses();
+        match page {
+            Page::Overview => {
+                let flows = status.flows();
+                let mut overview = self.overview(&flows, &clusters);
+                overview.events.extend(rest_values::calls(&self.rest).await.events(unix_ms()));
+                overview
+                    .events
+                    .extend(flows.iter().flat_map(|flow| reports::events(&self.daemon.failover, flow)));
+                overview.events.sort_by_key(|event| event.at_ms);
+                Ok(strait_console::overview(&overview, query, session))
+            }
+            Page::Clusters => {
+                let flows = status.flows();
+                let overview = self.overview(&flows, &clusters);
+                Ok(strait_console::clusters(&overview))
+            }
+            Page::Workers => {
+                let (workers, flows) = (rest_values::workers(&self.rest).await, status.flows());
+                let overview = self.overview(&flows, &clusters);
+                Ok(strait_console::workers(&overview, &workers, session))
+            }
+            Page::NewFlow => Ok(strait_console::form(&form::of_new_flow(&clusters), session)),
+            Page::EditFlow { flow } => {
+                find(flow)?;
+                let settings =
+                    rest_values::settings(&self.rest, flow).await.ok_or_else(|| format!("flow {flow}"))?;
+                Ok(strait_console::form(&form::of_flow(flow, &settings), session))
+            }
+            Page::Flow { flow, section } => {
+                let flow = find(flow)?;
+                let details = self.section(&flow, *section, &clusters).await;
+                Ok(strait_console::flow(&details, *section, query, session))
+            }
+            Page::Topic { flow, topic } => {
+                let status = find(flow)?;
+                let details = self.details(&status, Some(topic));
+                strait_console::topic(&details, topic, query, session)
+                    .ok_or_else(|| format!("topic {topic} in flow {flow}"))
+            }
+            Page::Group { flow, group } => {
+                let status = find(flow)?;
+                let found =
+                    status.groups.status_of(group).ok_or_else(|| format!("group {group} in flow {flow}"))?;
+                let details = self.details(&status, None);
+                Ok(strait_console::group(&details, &views::group_with_offsets(found), query, session))
+            }
+        }
+    }
+
+    fn overview<'a>(&self, flows: &'a [FlowStatus], clusters: &'a [ClusterStatus]) -> Overview<'a> {
+        let histories = flows.iter().map(|flow| self.history.of_flow(&flow.id, None));
+        let mut overview = views::overview(flows, clusters, histories);
+        for (shown, status) in overview.flows.iter_mut().zip(flows) {
+            self.add_standing(shown, status);
+        }
+        overview
+    }
+
+    /// What all pages of a flow show.
+    fn details<'a>(&self, status: &'a FlowStatus, topic: Option<&str>) -> FlowDetails<'a> {
+        let mut details = views::details(status, self.history.of_flow(&status.id, topic));
+        self.add_standing(&mut details.flow, status);
+        details
+    }
+
+    /// The same with what only this section shows, because those lists can be long.
+    async fn section<'a>(
+        &self,
+        status: &'a FlowStatus,
+        section: Section,
+        clusters: &[ClusterStatus],
+    ) -> FlowDetails<'a> {
+        let failover = &self.daemon.failover;
+        let mut details = self.details(status, None);
+        details.settings =
+            rest_values::settings(&self.rest, &status.id).await.map(rest_values::Settings::shown);
+        if matches!(section, Section::Summary | Section::Groups) {
+            details.groups = status.groups.statuses().map(views::group).collect();
+        }
+        match section {
+            Section::Summary | Section::Events => {
+                let calls = rest_values::calls(&self.rest).await.events(details.now_ms);
+                details.events.extend(calls.into_iter().filter(|call| call.flow == status.id));
+                details.events.extend(reports::events(failover, status));
+                details.events.sort_by_key(|event| event.at_ms);
+            }
+            Section::Losses => {
+                let calls = rest_values::calls(&self.rest).await;
+                for loss in &mut details.losses {
+                    loss.skipped_by = calls.who_skipped(&status.id, loss);
+                }
+            }
+            Section::Configs => details.configs = views::configs(status),
+            Section::Acls => details.acls = views::acls(status),
+            Section::Verification => details.verifications = verifications::of_flow(failover, &status.id),
+            Section::Failover => details.failover = reports::of_flow(failover, status, clusters),
+            Section::Topics
+            | Section::Partitions
+            | Section::Groups
+            | Section::Readiness
+            | Section::Settings => {}
+        }
+        details
     }
 
     /// Adds where clients work, and the newest readiness: a page does not wait for clusters.
     fn add_standing(&self, shown: &mut Flow<'_>, status: &FlowStatus) {
-        shown.readiness = self.failover.readiness.latest(&status.id).map(views::readiness);
-        shown.clients = reports::clients(&self.failover, status);
-    }
-
-    async fn overview(&self) -> String {
-        let (flows, clusters) = (self.status.flows(), self.status.clusters_reached());
-        let calls = rest_values::calls(&self.rest, unix_ms()).await;
-        let histories = flows.iter().map(|flow| self.history.of_flow(&flow.id, None));
-        let mut overview = views::overview(&flows, &clusters, histories);
-        for (shown, status) in overview.flows.iter_mut().zip(&flows) {
-            self.add_standing(shown, status);
-        }
-        overview.events.extend(calls);
-        overview.events.sort_by_key(|event| event.at_ms);
-        strait_console::overview(&overview)
+        shown.readiness = self.daemon.failover.readiness.latest(&status.id).map(views::readiness);
+        shown.clients = reports::clients(&self.daemon.failover, status);
     }
 }

@@ -133,12 +133,18 @@ pub(crate) fn router(sources: Sources, registry: prometheus::Registry) -> Router
     let (live, ready) = (sources.status.clone(), sources.status.clone());
     let (connect, status) = (sources.connect.clone(), sources.status.clone());
     let needs_token = sources.control.configuration().http.tokens_file.is_some();
-    let failover = sources.failover.clone();
+    let shown = console::Daemon {
+        status: status.clone(),
+        failover: sources.failover.clone(),
+        instance: sources.audit.instance().to_owned(),
+        needs_token,
+        need: access::need,
+    };
     let rest = openapi::with_document(routes())
         .with_state(sources)
         .merge(strait_http::health(move || is_live(&live), move || is_ready(&ready)))
         .merge(strait_http::metrics(registry));
-    let router = console::beside(rest, status.clone(), failover, needs_token);
+    let router = console::beside(rest, shown);
     match connect {
         // Whatever else answers at `/`: browsers are sent on.
         Some(connect) => {

@@ -2,45 +2,61 @@
 
 use maud::{Markup, html};
 
-use crate::action::{self, actions};
-use crate::format::{grouped, prose, time};
+use crate::action::{self, toolbar};
+use crate::format::{grouped, name, prose, time};
+use crate::link::encoded;
 use crate::standing;
 use crate::state::{badge, words};
-use crate::view::{FlowDetails, Report, ReportStep};
+use crate::table::{Column, cell, table};
+use crate::view::{FlowDetails, Report, ReportStep, Session};
 
-pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
-    let (failover, now_ms) = (&details.failover, details.now_ms);
+const STEPS: [Column; 4] =
+    [Column::text("Step"), Column::short("Result"), Column::number("Took"), Column::text("Found")];
+
+pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
+    let (flow, failover, now_ms) = (&details.flow, &details.failover, details.now_ms);
+    let operations = toolbar("Operation actions", &action::failover::operations(flow, failover), session);
+    let drills = toolbar("Drill actions", &action::failover::drills(flow, failover), session);
     html! {
         dl class="numbers card" {
-            div { dt { "Producers write at" } dd { (failover.producers_at.as_deref().unwrap_or("neither side")) } }
-            div { dt { "Consumers read at" } dd { (failover.consumers_at) } }
-            div { dt { "Failover" } dd { (standing::verdict(&details.flow)) } }
-            div { dt { "A failover would lose" } dd { (standing::loss(&details.flow)) } }
+            div { dt { "Producers write at" } dd { (name(failover.producers_at.as_deref().unwrap_or("neither side"))) } }
+            div { dt { "Consumers read at" } dd { (name(&failover.consumers_at)) } }
+            div { dt { "Failover" } dd { (standing::verdict(flow)) } }
+            div { dt { "A failover would lose" } dd { (standing::loss(flow)) } }
         }
-        @if let Some(current) = &failover.current {
-            section aria-labelledby="current" {
-                h2 id="current" { "Current operation" }
-                p { (title(current, now_ms)) }
-                (body(current))
+        section id="operations" aria-labelledby="operations-title" {
+            div class="heading" { h2 id="operations-title" { "Operations" } (operations) }
+            @if flow.state == "inactive" {
+                p class="note" { "This is the reverse flow. Use the flow in the other direction to move clients." }
             }
+            @if let Some(current) = &failover.current {
+                div id="current" role="group" aria-label="Current operation" { p { (title(current, now_ms)) } (body(current)) }
+            } @else if failover.operations.is_empty() {
+                p class="empty" { "No operations yet." }
+            }
+            (reports(details, "reports", &failover.operations))
         }
-        @let possible = action::of_failover(&details.flow, failover);
-        @if !possible.is_empty() { (actions(&possible)) }
-        (reports("Operations", &failover.operations, now_ms))
-        (reports("Drills", &failover.drills, now_ms))
+        section id="drills" aria-labelledby="drills-title" {
+            div class="heading" { h2 id="drills-title" { "Drills" } (drills) }
+            @if failover.drills.is_empty() { p class="empty" { "No drills yet." } }
+            (reports(details, "drills", &failover.drills))
+        }
     }
 }
 
-fn reports(heading: &str, reports: &[Report], now_ms: i64) -> Markup {
-    let name = heading.to_lowercase();
+/// `resource` is where the REST API has them.
+fn reports(details: &FlowDetails<'_>, resource: &str, reports: &[Report]) -> Markup {
+    let flow = details.flow.id;
     html! {
-        section aria-labelledby=(name) {
-            h2 id=(name) { (heading) }
-            @if reports.is_empty() { p class="empty" { "No " (name) " yet." } }
-            @for report in reports {
-                details id={ (name) "-" (report.id) } {
-                    summary { (title(report, now_ms)) }
-                    (body(report))
+        @for report in reports {
+            @let path = format!("/v1/flows/{}/{resource}/{}", encoded(flow), encoded(&report.id));
+            details class="report" id={ (resource) "-" (report.id) } {
+                summary { (title(report, details.now_ms)) }
+                (body(report))
+                p {
+                    "Download the report as "
+                    a href={ (path) "?format=markdown" } download={ (flow) "-" (report.id) ".md" } { "Markdown" } " or "
+                    a href=(path) download={ (flow) "-" (report.id) ".json" } { "JSON" } "."
                 }
             }
         }
@@ -52,29 +68,20 @@ fn title(report: &Report, now_ms: i64) -> Markup {
 }
 
 fn body(report: &Report) -> Markup {
+    let row = |step: &ReportStep| {
+        [
+            cell(words(&step.name)),
+            badge(step.state),
+            cell(step.took_ms.map(|ms| format!("{} ms", grouped(ms))).unwrap_or_default()),
+            prose(&step.found),
+        ]
+    };
     html! {
         ul class="facts" {
-            @for (name, value) in &report.summary { @if !value.is_empty() { li { (name) ": " strong { (value) } } } }
+            @for (title, value) in &report.summary { @if !value.is_empty() { li { (title) ": " strong { (name(value)) } } } }
             li { "Id: " code { (report.id) } }
         }
-        @if !report.steps.is_empty() { (steps(&report.steps)) }
-        @for line in &report.not_covered { p class="note" { "Not covered: " (line) } }
-    }
-}
-
-fn steps(steps: &[ReportStep]) -> Markup {
-    html! {
-        table {
-            thead { tr { th scope="col" { "Step" } th scope="col" { "Result" } th scope="col" class="number wide" { "Took" } } }
-            tbody {
-                @for step in steps {
-                    tr {
-                        th scope="row" { (words(&step.name)) }
-                        td { (badge(step.state)) p class="note" { (prose(&step.found)) } }
-                        td class="number wide" { @if let Some(ms) = step.took_ms { (grouped(ms)) " ms" } }
-                    }
-                }
-            }
-        }
+        @if !report.steps.is_empty() { (table("Steps", STEPS, report.steps.iter().map(row), None)) }
+        @for line in &report.not_covered { p class="note" { "Not covered: " (prose(line)) } }
     }
 }

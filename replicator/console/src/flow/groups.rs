@@ -2,10 +2,19 @@
 
 use maud::{Markup, html};
 
-use crate::action;
+use crate::action::{self, toolbar};
+use crate::format::{count, name, prose};
+use crate::link::group as group_link;
 use crate::list::{Listed, Query, Row};
 use crate::state::{badge_with_reason, tone};
-use crate::view::{FlowDetails, Group};
+use crate::table::{Column, cell, table};
+use crate::view::{FlowDetails, Group, Session};
+
+const COLUMNS: [Column; 3] = [
+    Column::text("Group").sorted_by("name"),
+    Column::text("State").sorted_by("state"),
+    Column::number("Partitions"),
+];
 
 impl Row for Group {
     fn name(&self) -> &str {
@@ -17,44 +26,31 @@ impl Row for Group {
     }
 }
 
-/// Those that are not synced first.
-pub(super) fn sorted(groups: &[Group]) -> Vec<Group> {
-    let mut groups = groups.to_vec();
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Markup {
+    let mut groups = details.groups.clone();
     groups.sort_by(|one, other| tone(one.state).cmp(&tone(other.state)).then_with(|| one.id.cmp(&other.id)));
-    groups
-}
-
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
-    let groups = sorted(&details.groups);
     let listed = Listed::new(&groups, query);
+    let rows = listed.rows.iter().map(|group| {
+        [
+            html! { a href=(group_link(details.flow.id, &group.id)) { (name(&group.id)) } },
+            badge_with_reason(group.state, &group.reason),
+            cell(count(group.partition_count)),
+        ]
+    });
     html! {
-        (error(details))
-        (action::actions(&[action::sync_groups(details.flow.id)]))
         section aria-labelledby="groups" {
-            h2 id="groups" { "Groups" }
-            (listed.filter(path, query, "Groups"))
-            @if listed.rows.is_empty() { p class="empty" { "No groups have committed offsets of copied topics." } } @else { (table(&listed.rows)) }
-            (listed.pager(path, query))
-        }
-    }
-}
-
-pub(super) fn error(details: &FlowDetails<'_>) -> Markup {
-    html! { @if let Some(error) = details.groups_error { p class="error" { (error) } } }
-}
-
-pub(super) fn table(groups: &[&Group]) -> Markup {
-    html! {
-        table {
-            caption class="hidden" { "Consumer groups, those that are not synced first" }
-            thead { tr { th scope="col" { "Group" } th scope="col" { "State" } } }
-            tbody {
-                @for group in groups {
-                    tr {
-                        th scope="row" { (group.id) }
-                        td { (badge_with_reason(group.state, &group.reason)) }
-                    }
-                }
+            div class="heading" {
+                h2 id="groups" { "Groups" }
+                (toolbar("Group actions", &[action::flow::sync_groups(details.flow.id)], session))
+            }
+            (super::elsewhere(details))
+            @if let Some(error) = details.groups_error { p class="error" { (prose(error)) } }
+            @if !groups.is_empty() {
+                (listed.filter(path, query, "Groups"))
+                (table("Consumer groups", COLUMNS, rows, Some((path, query))))
+                (listed.pager(path, query))
+            } @else if details.groups_error.is_none() && !details.is_synced_elsewhere {
+                p class="empty" { "No groups have committed offsets of copied topics." }
             }
         }
     }

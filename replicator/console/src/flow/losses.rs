@@ -2,11 +2,20 @@
 
 use maud::{Markup, html};
 
-use crate::format::{grouped, time};
+use crate::format::{UNKNOWN, grouped, name, time};
 use crate::link::topic as topic_link;
 use crate::list::{Listed, Query, Row};
 use crate::state::badge;
+use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Loss};
+
+const COLUMNS: [Column; 5] = [
+    Column::text("Partition"),
+    Column::text("Reason"),
+    Column::short("Where"),
+    Column::number("Number of offsets"),
+    Column::short("Time"),
+];
 
 impl Row for Loss<'_> {
     fn name(&self) -> &str {
@@ -29,47 +38,42 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
             } @else {
                 p { "Source offsets that will never be copied, the newest first." }
                 (listed.filter(path, query, "Topics"))
-                @if listed.rows.is_empty() { p class="empty" { "No losses." } } @else { (table(details, &listed.rows)) }
+                @if listed.rows.is_empty() { p class="empty" { "No losses." } } @else {
+                    (table("Losses", COLUMNS, listed.rows.iter().map(|loss| row(details, loss)), None))
+                }
                 (listed.pager(path, query))
             }
         }
     }
 }
 
-pub(super) fn table(details: &FlowDetails<'_>, losses: &[&Loss<'_>]) -> Markup {
-    html! {
-        table {
-            caption class="hidden" { "Losses, the newest first" }
-            thead {
-                tr {
-                    th scope="col" { "Partition" }
-                    th scope="col" { "Reason" }
-                    th scope="col" class="number" { "Offsets" }
-                    th scope="col" class="wide" { "Time" }
-                }
+fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Markup; 5] {
+    let is_bounded = loss.first_offset >= 0 && loss.last_offset >= loss.first_offset;
+    let number = is_bounded.then(|| grouped((loss.last_offset - loss.first_offset).saturating_add(1)));
+    [
+        html! { a href=(topic_link(details.flow.id, loss.topic)) { (name(loss.topic)) } " " (loss.partition) },
+        html! {
+            (badge(loss.reason))
+            @match &loss.skipped_by {
+                Some((caller, reason)) => p class="note" { "by " (name(caller)) @if !reason.is_empty() { ": " (name(reason)) } },
+                None if loss.reason == "skipped" => p class="note" { "The audit log does not say by whom." },
+                None => {}
             }
-            tbody {
-                @for loss in losses {
-                    tr {
-                        th scope="row" { a href=(topic_link(details.flow.id, loss.topic)) { (loss.topic) } " " (loss.partition) }
-                        td { (badge(loss.reason)) }
-                        td class="number" { (offsets(loss)) }
-                        td class="time wide" { (time(loss.at_ms, details.now_ms)) }
-                    }
-                }
-            }
-        }
-    }
+        },
+        cell(offsets(loss)),
+        cell(number.as_deref().unwrap_or(UNKNOWN)),
+        time(loss.at_ms, details.now_ms),
+    ]
 }
 
 fn offsets(loss: &Loss<'_>) -> String {
     let (first, last) = (grouped(loss.first_offset), grouped(loss.last_offset));
     match (loss.first_offset, loss.last_offset) {
         (..0, ..0) => "unknown".to_owned(),
-        (..0, _) => format!("up to {last}"),
-        (_, ..0) => format!("from {first}"),
-        (one, other) if one == other => first,
-        _ => format!("{first} to {last}"),
+        (..0, _) => format!("up to offset {last}"),
+        (_, ..0) => format!("from offset {first}"),
+        (one, other) if one == other => format!("offset {first}"),
+        _ => format!("offsets {first} to {last}"),
     }
 }
 
@@ -79,14 +83,13 @@ mod tests {
 
     #[test]
     fn a_range_may_have_an_unknown_end() {
-        let range = |first_offset, last_offset| {
-            offsets(&Loss { topic: "", partition: 0, reason: "", first_offset, last_offset, at_ms: 0 })
-        };
+        let range =
+            |first_offset, last_offset| offsets(&Loss { first_offset, last_offset, ..Loss::default() });
         let table = [
-            (5, 5, "5"),
-            (5, 1_700, "5 to 1,700"),
-            (-1, 7, "up to 7"),
-            (7, -1, "from 7"),
+            (5, 5, "offset 5"),
+            (5, 1_700, "offsets 5 to 1,700"),
+            (-1, 7, "up to offset 7"),
+            (7, -1, "from offset 7"),
             (-1, -1, "unknown"),
         ];
         for (first, last, text) in table {

@@ -8,6 +8,12 @@ pub(crate) mod topics;
 mod groups;
 // Source offsets that will never be copied.
 mod losses;
+// Topic configs that differ.
+mod configs;
+// ACLs of copied topics.
+mod acls;
+// Both sides compared.
+mod verification;
 // Whether it can fail over, and what that would cost.
 mod readiness;
 // Operations and drills.
@@ -19,38 +25,62 @@ mod summary;
 
 use maud::{Markup, html};
 
+use crate::action::{self, toolbar};
 use crate::events;
-use crate::format::count;
+use crate::format::{count, name};
 use crate::link::{Section, flow as link};
 use crate::list::Query;
-use crate::standing::banners;
-use crate::state::{badge, explanation};
-use crate::view::{Event, FlowDetails};
+use crate::standing::{self, banners};
+use crate::view::{Flow, FlowDetails, Session};
 
-pub(crate) fn content(details: &FlowDetails<'_>, section: Section, query: &Query) -> Markup {
+pub(crate) fn content(
+    details: &FlowDetails<'_>,
+    section: Section,
+    query: &Query,
+    session: &Session,
+) -> Markup {
     let flow = &details.flow;
     let path = link(flow.id, section);
+    let limit = details.settings.iter().flatten().find(|setting| setting.key == "rate_limit_bytes");
+    let controls = action::flow::controls(flow, limit.map(|limit| limit.value.as_str()));
     html! {
-        nav class="back" aria-label="Breadcrumbs" { a href="/" { "Flows" } }
-        h1 { (flow.source) " \u{2192} " (flow.target) }
-        p class="summary" role="status" { (badge(flow.state)) }
+        div class="heading" {
+            div { h1 { (title(flow)) } p class="summary" role="status" { (standing::state(flow)) } }
+            (toolbar("Flow actions", &controls, session))
+        }
         (banners(flow, details.now_ms))
         (sections(details, section))
         @match section {
-            Section::Summary => { (explanation(flow.state)) (summary::content(details)) }
+            Section::Summary => (summary::content(details, &path, query)),
             Section::Topics => (topics::content(details, &path, query)),
             Section::Partitions => (partitions::content(details, &path, query)),
-            Section::Groups => (groups::content(details, &path, query)),
+            Section::Groups => (groups::content(details, &path, query, session)),
             Section::Losses => (losses::content(details, &path, query)),
+            Section::Configs => (configs::content(details, &path, query)),
+            Section::Acls => (acls::content(details, &path, query)),
+            Section::Verification => (verification::content(details, session)),
             Section::Readiness => (readiness::content(details)),
-            Section::Failover => (failover::content(details)),
+            Section::Failover => (failover::content(details, session)),
             Section::Events => {
                 section aria-labelledby="events" {
                     h2 id="events" { "Events" }
-                    (events::table(&details.events.iter().rev().collect::<Vec<&Event>>(), details.now_ms, false))
+                    (events::list(&details.events, usize::MAX, details.now_ms, false))
                 }
             }
-            Section::Settings => (settings::content(details)),
+            Section::Settings => (settings::content(details, session)),
+        }
+    }
+}
+
+fn title(flow: &Flow<'_>) -> Markup {
+    html! { (name(flow.source)) " \u{2192} " (name(flow.target)) }
+}
+
+/// The way back from a page below a section.
+pub(crate) fn breadcrumbs(flow: &Flow<'_>, section: Section) -> Markup {
+    html! {
+        nav class="back" aria-label="Breadcrumbs" {
+            a href=(link(flow.id, Section::Summary)) { (title(flow)) } " / " a href=(link(flow.id, section)) { (section.title()) }
         }
     }
 }
@@ -67,15 +97,18 @@ fn sections(details: &FlowDetails<'_>, current: Section) -> Markup {
             @for section in Section::ALL {
                 a href=(link(details.flow.id, section)) aria-current=[(section == current).then_some("page")] {
                     (section.title())
-                    @if let Some(rows) = rows(section) { " " span class="count" { (count(rows)) } }
+                    @if let Some(rows) = rows(section).filter(|rows| *rows > 0) { " " span class="count" { (count(rows)) } }
                 }
             }
         }
     }
 }
 
-/// A link to all rows of a section, where a page shows only some.
-fn all(details: &FlowDetails<'_>, section: Section, shown: usize, rows: usize) -> Markup {
-    let noun = section.title().to_lowercase();
-    html! { @if rows > shown { p { a href=(link(details.flow.id, section)) { "All " (count(rows)) " " (noun) } } } }
+/// Says that a list is not current, if another instance keeps it.
+fn elsewhere(details: &FlowDetails<'_>) -> Markup {
+    html! {
+        @if details.is_synced_elsewhere {
+            p class="warning" { "Another instance syncs this, so the list is empty or stale. Open the console of that instance." }
+        }
+    }
 }

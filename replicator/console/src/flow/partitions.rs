@@ -4,14 +4,24 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 
-use crate::format::{lag, records};
+use crate::format::{lag, name, records};
 use crate::link::topic as topic_link;
-use crate::list::{Listed, Query, Row};
+use crate::list::{Listed, Query, Row, SortValue};
 use crate::state::{Tone, badge_with_reason, tone};
+use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Partition};
 
 /// With more lag than this a partition needs attention whatever its state.
 const MOST_SECONDS: f64 = 60.0;
+
+const COLUMNS: [Column; 6] = [
+    Column::text("Partition").sorted_by("name"),
+    Column::text("State").sorted_by("state"),
+    Column::number("Lag").sorted_by("lag"),
+    Column::number("Lag in records").sorted_by("records"),
+    Column::number("Position"),
+    Column::number("Source end"),
+];
 
 impl Row for Partition<'_> {
     fn name(&self) -> &str {
@@ -20,6 +30,14 @@ impl Row for Partition<'_> {
 
     fn state(&self) -> &str {
         self.state
+    }
+
+    fn sort_value(&self, key: &str) -> Option<SortValue<'_>> {
+        match key {
+            "lag" => self.lag_seconds.map(SortValue::Number),
+            "records" => Some(SortValue::Number(self.lag_records? as f64)),
+            _ => None,
+        }
     }
 }
 
@@ -48,42 +66,27 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
         section aria-labelledby="partitions" {
             h2 id="partitions" { "Partitions" }
             (listed.filter(path, query, "Topics"))
-            @if listed.rows.is_empty() { p class="empty" { "No partitions." } } @else { (table(&listed.rows, Some(details.flow.id))) }
+            @if listed.rows.is_empty() { p class="empty" { "No partitions." } } @else { (list(&listed.rows, Some(details.flow.id), Some((path, query)))) }
             (listed.pager(path, query))
         }
     }
 }
 
 /// With `flow`, partitions are of several topics, which are linked.
-pub(crate) fn table(partitions: &[&Partition<'_>], flow: Option<&str>) -> Markup {
-    html! {
-        table {
-            caption class="hidden" { "Partitions, those that need attention first" }
-            thead {
-                tr {
-                    th scope="col" { "Partition" }
-                    th scope="col" { "State" }
-                    th scope="col" class="number" { "Lag" }
-                    th scope="col" class="number wide" { "Position" }
-                    th scope="col" class="number wide" { "Source end" }
-                }
-            }
-            tbody {
-                @for one in partitions {
-                    tr {
-                        th scope="row" {
-                            @match flow {
-                                Some(flow) => { a href=(topic_link(flow, one.topic)) { (one.topic) } " " (one.partition) }
-                                None => (one.partition),
-                            }
-                        }
-                        td { (badge_with_reason(one.state, one.detail)) }
-                        td class="number" { (records(one.lag_records)) p class="note" { (lag(one.lag_seconds)) } }
-                        td class="number wide" { (records(one.position)) }
-                        td class="number wide" { (records(one.source_end)) }
-                    }
-                }
-            }
-        }
-    }
+pub(crate) fn list(
+    partitions: &[&Partition<'_>],
+    flow: Option<&str>,
+    page: Option<(&str, &Query)>,
+) -> Markup {
+    let rows = partitions.iter().map(|one| {
+        [
+            html! { @if let Some(flow) = flow { a href=(topic_link(flow, one.topic)) { (name(one.topic)) } " " } (one.partition) },
+            badge_with_reason(one.state, one.detail),
+            cell(lag(one.lag_seconds)),
+            cell(records(one.lag_records)),
+            cell(records(one.position)),
+            cell(records(one.source_end)),
+        ]
+    });
+    table("Partitions", COLUMNS, rows, page)
 }

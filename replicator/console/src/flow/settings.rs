@@ -2,10 +2,15 @@
 
 use maud::{Markup, html};
 
-use crate::format::time;
-use crate::view::{FlowDetails, Setting};
+use crate::action::{self, buttons};
+use crate::format::{name, time};
+use crate::link::{Page, to};
+use crate::table::{Column, table};
+use crate::view::{FlowDetails, Session, Setting};
 
-pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
+const COLUMNS: [Column; 3] = [Column::text("Setting"), Column::text("Value"), Column::text("From")];
+
+pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
     let Some(settings) = &details.settings else {
         return html! {
             section aria-labelledby="settings" {
@@ -18,43 +23,44 @@ pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
         settings.iter().partition(|setting| setting.origin != "default");
     html! {
         section aria-labelledby="settings" {
-            h2 id="settings" { "Settings" }
-            @if changed.is_empty() { p class="empty" { "All settings are the defaults." } } @else { (table(&changed, "Settings that are not the default", details.now_ms)) }
+            div class="heading" {
+                h2 id="settings" { "Settings" }
+                div class="toolbar" role="group" aria-label="Settings actions" {
+                    @if (session.may_call)("PATCH", "/v1/flows/{flow}") {
+                        a class="button scripted" href=(to(&Page::EditFlow { flow: details.flow.id.to_owned() })) { "Edit" }
+                    }
+                    (buttons(&[action::flow::delete(details.flow.id)], session))
+                }
+            }
+            @if changed.is_empty() { p class="empty" { "All settings are the defaults." } } @else { (list(&changed, "Settings that are not the default", details.now_ms)) }
             @if !defaults.is_empty() {
                 details id="defaults" {
                     summary { (defaults.len()) " defaults" }
-                    (table(&defaults, "Defaults", details.now_ms))
+                    (list(&defaults, "Defaults", details.now_ms))
                 }
             }
         }
     }
 }
 
-fn table(settings: &[&Setting], caption: &str, now_ms: i64) -> Markup {
-    html! {
-        table {
-            caption class="hidden" { (caption) }
-            thead { tr { th scope="col" { "Setting" } th scope="col" { "Value" } th scope="col" { "From" } } }
-            tbody {
-                @for setting in settings {
-                    tr {
-                        th scope="row" { code { (setting.key) } }
-                        td { code { (setting.value) } }
-                        td {
-                            (origin(&setting.origin))
-                            @if let Some(by) = &setting.by { " by " (by) }
-                            @if let Some(at_ms) = setting.at_ms { ", " (time(at_ms, now_ms)) }
-                            @if let Some(reason) = &setting.reason { p class="note" { (reason) } }
-                        }
-                    }
-                }
-            }
-        }
-    }
+fn list(settings: &[&Setting], caption: &str, now_ms: i64) -> Markup {
+    let rows = settings.iter().map(|setting| {
+        [
+            html! { code { (name(&setting.key)) } },
+            html! { code { (name(&setting.value)) } },
+            html! {
+                (origin(&setting.origin))
+                @if let Some(by) = &setting.by { " by " (name(by)) }
+                @if let Some(at_ms) = setting.at_ms { ", " (time(at_ms, now_ms)) }
+                @if let Some(reason) = &setting.reason { p class="note" { (name(reason)) } }
+            },
+        ]
+    });
+    table(caption, COLUMNS, rows, None)
 }
 
-fn origin(name: &str) -> &str {
-    match name {
+fn origin(origin: &str) -> &str {
+    match origin {
         "default" => "default",
         "file" => "configuration file",
         "environment" => "environment variable",

@@ -1,76 +1,82 @@
-//! The most important of a flow: numbers, problems, actions, and the first rows of each list.
+//! The most important of a flow on about one screen: what is wrong, the numbers, the charts and the last events.
 
 use maud::{Markup, html};
 
-use super::{all, groups, losses, partitions, readiness, topics};
-use crate::action;
-use crate::chart::{Chart, LAG, LAG_RECORDS, RATE};
+use super::partitions;
+use crate::chart::{BYTES, LAG, LAG_RECORDS, RATE, charts};
 use crate::events;
-use crate::format::{bytes_per_second, count, duration, grouped, lag, per_second, prose, records, time};
-use crate::link::Section;
-use crate::state::tone;
-use crate::view::{Event, FlowDetails, Group, Loss, Partition};
+use crate::format::{count, duration, lag, name, per_second, plural, prose, records, time};
+use crate::link::{Section, flow as link};
+use crate::list::Query;
+use crate::standing;
+use crate::state::{Tone, explanation, tone, words};
+use crate::view::{FlowDetails, FlowError, Partition};
 
 /// Rows of each list.
-const ROWS: usize = 8;
-const BYTES: Chart<'static> =
-    Chart { title: "Bytes per second", value: |point| point.bytes_per_second, text: bytes_per_second };
+const ROWS: usize = 5;
 
-pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
     let (flow, now_ms) = (&details.flow, details.now_ms);
-    let limit = details.settings.iter().flatten().find(|setting| setting.key == "rate_limit_bytes");
-    let mut actions = action::of_flow(flow.id, limit.map(|limit| limit.value.as_str()));
-    let is_inactive = ["failed_over", "inactive"].contains(&flow.state);
-    actions
-        .retain(|action| action.id != if is_inactive || flow.state == "paused" { "pause" } else { "resume" });
-    if is_inactive {
-        for resume in actions.iter_mut().filter(|action| action.id == "resume") {
-            resume.effect = "Warning: clients work at this flow's target, and resuming does not move them. Records that the source \
-                             accepted before a failover are then copied without a choice. To move clients back, use Fail back.";
-        }
-    }
-    actions.push(action::sync_groups(flow.id));
+    let mut urgent: Vec<Partition<'_>> =
+        details.partitions.iter().filter(|one| stands_out(details, one)).cloned().collect();
+    partitions::sort(&mut urgent);
+    let first: Vec<&Partition<'_>> = urgent.iter().take(ROWS).collect();
     html! {
-        (errors(details))
-        (action::actions(&actions))
+        // The banner explains a failover.
+        @if !["running", "failed_over"].contains(&flow.state) { (explanation(flow.state)) }
+        (errors(details, &first))
         dl class="numbers card" {
+            div { dt { "Clients work at" } dd { (name(standing::clients_at(flow))) } }
+            div { dt { "Failover" } dd { (standing::verdict(flow)) } }
+            div { dt { "A failover would lose" } dd { (standing::loss(flow)) } }
             div { dt { "Lag" } dd { (lag(flow.lag_seconds)) } }
             div { dt { "Lag in records" } dd { (records(flow.lag_records)) } }
-            div { dt { "Records" } dd { (per_second(flow.records_per_second)) } }
-            div { dt { "Bytes" } dd { (bytes_per_second(flow.bytes_per_second)) } }
-            div { dt { "Copied since the start" } dd { (grouped(i64::try_from(flow.records_total).unwrap_or(i64::MAX))) } }
+            div { dt { "Rate" } dd { (per_second(flow.records_per_second)) } }
         }
-        div class="charts card" {
-            @for chart in [&LAG, &LAG_RECORDS, &RATE, &BYTES] { (chart.draw(&flow.history, now_ms)) }
-        }
-        (readiness::summary(details))
-        (attention(details))
-        (first_topics(details))
-        (first_groups(details))
-        (last_losses(details))
+        (attention(details, &first, urgent.len()))
+        (charts(&[LAG, LAG_RECORDS, RATE, BYTES], &flow.history, now_ms, (path, query)))
         section aria-labelledby="events" {
             h2 id="events" { "Events" }
-            (events::table(&details.events.iter().rev().take(ROWS).collect::<Vec<&Event>>(), now_ms, false))
-            (all(details, Section::Events, ROWS, details.events.len()))
+            (events::list(&details.events, ROWS, now_ms, false))
+            @if details.events.len() > ROWS {
+                p { a href=(link(flow.id, Section::Events)) { "All " (count(details.events.len())) " events" } }
+            }
         }
     }
 }
 
-fn errors(details: &FlowDetails<'_>) -> Markup {
-    let errors = &details.flow.errors;
+/// A partition that only shares the fate of a paused or unreachable flow tells nothing new.
+fn stands_out(details: &FlowDetails<'_>, partition: &Partition<'_>) -> bool {
+    let flow = &details.flow;
+    let shared = if standing::can_be_failed_over(flow) { flow.state } else { "paused" };
+    let is_shared =
+        flow.stopped_partitions == 0 && tone(shared) <= Tone::Warning && partition.state == shared;
+    partitions::needs_attention(partition) && !is_shared
+}
+
+/// One cause is often met in several places, so only the first error is unfolded, and none that a partition's row shows.
+fn errors(details: &FlowDetails<'_>, shown: &[&Partition<'_>]) -> Markup {
+    let is_shown = |error: &FlowError<'_>| {
+        shown.iter().any(|one| !one.detail.is_empty() && error.error.contains(one.detail))
+    };
+    let errors: Vec<&FlowError<'_>> = details.flow.errors.iter().filter(|error| !is_shown(error)).collect();
+    let told = |error: &FlowError<'_>| {
+        html! {
+            p class="error" { (prose(error.error)) }
+            p class="note" {
+                "For " (duration((details.now_ms - error.since_ms) as f64 / 1000.0))
+                ", since " (time(error.since_ms, details.now_ms)) ", last at " (time(error.at_ms, details.now_ms))
+            }
+        }
+    };
     html! {
-        @if !errors.is_empty() {
-            section class="errors" aria-labelledby="errors" {
-                h2 id="errors" { "Errors" }
-                ul {
-                    @for error in errors {
-                        li {
-                            p class="error" { (prose(error.error)) }
-                            p class="note" {
-                                "For " (duration((details.now_ms - error.since_ms) as f64 / 1000.0))
-                                ", since " (time(error.since_ms, details.now_ms)) ", last at " (time(error.at_ms, details.now_ms))
-                            }
-                        }
+        @if let Some((first, others)) = errors.split_first() {
+            section id="errors" class="errors" aria-label="Errors" {
+                (told(first))
+                @if !others.is_empty() {
+                    details id="more-errors" {
+                        summary { (plural(others.len(), "more error")) }
+                        @for error in others { (told(error)) }
                     }
                 }
             }
@@ -78,67 +84,34 @@ fn errors(details: &FlowDetails<'_>) -> Markup {
     }
 }
 
-fn attention(details: &FlowDetails<'_>) -> Markup {
-    let urgent = details.partitions.iter().filter(|one| partitions::needs_attention(one));
-    let mut urgent: Vec<Partition<'_>> = urgent.cloned().collect();
-    partitions::sort(&mut urgent);
-    let first: Vec<&Partition<'_>> = urgent.iter().take(ROWS).collect();
+fn attention(details: &FlowDetails<'_>, first: &[&Partition<'_>], urgent: usize) -> Markup {
+    let flow = &details.flow;
+    let checks = flow.readiness.iter().filter(|_| standing::is_not_ready(flow)).flat_map(|one| &one.checks);
+    let failed: Vec<String> =
+        checks.filter(|check| check.level == "failure").map(|check| words(&check.name)).collect();
+    let groups = details.groups.iter().filter(|group| tone(group.state) <= Tone::Warning).count();
+    let topics = details.not_copied.iter().filter(|topic| tone(topic.state) <= Tone::Warning).count();
+    let findings = [
+        (
+            urgent > first.len(),
+            Section::Partitions,
+            format!("Partitions that need attention: {}", count(urgent)),
+        ),
+        (!failed.is_empty(), Section::Readiness, format!("Failed readiness checks: {}", failed.join(", "))),
+        (topics > 0, Section::Topics, format!("Topics that are not copied: {}", count(topics))),
+        (groups > 0, Section::Groups, format!("Groups that are not synced: {}", count(groups))),
+        (details.groups_error.is_some(), Section::Groups, "The last sync of groups failed".to_owned()),
+        (!details.losses.is_empty(), Section::Losses, format!("Losses: {}", count(details.losses.len()))),
+    ];
+    let findings: Vec<_> = findings.into_iter().filter(|(applies, ..)| *applies).collect();
     html! {
-        section aria-labelledby="attention" {
-            h2 id="attention" { "Partitions that need attention" @if !urgent.is_empty() { " " span class="count" { (count(urgent.len())) } } }
-            @if first.is_empty() {
-                p class="empty" { "None of " (count(details.partitions.len())) " partitions." }
-            } @else {
-                (partitions::table(&first, Some(details.flow.id)))
-            }
-            (all(details, Section::Partitions, first.len(), details.partitions.len()))
-        }
-    }
-}
-
-fn first_topics(details: &FlowDetails<'_>) -> Markup {
-    let topics = topics::of(details);
-    html! {
-        section aria-labelledby="topics" {
-            h2 id="topics" { "Topics" }
-            @if topics.is_empty() {
-                p class="empty" { "No topics yet." }
-            } @else {
-                (topics::table(&topics.iter().take(ROWS).collect::<Vec<_>>(), details.flow.id))
-            }
-            (all(details, Section::Topics, ROWS, topics.len()))
-        }
-    }
-}
-
-fn first_groups(details: &FlowDetails<'_>) -> Markup {
-    let groups = groups::sorted(&details.groups);
-    let unsynced: Vec<&Group> = groups.iter().filter(|group| tone(group.state) != tone("synced")).collect();
-    let shown = unsynced.len().min(ROWS);
-    html! {
-        section aria-labelledby="groups" {
-            h2 id="groups" { "Groups that are not synced" @if !unsynced.is_empty() { " " span class="count" { (count(unsynced.len())) } } }
-            (groups::error(details))
-            @if groups.is_empty() {
-                p class="empty" { "No groups have committed offsets of copied topics." }
-            } @else if unsynced.is_empty() {
-                p class="empty" { "None of " (count(groups.len())) " groups." }
-            } @else {
-                (groups::table(unsynced.get(..shown).unwrap_or_default()))
-            }
-            (all(details, Section::Groups, shown, groups.len()))
-        }
-    }
-}
-
-fn last_losses(details: &FlowDetails<'_>) -> Markup {
-    let last: Vec<&Loss<'_>> = details.losses.iter().rev().take(ROWS).collect();
-    html! {
-        @if !last.is_empty() {
-            section aria-labelledby="losses" {
-                h2 id="losses" { "Losses" }
-                (losses::table(details, &last))
-                (all(details, Section::Losses, ROWS, details.losses.len()))
+        @if !first.is_empty() || !findings.is_empty() {
+            section id="attention" aria-labelledby="attention-title" {
+                h2 id="attention-title" { "Needs attention" }
+                @if !first.is_empty() { (partitions::list(first, Some(flow.id), None)) }
+                @if !findings.is_empty() {
+                    ul class="links" { @for (_, section, text) in &findings { li { a href=(link(flow.id, *section)) { (text) } } } }
+                }
             }
         }
     }

@@ -5,11 +5,21 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
-use crate::format::{UNKNOWN, lag, per_second, records};
+use crate::format::{UNKNOWN, count, lag, name, per_second, records};
 use crate::link::topic as topic_link;
-use crate::list::{Listed, Query, Row};
+use crate::list::{Listed, Query, Row, SortValue};
 use crate::state::{badge_with_reason, tone};
+use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Partition};
+
+const COLUMNS: [Column; 6] = [
+    Column::text("Topic").sorted_by("name"),
+    Column::text("State").sorted_by("state"),
+    Column::number("Lag").sorted_by("lag"),
+    Column::number("Lag in records").sorted_by("records"),
+    Column::number("Rate").sorted_by("rate"),
+    Column::number("Partitions").sorted_by("partitions"),
+];
 
 /// One topic of the source.
 pub(crate) struct Topic<'a> {
@@ -31,6 +41,16 @@ impl Row for Topic<'_> {
 
     fn state(&self) -> &str {
         self.state
+    }
+
+    fn sort_value(&self, key: &str) -> Option<SortValue<'_>> {
+        match key {
+            "lag" => self.lag_seconds.map(SortValue::Number),
+            "records" => Some(SortValue::Number(self.lag_records? as f64)),
+            "rate" => self.records_per_second.map(SortValue::Number),
+            "partitions" => Some(SortValue::Number(self.partition_count as f64)),
+            _ => None,
+        }
     }
 }
 
@@ -88,43 +108,22 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
         section aria-labelledby="topics" {
             h2 id="topics" { "Topics" }
             (listed.filter(path, query, "Topics"))
-            @if listed.rows.is_empty() { p class="empty" { "No topics." } } @else { (table(&listed.rows, details.flow.id)) }
+            @if listed.rows.is_empty() { p class="empty" { "No topics." } } @else {
+                (table("Topics", COLUMNS, listed.rows.iter().map(|topic| row(topic, details.flow.id)), Some((path, query))))
+            }
             (listed.pager(path, query))
         }
     }
 }
 
-pub(super) fn table(topics: &[&Topic<'_>], flow: &str) -> Markup {
-    html! {
-        table {
-            caption class="hidden" { "Topics, those that need attention first" }
-            thead {
-                tr {
-                    th scope="col" { "Topic" }
-                    th scope="col" { "State" }
-                    th scope="col" class="number" { "Lag" }
-                    th scope="col" class="number wide" { "Rate" }
-                    th scope="col" class="number wide" { "Partitions" }
-                }
-            }
-            tbody {
-                @for topic in topics {
-                    tr {
-                        th scope="row" {
-                            a href=(topic_link(flow, topic.name)) { (topic.name) }
-                            p class="note wide" { (topic.remote_topic) }
-                        }
-                        td { (badge_with_reason(topic.state, topic.reason)) }
-                        @if topic.partition_count > 0 {
-                            td class="number" { (records(topic.lag_records)) p class="note" { (lag(topic.lag_seconds)) } }
-                            td class="number wide" { (rate(topic)) }
-                            td class="number wide" { (topic.partition_count) }
-                        } @else {
-                            td {} td class="wide" {} td class="wide" {}
-                        }
-                    }
-                }
-            }
-        }
-    }
+fn row(topic: &Topic<'_>, flow: &str) -> [Markup; 6] {
+    let if_copied = |text: String| if topic.partition_count > 0 { cell(text) } else { Markup::default() };
+    [
+        html! { a href=(topic_link(flow, topic.name)) { (name(topic.name)) } p class="note" { (name(topic.remote_topic)) } },
+        badge_with_reason(topic.state, topic.reason),
+        if_copied(lag(topic.lag_seconds)),
+        if_copied(records(topic.lag_records)),
+        if_copied(rate(topic)),
+        if_copied(count(topic.partition_count)),
+    ]
 }

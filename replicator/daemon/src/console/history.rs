@@ -67,7 +67,7 @@ struct History {
 
 #[derive(Debug, Default)]
 struct KnownFlow {
-    state: Option<StateName>,
+    state: Option<&'static str>,
     /// Lag in records and seconds, records and bytes per second.
     samples: Samples<4>,
     topics: BTreeMap<String, KnownTopic>,
@@ -135,9 +135,10 @@ impl KnownFlow {
         let values =
             [lag_records, flow.lag_seconds, Some(flow.records_per_second), Some(flow.bytes_per_second)];
         self.samples.add(now_ms, values);
-        if let Some(from) = self.state.replace(flow.state).filter(|from| *from != flow.state) {
+        let state = flow.shown_state();
+        if let Some(from) = self.state.replace(state).filter(|from| *from != state) {
             let reason = flow.last_error.clone().filter(|_| flow.state != StateName::Running);
-            self.add_event(now_ms, flow, None, (from, flow.state), reason.unwrap_or_default());
+            self.add_event(now_ms, flow, None, (from, state), reason.unwrap_or_default());
         }
         self.look_at_topics(now_ms, flow, room);
         while self.events.len() > MOST_EVENTS
@@ -169,7 +170,8 @@ impl KnownFlow {
             let from = std::mem::replace(&mut known.problem, problem);
             known.measure(now_ms, &partitions, room);
             if from != problem {
-                let states = (from.unwrap_or(StateName::Running), problem.unwrap_or(StateName::Running));
+                let name_of = |problem: Option<StateName>| problem.unwrap_or(StateName::Running).as_str();
+                let states = (name_of(from), name_of(problem));
                 let reason = stopped.map(|partition| partition.detail.clone()).unwrap_or_default();
                 self.add_event(now_ms, flow, Some(name), states, reason);
             }
@@ -197,15 +199,10 @@ impl KnownFlow {
         at_ms: i64,
         flow: &FlowStatus,
         topic: Option<&str>,
-        (from, to): (StateName, StateName),
+        (from, to): (&'static str, &'static str),
         reason: String,
     ) {
-        let kind = EventKind::State {
-            topic: topic.map(str::to_owned),
-            from: from.as_str(),
-            to: to.as_str(),
-            reason,
-        };
+        let kind = EventKind::State { topic: topic.map(str::to_owned), from, to, reason };
         self.events.push_back(Event { at_ms, flow: flow.id.clone(), kind });
     }
 
@@ -265,7 +262,7 @@ impl KnownTopic {
 }
 
 /// What stops a partition alone. Other states are those of the whole flow, or pass.
-fn is_problem(state: StateName) -> bool {
+pub(super) fn is_problem(state: StateName) -> bool {
     matches!(
         state,
         StateName::Refused
@@ -312,7 +309,7 @@ mod tests {
             let events = history.flows["a--b"].events.iter();
             let event = |event: &Event| match &event.kind {
                 EventKind::State { topic, from, to, .. } => (event.at_ms, topic.clone(), *from, *to),
-                EventKind::Call { .. } => panic!("no call"),
+                other => panic!("{other:?}"),
             };
             events.map(event).collect::<Vec<_>>()
         };

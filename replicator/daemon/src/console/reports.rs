@@ -1,15 +1,18 @@
 //! Operations and drills as pages take them.
 
-use strait_console::view::{self, ReportStep};
-use strait_failover::operation::{Operation, OperationState, StepRecord};
+use strait_console::view::{self, Event, EventKind, Progress, ReportStep};
+use strait_failover::operation::{Operation, OperationState, Side, StepRecord};
 use strait_failover::report::{Drill, DrillStep, Outcome, Report};
-use strait_replicator_flow::status::FlowStatus;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::status::{ClusterStatus, FlowStatus};
 use strait_replicator_operations::failover::Failover;
+
+use super::history::HOUR_MS;
 
 pub(super) fn clients(failover: &Failover, flow: &FlowStatus) -> view::Clients {
     let mut clients = view::Clients::default();
     let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
-    clients.operation = current.as_ref().map(|current| (current.kind.as_str(), current.state.as_str()));
+    clients.operation = current.as_ref().map(progress);
     clients.next_step = flow.inactive.as_ref().map(|inactive| inactive.next_step.clone()).unwrap_or_default();
     if let Ok(active) = failover.operations.active(&flow.id, None) {
         clients.at = Some(active.cluster.unwrap_or_else(|| "neither side".to_owned()));
@@ -22,7 +25,50 @@ pub(super) fn clients(failover: &Failover, flow: &FlowStatus) -> view::Clients {
     clients
 }
 
-pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
+fn progress(operation: &Operation) -> Progress {
+    let Operation { kind, options, steps: begun, .. } = operation;
+    let steps = if operation.is_drill { kind.drill_steps(*options) } else { kind.steps(*options) };
+    Progress {
+        kind: kind.as_str(),
+        state: operation.state.as_str(),
+        requested_by: operation.requested_by.clone(),
+        started_at_ms: operation.started_at_ms,
+        step: begun.last().filter(|last| last.ended_at_ms.is_none()).map(|last| last.step.as_str()),
+        steps_done: begun.iter().filter(|one| one.ended_at_ms.is_some()).count(),
+        steps: steps.len(),
+    }
+}
+
+/// The flow's operations that have ended in the last hour.
+pub(super) fn events(failover: &Failover, flow: &FlowStatus) -> Vec<Event> {
+    let since_ms = unix_ms() - HOUR_MS;
+    // Reports are large, so they are read only if one of them can be recent.
+    let latest = failover.operations.latest(&flow.id);
+    if latest.is_none_or(|latest| latest.ended_at_ms.is_some_and(|at_ms| at_ms <= since_ms)) {
+        return Vec::new();
+    }
+    let reports = failover.operations.reports(&flow.id).into_iter().flatten();
+    let events = reports.filter(|report| report.operation.flow == flow.id).filter_map(|report| {
+        let (result, operation) = (result(&report), report.operation);
+        let at_ms = operation.ended_at_ms.filter(|at_ms| *at_ms > since_ms)?;
+        let cluster =
+            if operation.kind.leaves() == Side::Source { &flow.target } else { &flow.source }.clone();
+        let kind = EventKind::Operation {
+            kind: operation.kind.as_str(),
+            caller: operation.requested_by,
+            cluster,
+            result,
+        };
+        Some(Event { at_ms, flow: operation.flow, kind })
+    });
+    events.collect()
+}
+
+pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus, clusters: &[ClusterStatus]) -> view::Failover {
+    let bootstrap = |alias: &str| {
+        let cluster = clusters.iter().find(|cluster| cluster.alias == alias);
+        cluster.map(|cluster| cluster.addresses.clone()).unwrap_or_default()
+    };
     let active = failover.operations.active(&flow.id, None).ok();
     let unknown = || "not known".to_owned();
     let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
@@ -31,6 +77,8 @@ pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover 
         consumers_at: active.map_or_else(unknown, |active| {
             if active.groups_side == "source" { &flow.source } else { &flow.target }.clone()
         }),
+        source_bootstrap: bootstrap(&flow.source),
+        target_bootstrap: bootstrap(&flow.target),
         can_abort: current.as_ref().is_some_and(|current| current.can_abort().is_ok()),
         current: current.as_ref().map(operation),
         operations: failover.operations.reports(&flow.id).into_iter().flatten().map(report).collect(),
@@ -61,15 +109,19 @@ fn operation(operation: &Operation) -> view::Report {
     }
 }
 
+fn result(report: &Report) -> &'static str {
+    match report.result {
+        _ if report.operation.state != OperationState::Done => report.operation.state.as_str(),
+        Outcome::Passed => "passed",
+        Outcome::Incomplete => "incomplete",
+        Outcome::Failed => "failed",
+    }
+}
+
 fn report(report: Report) -> view::Report {
     let shown = operation(&report.operation);
     view::Report {
-        state: match report.result {
-            _ if report.operation.state != OperationState::Done => shown.state,
-            Outcome::Passed => "passed",
-            Outcome::Incomplete => "incomplete",
-            Outcome::Failed => "failed",
-        },
+        state: result(&report),
         summary: report.summary(),
         not_covered: report.findings.not_covered,
         ..shown

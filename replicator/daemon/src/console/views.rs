@@ -1,39 +1,47 @@
 //! The daemon's status as pages take it.
 
 use strait_console::view::{
-    Check, Clients, Cluster, Flow, FlowDetails, FlowError, Group, Loss, NotCopied, Overview, Partition,
-    Replay,
+    Acl, Check, Clients, Cluster, Config, Flow, FlowDetails, FlowError, Group, GroupOffset, Loss, NotCopied,
+    Overview, Partition, Replay,
 };
 use strait_failover::readiness::Readiness;
+use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::status::{FlowStatus, PartitionStatus};
+use strait_replicator_flow::status::{BrokerStatus, ClusterStatus, FlowStatus, GroupStatus, PartitionStatus};
 
-use super::history::FlowHistory;
+use super::history::{FlowHistory, is_problem};
 
 pub(super) fn overview<'a>(
     flows: &'a [FlowStatus],
-    clusters: &'a [(String, bool)],
+    clusters: &'a [ClusterStatus],
     histories: impl Iterator<Item = FlowHistory>,
 ) -> Overview<'a> {
-    let mut shown = Overview { now_ms: unix_ms(), ..Overview::default() };
-    for (status, history) in flows.iter().zip(histories) {
-        for alias in [&status.source, &status.target] {
-            if !shown.clusters.iter().any(|cluster| cluster.alias == *alias) {
-                let known = clusters.iter().find(|(known, _)| known == alias);
-                shown.clusters.push(Cluster { alias, is_reached: known.map(|(_, is_reached)| *is_reached) });
-            }
-        }
-        shown.events.extend(history.events.iter().cloned());
+    let clusters = clusters.iter().map(cluster).collect();
+    let mut shown = Overview { now_ms: unix_ms(), clusters, ..Overview::default() };
+    for (status, mut history) in flows.iter().zip(histories) {
+        shown.events.append(&mut history.events);
         shown.flows.push(flow(status, history));
     }
     shown
 }
 
-/// Without groups where a page does not show them: there can be thousands, each with its offsets.
-pub(super) fn details(status: &FlowStatus, mut history: FlowHistory, has_groups: bool) -> FlowDetails<'_> {
-    let groups = status.groups.statuses().take(if has_groups { usize::MAX } else { 0 });
-    let groups =
-        groups.map(|group| Group { state: group.state.as_str(), id: group.id, reason: group.reason });
+fn cluster(status: &ClusterStatus) -> Cluster<'_> {
+    let broker = |BrokerStatus { id, host, port, rack }: &BrokerStatus| {
+        let rack = rack.as_ref().map(|rack| format!(", rack {rack}"));
+        format!("{id}: {host}:{port}{}", rack.unwrap_or_default())
+    };
+    Cluster {
+        alias: &status.alias,
+        is_reached: status.reached,
+        error: status.error.as_deref().zip(status.error_since_ms),
+        bootstrap: &status.addresses,
+        id: status.cluster_id.as_deref(),
+        brokers: status.brokers.iter().map(broker).collect(),
+    }
+}
+
+/// Without groups, configs, ACLs and whatever else only one page shows.
+pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDetails<'_> {
     let losses = status.ledger().iter().map(|loss| Loss {
         topic: &loss.topic,
         partition: loss.partition,
@@ -41,6 +49,7 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory, has_groups:
         first_offset: loss.first_offset,
         last_offset: loss.last_offset,
         at_ms: loss.at_ms,
+        skipped_by: None,
     });
     let not_copied = status.not_copied.iter().map(|topic| NotCopied {
         topic: &topic.topic,
@@ -50,19 +59,70 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory, has_groups:
     });
     FlowDetails {
         now_ms: unix_ms(),
-        partitions: status.partitions.iter().map(partition).collect(),
+        partitions: shown_partitions(status).map(partition).collect(),
         not_copied: not_copied.collect(),
         topic_rates: std::mem::take(&mut history.topic_rates),
         topic_history: std::mem::take(&mut history.topic),
-        groups: groups.collect(),
         group_count: status.groups.states().count(),
         groups_error: status.groups_error(),
         losses: losses.collect(),
         events: std::mem::take(&mut history.events),
-        settings: None,
-        failover: Default::default(),
+        is_synced_elsewhere: status.is_synced_elsewhere,
+        configs_compared_at_ms: Some(status.configs.at_ms).filter(|at_ms| *at_ms > 0),
+        acl_sync: (status.acls.state.as_str(), &status.acls.reason),
         flow: flow(status, history),
+        ..FlowDetails::default()
     }
+}
+
+/// The topic for canary records is Strait's own, so it is shown only if it has stopped.
+fn shown_partitions(status: &FlowStatus) -> impl Iterator<Item = &PartitionStatus> {
+    status.partitions.iter().filter(|one| !is_canary_topic(&one.topic) || is_problem(one.state))
+}
+
+pub(super) fn group(status: GroupStatus) -> Group {
+    let (state, partition_count) = (status.state.as_str(), status.partitions.len());
+    Group { id: status.id, state, reason: status.reason, partition_count, offsets: Vec::new() }
+}
+
+pub(super) fn group_with_offsets(status: GroupStatus) -> Group {
+    let offsets = status.partitions.iter().map(|one| GroupOffset {
+        topic: one.topic.to_string(),
+        partition: one.partition,
+        source_offset: one.source_offset,
+        target_offset: one.target_offset,
+        translation: one.translation,
+        sync: one.sync,
+    });
+    let offsets = offsets.collect();
+    Group { offsets, ..group(status) }
+}
+
+pub(super) fn configs(status: &FlowStatus) -> Vec<Config<'_>> {
+    let configs = status.configs.configs.iter().filter(|one| !is_canary_topic(&one.topic));
+    let configs = configs.map(|one| Config {
+        topic: &one.topic,
+        key: &one.setting,
+        source_value: one.source_value.as_deref(),
+        target_value: one.target_value.as_deref(),
+        state: one.state.as_str(),
+        reason: &one.reason,
+    });
+    configs.collect()
+}
+
+pub(super) fn acls(status: &FlowStatus) -> Vec<Acl<'_>> {
+    let acls = status.acls.acls.iter().map(|one| Acl {
+        topic: &one.topic,
+        pattern: one.pattern,
+        principal: &one.principal,
+        host: &one.host,
+        operation: &one.operation,
+        permission: one.permission,
+        state: serde_json::json!(one.state).as_str().unwrap_or_default().to_owned(),
+        reason: &one.reason,
+    });
+    acls.collect()
 }
 
 fn flow(status: &FlowStatus, history: FlowHistory) -> Flow<'_> {
@@ -76,9 +136,10 @@ fn flow(status: &FlowStatus, history: FlowHistory) -> Flow<'_> {
         lag_records: status.lag_records,
         lag_seconds: status.lag_seconds,
         records_per_second: status.records_per_second,
-        bytes_per_second: status.bytes_per_second,
-        partition_count: status.partition_count,
-        records_total: status.records_total,
+        partition_count: shown_partitions(status).count(),
+        stopped_partitions: shown_partitions(status)
+            .filter(|one| is_problem(status.state) && is_problem(one.state))
+            .count(),
         errors: errors.collect(),
         history: history.flow,
         readiness: None,

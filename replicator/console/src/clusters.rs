@@ -1,0 +1,64 @@
+//! All clusters of the configuration: whether they answer, their brokers, and the flows that use them.
+
+use maud::{Markup, html};
+
+use crate::format::{UNKNOWN, name, plural, prose, time};
+use crate::link::{Section, flow as link};
+use crate::standing::all_banners;
+use crate::state::badge;
+use crate::table::{Column, table};
+use crate::view::{Cluster, Flow, Overview};
+
+const COLUMNS: [Column; 5] = [
+    Column::text("Cluster"),
+    Column::text("State"),
+    Column::text("Bootstrap servers"),
+    Column::text("Source of"),
+    Column::text("Target of"),
+];
+
+pub(crate) fn content(overview: &Overview<'_>) -> Markup {
+    let mut clusters: Vec<&Cluster<'_>> = overview.clusters.iter().collect();
+    clusters.sort_by_key(|cluster| (cluster.is_reached != Some(false), cluster.alias));
+    html! {
+        h1 { "Clusters" }
+        (all_banners(&overview.flows, overview.now_ms))
+        section id="clusters" aria-label="Clusters" {
+            (table("Clusters", COLUMNS, clusters.into_iter().map(|cluster| row(cluster, overview)), None))
+        }
+        p class="note" { "To add a cluster, put it into the configuration file and run " code { "strait config reload" } "." }
+    }
+}
+
+fn row(cluster: &Cluster<'_>, overview: &Overview<'_>) -> [Markup; 5] {
+    let state =
+        cluster.is_reached.map_or("not_asked_yet", |is_reached| if is_reached { "up" } else { "down" });
+    let flows = || overview.flows.iter();
+    [
+        html! { (name(cluster.alias)) p class="note" { "Id: " (name(cluster.id.unwrap_or(UNKNOWN))) } },
+        html! {
+            (badge(state))
+            @if flows().any(|flow| flow.clients.at.as_deref() == Some(cluster.alias)) { p class="note" { "Clients work here." } }
+            @if let Some((error, since_ms)) = cluster.error {
+                p class="note" { "Since " (time(since_ms, overview.now_ms)) ": " (prose(error)) }
+            }
+        },
+        html! {
+            (name(&cluster.bootstrap.join(", ")))
+            @if !cluster.brokers.is_empty() {
+                details id={ "brokers-" (cluster.alias) } {
+                    summary { (plural(cluster.brokers.len(), "broker")) @if cluster.is_reached == Some(false) { ", as last seen" } }
+                    ul class="facts" { @for broker in &cluster.brokers { li { (name(broker)) } } }
+                }
+            }
+        },
+        links(flows().filter(|flow| flow.source == cluster.alias)),
+        links(flows().filter(|flow| flow.target == cluster.alias)),
+    ]
+}
+
+fn links<'a>(flows: impl Iterator<Item = &'a Flow<'a>>) -> Markup {
+    let links: Vec<Markup> =
+        flows.map(|flow| html! { a href=(link(flow.id, Section::Summary)) { (name(flow.id)) } }).collect();
+    html! { @if !links.is_empty() { ul class="links" { @for link in links { li { (link) } } } } }
+}

@@ -1,0 +1,59 @@
+//! One consumer group of a flow: its offsets at both sides.
+
+use maud::{Markup, html};
+
+use crate::action::{self, toolbar};
+use crate::flow::breadcrumbs;
+use crate::format::{grouped, name, prose};
+use crate::link::{Section, group as link, topic as topic_link};
+use crate::list::{Listed, Query, Row};
+use crate::standing::banners;
+use crate::state::{badge, words};
+use crate::table::{Column, cell, table};
+use crate::view::{FlowDetails, Group, GroupOffset, Session};
+
+const COLUMNS: [Column; 5] = [
+    Column::text("Partition"),
+    Column::number("Source offset"),
+    Column::number("Translated offset"),
+    Column::short("Translation"),
+    Column::short("Sync"),
+];
+
+impl Row for GroupOffset {
+    fn name(&self) -> &str {
+        &self.topic
+    }
+
+    fn state(&self) -> &str {
+        self.translation
+    }
+}
+
+pub(crate) fn content(details: &FlowDetails<'_>, group: &Group, query: &Query, session: &Session) -> Markup {
+    let flow = &details.flow;
+    let (path, listed) = (link(flow.id, &group.id), Listed::new(&group.offsets, query));
+    let rows = listed.rows.iter().map(|one| {
+        [
+            html! { a href=(topic_link(flow.id, &one.topic)) { (name(&one.topic)) } " " (one.partition) },
+            cell(grouped(one.source_offset)),
+            cell(one.target_offset.map_or_else(|| "none".to_owned(), grouped)),
+            badge(one.translation),
+            cell(words(one.sync.unwrap_or("not_synced"))),
+        ]
+    });
+    html! {
+        (breadcrumbs(flow, Section::Groups))
+        div class="heading" {
+            div { h1 { (name(&group.id)) } p class="summary" { (badge(group.state)) span { (prose(&group.reason)) } } }
+            (toolbar("Group actions", &[action::flow::sync_group(flow.id, &group.id)], session))
+        }
+        (banners(flow, details.now_ms))
+        section aria-labelledby="offsets" {
+            h2 id="offsets" { "Offsets" }
+            (listed.filter(&path, query, "Topics"))
+            @if listed.rows.is_empty() { p class="empty" { "No offsets are translated." } } @else { (table("Offsets", COLUMNS, rows, None)) }
+            (listed.pager(&path, query))
+        }
+    }
+}

@@ -1,0 +1,143 @@
+// From a daemon without flows to a failback: create and edit a flow, find a stuck partition, lose the source, fail over with a
+// second person's approval, and fail back.
+
+import assert from 'node:assert/strict';
+import { action, downloaded, heading, openFlow, section, signIn } from './steps.mjs';
+import { TOKENS, fillOrders, inWorld, prepareRefusal, strait } from './world.mjs';
+
+const field = (page, key) => page.getByLabel(key, { exact: true });
+const press = (page, name) => page.getByRole('button', { name, exact: true }).click();
+const preview = (page) => page.getByRole('region', { name: 'Preview' });
+
+async function createFlow(page, look) {
+  await page.getByRole('link', { name: 'New flow' }).click();
+  await field(page, 'source').selectOption('east');
+  await field(page, 'target').selectOption('west');
+  await field(page, 'topics').fill('orders(');
+  await press(page, 'Preview');
+  await preview(page).getByText(/^No preview: .*topics/).waitFor();
+  await field(page, 'topics').fill('orders\ninvoices');
+  for (const [title, key, value] of [['Remote topic names', 'rename', 'identity'], ['Failover', 'operations_need_approval', 'true']]) {
+    await page.locator('summary', { hasText: title }).click();
+    await field(page, key).selectOption(value);
+  }
+  assert.ok(await page.getByRole('button', { name: 'Create flow' }).isDisabled(), 'the preview comes first');
+  await press(page, 'Preview');
+  await preview(page).getByText('orders is copied as orders').waitFor();
+  const command = `strait flow create east--west 'topics=["orders","invoices"]' rename=identity operations_need_approval=true`;
+  assert.equal(await page.getByRole('region', { name: 'Command line' }).innerText(), command);
+  await look('create');
+  await press(page, 'Create flow');
+  await page.getByRole('heading', { name: /east . west/ }).waitFor();
+}
+
+async function editFlow(page, look) {
+  const edit = async (change, expected) => {
+    await section(page, 'Settings');
+    await page.getByRole('link', { name: 'Edit' }).click();
+    await page.locator('summary', { hasText: 'Monitoring' }).click();
+    await change();
+    await press(page, 'Preview');
+    await preview(page).getByText(expected).waitFor();
+  };
+  await edit(() => field(page, 'rpo_target_ms').fill('300000'), /^rpo_target_ms: 60000 . 300000$/);
+  await press(page, 'Apply');
+  await page.getByRole('row', { name: /rpo_target_ms.*300000.*REST by alice/ }).waitFor();
+  await edit(() => page.getByLabel(/^Remove this change.*rpo_target_ms/).check(), /^rpo_target_ms: 300000 . 60000$/);
+  await look('change');
+  // Somebody else changes the flow before this change is applied.
+  const headers = { Authorization: `Bearer ${TOKENS.bob}` };
+  assert.ok((await page.request.post('/v1/flows/east--west/limit', { headers, data: { rate_limit_bytes: 10000000 } })).ok());
+  await press(page, 'Apply');
+  await preview(page).getByText(/^Not done: The flow was changed meanwhile/).waitFor();
+}
+
+async function findStuckPartition(page) {
+  await page.goto('/');
+  await page.getByText('1 partition stopped').waitFor();
+  await openFlow(page);
+  await page.getByRole('row', { name: /invoices 0 refused.*needs a batch of/ }).getByRole('link').click();
+  await heading(page, 'invoices');
+  const skip = await action(page, 'Skip a record', { Reason: 'too large' });
+  await skip.preview();
+  await skip.confirm();
+  await page.getByRole('row', { name: /^0 running/ }).waitFor();
+}
+
+/** The second person finds the operation by the banner on the first page. */
+async function approve(page, kind, look) {
+  await page.goto('/');
+  await page.getByText(`A ${kind} of east--west is awaiting approval. alice asked`).getByRole('link').click();
+  const approval = await action(page, 'Approve', {});
+  await approval.confirm();
+  if (kind === 'failback') {
+    await page.getByRole('progressbar', { name: 'Progress of the failback' }).waitFor();
+    await look('progress', page);
+  }
+  await page.locator('summary', { hasText: new RegExp(`${kind} +passed`) }).waitFor();
+}
+
+async function story({ open, look: lookAt }, screen, { broker, kill, daemon }) {
+  const [east, west] = await Promise.all([broker('east'), broker('west')]);
+  fillOrders(east, ['billing']);
+  prepareRefusal(east, west, 'invoices')();
+  const address = await daemon('first', { clusters: { east, west }, hasTokens: true });
+  const [alice, bob] = [await open(screen, address), await open(screen, address)];
+  const { page } = alice;
+  const look = (name, shown = page) => lookAt(shown, screen, name);
+  await signIn(page, TOKENS.alice);
+  await signIn(bob.page, TOKENS.bob);
+  assert.equal(await bob.page.getByRole('link', { name: 'New flow' }).count(), 0, 'an operator creates no flows');
+
+  await createFlow(page, look);
+  await editFlow(page, look);
+  await findStuckPartition(page);
+  await page.goto('/console/flows/east--west/groups');
+  await page.getByRole('row', { name: /^billing synced/ }).waitFor();
+
+  await kill('east');
+  await section(page, 'Summary');
+  await page.getByRole('status').getByText('unreachable').waitFor();
+  await look('source-down');
+  await section(page, 'Failover');
+  const failover = await action(page, 'Fail over', { Reason: 'east is lost', 'To confirm': 'east--west' });
+  await failover.dialog.getByText(/^Records that would be lost/).waitFor();
+  await look('fail-over');
+  await failover.confirm();
+  await approve(bob.page, 'failover', look);
+  await page.goto('/');
+  await page.getByText(/has failed over. Clients have worked at west/).waitFor();
+  await page.getByText('alice failed over to west').waitFor();
+  await look('failed-over');
+  strait(west, 'written at west', 'produce', 'orders');
+
+  await broker('east', east);
+  await page.goto('/console/clusters');
+  await page.getByRole('row', { name: /^east .* up / }).waitFor();
+  await page.goto('/console/flows/east--west/failover');
+  const failback = await action(page, 'Fail back', { Reason: 'east is back' });
+  await failback.dialog.getByLabel('Replay them').check();
+  await failback.confirm();
+  await approve(bob.page, 'failback', look);
+  const report = bob.page.locator('.report').first();
+  await report.locator('summary').click();
+  assert.match(await downloaded(bob.page, report.getByRole('link', { name: 'Markdown' })), /east is back/);
+  await page.goto('/');
+  await page.getByText('alice failed back to east').waitFor();
+  await page.getByRole('row', { name: /^east . west running/ }).getByText('east', { exact: true }).waitFor();
+  await look('failed-back');
+  const records = strait(east, null, 'consume', 'orders', '--from', 'beginning', '--max-messages', '301');
+  assert.match(records, /written at west/);
+  for (const { context, complaints } of [alice, bob]) {
+    // Chromium reports each refused call: here the missing token, the wrong pattern and the outdated form.
+    assert.deepEqual(complaints.filter((complaint) => !/status of (401|422|412)/.test(complaint)), []);
+    await context.close();
+  }
+}
+
+export async function failoverAndBack(tools) {
+  for (const screen of tools.screens) {
+    const name = `${screen.name}: create a flow, find a stuck partition, fail over with approval, and fail back`;
+    await inWorld((world) => tools.check(name, () => story(tools, screen, world)));
+  }
+}
