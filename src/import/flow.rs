@@ -6,6 +6,8 @@ mod compression;
 mod groups;
 // A transformation of Connect that renames topics.
 mod rename;
+// Connect's chain of transformations, with its filters and header changes.
+mod transforms;
 
 use std::collections::BTreeMap;
 
@@ -127,7 +129,15 @@ fn policy(reader: &mut Reader<'_>, draft: &mut Draft) {
     if let Some(enabled) = reader.boolean(INTERNAL) {
         draft.set(reader, "internal_topic_separator_enabled", INTERNAL, enabled);
     }
-    if let Some(rule) = rename::rule(reader, is_identity) {
+    let text = |key: &str| draft.keys.get(key).and_then(Value::as_str);
+    let prefix =
+        [text("source_alias").or(text("source")).unwrap_or_default(), text("separator").unwrap_or(".")]
+            .concat();
+    let chain = transforms::Chain::read(reader, if is_identity { "" } else { &prefix });
+    if let Some(tables) = Some(chain.topic_settings()).filter(|tables| !tables.is_empty()) {
+        draft.set(reader, "topic_settings", "transforms", tables);
+    }
+    if let Some(rule) = chain.router.and_then(|alias| rename::rule(reader, &alias, is_identity)) {
         draft.set(reader, "rename", "transforms", "regex");
         draft.set(reader, "rename_pattern", &rule.pattern_name, rule.pattern);
         draft.set(reader, "rename_replacement", &rule.replacement_name, rule.replacement);

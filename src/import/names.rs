@@ -45,6 +45,7 @@ const TAKEN: &[&str] = &[
     "groups.exclude",
     "heartbeats.replication.enabled",
     "offset-syncs.topic.location",
+    "predicates",
     "refresh.topics.interval.seconds",
     "replication.factor",
     "replication.policy.class",
@@ -116,7 +117,6 @@ const ONLY: &[(&str, &[&str], &str)] = &[
     ("group.filter.class", &["", "org.apache.kafka.connect.mirror.DefaultGroupFilter"], CLASS),
     ("header.converter", CONVERTER, BYTES),
     ("key.converter", CONVERTER, BYTES),
-    ("predicates", &[""], "predicates of Connect can't be used"),
     ("topic.filter.class", &["", "org.apache.kafka.connect.mirror.DefaultTopicFilter"], CLASS),
     ("value.converter", CONVERTER, BYTES),
 ];

@@ -59,7 +59,7 @@ struct Table {
 }
 
 /// Most used first.
-const TABLES: [Table; 9] = [
+const TABLES: [Table; 10] = [
     Table {
         heading: "Flows: `[[flows]]`",
         path: "flows[]",
@@ -87,6 +87,11 @@ made by `keytool -genkeypair` are accepted.",
         about: "\
 A secret is in a file (`password_file`, whose final line break is ignored), in an environment variable (`${env:NAME}`),
 or in the configuration itself. It is never printed or logged. PLAIN and OAUTHBEARER without TLS cause a warning.",
+    },
+    Table {
+        heading: "Schema Registry: `[clusters.ALIAS.schema_registry]`",
+        path: "clusters.ALIAS.schema_registry",
+        about: "A flow copies schemas if both of its clusters have this table ([Schemas](schemas.md)).",
     },
     Table { heading: "Process", path: "", about: "These keys are at the top of the file, before any table." },
     Table {

@@ -13,13 +13,14 @@ const INTRODUCTION: &str = "\
 ";
 
 /// The tables in the order of a file: header, path of their keys, and whether all of the table is commented out.
-const TABLES: [(&str, &str, bool); 9] = [
+const TABLES: [(&str, &str, bool); 10] = [
     ("", "", false),
     ("[http]", "http", false),
     ("[http.tls]", "http.tls", true),
     ("[clusters.east]", "clusters.ALIAS", false),
     ("[clusters.west.tls]", "clusters.ALIAS.tls", true),
     ("[clusters.west.sasl]", "clusters.ALIAS.sasl", true),
+    ("[clusters.west.schema_registry]", "clusters.ALIAS.schema_registry", true),
     ("[[flows]]", "flows[]", false),
     ("[metrics]", "metrics", true),
     ("[limits]", "limits", true),

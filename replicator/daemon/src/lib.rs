@@ -52,7 +52,8 @@ pub mod status {
         ConfigStatus, ConfigsStatus, DaemonStatus, ErrorStatus, FlowState, FlowStatus, GroupPartitionStatus,
         GroupState, GroupStatus, GroupSync, GroupTranslation, Inactive, LedgerEntry, PartitionStatus,
         PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus, SameOffsetsStatus,
-        ShiftedRange, Subject, TargetLimit, TopicNotCopied, TopicState, TopicStatus,
+        SchemasState, SchemasStatus, ShiftedRange, Subject, TargetLimit, TopicNotCopied, TopicState,
+        TopicStatus,
     };
 }
 

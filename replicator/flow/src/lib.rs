@@ -23,6 +23,8 @@ pub mod internal_topic;
 mod keyed_batches;
 // Reads one partition outside the copy tasks.
 pub mod partition_reader;
+// Copies schemas between two Schema Registries, and switches their modes.
+pub mod schema_registry;
 // The names of Strait's own topics.
 pub mod topic_names;
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use strait_client::{
     ClientError, Cluster, ConnectionError, IsolationLevel, ListOffsetsAt, UnsupportedApiError,
 };
-use strait_replicator_core::rewrite::{AbortedTransactions, Poison};
+use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules};
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -45,6 +45,7 @@ pub struct PartitionReader {
     isolation: IsolationLevel,
     /// Producers whose records are left out.
     left_out: Arc<BTreeSet<i64>>,
+    rules: Arc<RecordRules>,
 }
 
 /// Who leads it.
@@ -72,7 +73,7 @@ impl PartitionReader {
     /// Reads everything, also records of open and aborted transactions.
     pub fn new(cluster: Cluster, topic: String, partition: i32) -> Self {
         let isolation = IsolationLevel::ReadUncommitted;
-        Self { cluster, topic, partition, isolation, left_out: Arc::default() }
+        Self { cluster, topic, partition, isolation, left_out: Arc::default(), rules: Arc::default() }
     }
 
     /// Reads committed records only: it ends where the first open transaction begins.
@@ -83,6 +84,29 @@ impl PartitionReader {
     /// Leaves out what these producers wrote.
     pub fn without(self, producers: Arc<BTreeSet<i64>>) -> Self {
         Self { left_out: producers, ..self }
+    }
+
+    /// Reads a source as the flow copies it: filtered, and with changed headers. Translated schema ids read as 0.
+    pub fn with_record_rules(self, rules: RecordRules) -> Self {
+        Self { rules: Arc::new(rules), ..self }
+    }
+
+    /// Reads a copy so that it equals what [`Self::with_record_rules`] reads at its source.
+    pub fn without_schema_ids(self, rules: &RecordRules) -> Self {
+        self.with_record_rules(RecordRules { schema_parts: rules.schema_parts, ..RecordRules::default() })
+    }
+
+    /// Whether the records that it reads can differ from those in the log.
+    pub fn has_rules(&self) -> bool {
+        !self.rules.is_empty()
+    }
+
+    /// Applies the rules of [`Self::with_record_rules`] to records of the log.
+    pub fn apply_rules(&self, records: &mut Vec<Record>) {
+        if self.has_rules() {
+            records.retain_mut(|record| self.rules.apply(record));
+            records.iter_mut().for_each(|record| self.rules.schema_parts.erase(record));
+        }
     }
 
     /// `None` where the topic is not there.
@@ -184,6 +208,7 @@ impl PartitionReader {
                 }
             });
         }
+        opened.iter_mut().for_each(|batch| self.apply_rules(&mut batch.records));
         Ok(opened)
     }
 

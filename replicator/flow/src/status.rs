@@ -32,6 +32,8 @@ mod principals;
 mod same_offsets;
 // Names of states, for the schemas of REST.
 mod schemas;
+// Schemas of a Schema Registry.
+mod schema_sync;
 // Limits that the target has revealed.
 mod target_limits;
 // Threads that run or hang.
@@ -79,6 +81,7 @@ pub use principals::{PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsSt
 pub use rpo::{ByTopic, Rpo};
 pub use same_offsets::{SameOffsetsStatus, ShiftedRange};
 pub use samples::Sampled;
+pub use schema_sync::{SchemasState, SchemasStatus};
 pub use schemas::{FlowState, GroupState, GroupSync, GroupTranslation};
 pub use target_limits::TargetLimit;
 pub use topics::{TopicNotCopied, TopicState};
@@ -123,6 +126,8 @@ pub struct FlowStatus {
     pub bytes_total: u64,
     /// Records that the target may hold twice, where `delivery` is `at_least_once`.
     pub repeated_records_total: u64,
+    /// Records that a filter in `topic_settings` has dropped. They are not losses.
+    pub filtered_records_total: u64,
     /// Over the last seconds.
     pub records_per_second: f64,
     pub bytes_per_second: f64,
@@ -157,6 +162,7 @@ pub struct FlowStatus {
     pub target_limits: Vec<TargetLimit>,
     pub client_quotas: PrincipalsStatus,
     pub scram_users: PrincipalsStatus,
+    pub schemas: SchemasStatus,
     /// What the flow may be behind by its configuration.
     #[serde(skip)]
     pub rpo_target_ms: Option<u64>,
@@ -215,6 +221,7 @@ impl DaemonStatus {
             records_total: 0,
             bytes_total: 0,
             repeated_records_total: 0,
+            filtered_records_total: 0,
             records_per_second: 0.0,
             bytes_per_second: 0.0,
             lag_records: None,
@@ -234,6 +241,7 @@ impl DaemonStatus {
             target_limits: Vec::new(),
             client_quotas: PrincipalsStatus::default(),
             scram_users: PrincipalsStatus::default(),
+            schemas: SchemasStatus::default(),
             rpo_target_ms: None,
             proven_at_ms: None,
             buffer_limit_bytes: None,

@@ -1,8 +1,6 @@
-//! Connect's `RegexRouter` as a rename rule. No other transformation can be used.
+//! Connect's `RegexRouter` as a rename rule.
 
 use super::super::settings::Reader;
-
-const REGEX_ROUTER: &str = "org.apache.kafka.connect.transforms.RegexRouter";
 
 /// A rename rule and the imported names of its parts.
 pub(super) struct Rule {
@@ -12,26 +10,9 @@ pub(super) struct Rule {
     pub(super) replacement_name: String,
 }
 
-/// The rule of `transforms`, when there is one and nothing but a rename.
-pub(super) fn rule(reader: &mut Reader<'_>, is_identity: bool) -> Option<Rule> {
-    let names = reader.list("transforms").unwrap_or_default();
-    let name = match names.as_slice() {
-        [] => return None,
-        [name] => name,
-        _ => return refused(reader, "transforms", "transformations can't be chained"),
-    };
-    let key = |end: &str| format!("transforms.{name}.{end}");
-    if reader.text(&key("type")).as_deref() != Some(REGEX_ROUTER) {
-        let wrong = if reader.raw(&key("type")).is_some() { key("type") } else { "transforms".to_owned() };
-        return refused(
-            reader,
-            &wrong,
-            &format!("records can't be transformed; only {REGEX_ROUTER} is understood"),
-        );
-    }
-    if reader.raw(&key("predicate")).is_some() {
-        return refused(reader, &key("predicate"), "predicates of Connect can't be used");
-    }
+/// The rule of the `RegexRouter` with this alias.
+pub(super) fn rule(reader: &mut Reader<'_>, alias: &str, is_identity: bool) -> Option<Rule> {
+    let key = |end: &str| format!("transforms.{alias}.{end}");
     if !is_identity {
         let reason = "it renames what the default policy has named; write one rule with `rename = \"regex\"`";
         return refused(reader, "transforms", reason);

@@ -21,10 +21,18 @@ const ARROWS: &[(&str, &[&str])] = &[
     ),
     ("strait-replicator-core", &["strait-wire"]),
     ("strait-failover", &["strait-replicator-core", "strait-wire"]),
+    ("strait-schemas", &["strait-replicator-core"]),
     ("strait-console", &[]),
     (
         "strait-replicator-flow",
-        &["strait-replicator-core", "strait-failover", "strait-client", "strait-wire", "strait-http"],
+        &[
+            "strait-replicator-core",
+            "strait-failover",
+            "strait-schemas",
+            "strait-client",
+            "strait-wire",
+            "strait-http",
+        ],
     ),
     (
         "strait-replicator-operations",
@@ -75,6 +83,7 @@ const PURE_CRATES: &[&str] = &[
     "strait-broker-core",
     "strait-replicator-core",
     "strait-failover",
+    "strait-schemas",
     "strait-console",
     "strait-sim",
 ];

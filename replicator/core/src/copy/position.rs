@@ -92,6 +92,8 @@ pub struct Position {
     pub sequences: Sequences,
     /// The source offset minus the sequence of the source's own records, as it was when copying began.
     pub sequence_shift: Sequence,
+    /// The hash of the filter with which records beyond the position were written; 0 without a filter.
+    pub filter_hash: i32,
     /// Everything that was copied is below this target offset.
     pub target_offset: i64,
     /// The position was committed in a transaction, whose marker is or will be at `target_offset` or behind it.
@@ -113,6 +115,7 @@ impl Position {
             source_offset: offset,
             sequences: Sequences::beginning_at(0),
             sequence_shift: Sequence::from_offset(offset),
+            filter_hash: 0,
             target_offset: 0,
             marker_follows: false,
             continues_by_sequence: false,

@@ -2,18 +2,25 @@
 //! and re-encoded where one forces it, skipped where it holds nothing to copy. Never repairs what fails its checksum.
 
 mod aborted;
+mod editor;
 mod left_out;
 mod poison;
 mod prepared;
+mod record_rules;
 mod reencode;
+mod schema_ids;
 
 use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, LegacyMessageSet, open};
 
 pub use aborted::AbortedTransactions;
+pub use editor::Editor;
 pub use left_out::LeftOut;
 pub use poison::Poison;
 pub use prepared::{Codec, Prepared, PreparedKind, SkipReason, SourceOffsets, SourceRun};
+pub use record_rules::{Condition, HeaderValue, RecordRules};
 pub(crate) use reencode::Encoding;
+pub use reencode::without_append_time;
+pub use schema_ids::{SchemaIds, SchemaParts};
 
 /// Whose time a record of a LogAppendTime topic keeps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -67,6 +74,7 @@ pub struct Rewriter {
     rules: RewriteRules,
     aborted: AbortedTransactions,
     left_out: LeftOut,
+    editor: Editor,
 }
 
 /// What a closed batch needs.
@@ -80,7 +88,12 @@ enum Way {
 
 impl Rewriter {
     pub fn new(rules: RewriteRules) -> Self {
-        Self { rules, aborted: AbortedTransactions::default(), left_out: LeftOut::default() }
+        Self {
+            rules,
+            aborted: AbortedTransactions::default(),
+            left_out: LeftOut::default(),
+            editor: Editor::default(),
+        }
     }
 
     pub fn rules(&self) -> &RewriteRules {
@@ -95,6 +108,11 @@ impl Rewriter {
     /// What is left out from now on.
     pub fn left_out(&mut self) -> &mut LeftOut {
         &mut self.left_out
+    }
+
+    /// The filters, header changes and schema ids of the topic.
+    pub fn editor(&mut self) -> &mut Editor {
+        &mut self.editor
     }
 
     /// An answer to a fetch begins, with the transactions that it lists as aborted.
@@ -170,7 +188,7 @@ impl Rewriter {
     }
 
     /// Whether a batch that could pass got another codec. Where that fails it passes: saving bytes never stops a copy.
-    fn recompress(&self, batch: &ClosedBatch, position: i64, out: &mut Vec<Prepared>) -> bool {
+    fn recompress(&mut self, batch: &ClosedBatch, position: i64, out: &mut Vec<Prepared>) -> bool {
         let header = batch.header();
         if self
             .rules
@@ -187,6 +205,7 @@ impl Rewriter {
     fn way(&self, batch: &ClosedBatch, position: i64) -> Way {
         let header = batch.header();
         let passes = batch.is_gap_free()
+            && !self.editor.opens_batches()
             && header.base_offset >= position
             && batch.size() <= self.rules.target_max_message_bytes
             && header.attributes.compression().is_ok()
@@ -204,7 +223,7 @@ impl Rewriter {
     }
 
     fn reopen(
-        &self,
+        &mut self,
         batch: &ClosedBatch,
         position: i64,
         next: i64,
@@ -225,17 +244,25 @@ impl Rewriter {
         let records = open(batch, self.rules.decompression_limit).map_err(unreadable)?;
         let encoding =
             Encoding::new(&self.rules, &self.left_out, (codec, batch.size()), header.partition_leader_epoch);
-        encoding.encode_range(records, base_offset, position, next, out)
+        self.editor.encode(&encoding, records, base_offset..next, position, out)
     }
 
     /// Message formats 0 and 1 become format 2.
     fn rewrite_legacy(
-        &self,
+        &mut self,
         set: &LegacyMessageSet,
         position: i64,
         out: &mut Vec<Prepared>,
     ) -> Result<(), Poison> {
-        reencode::legacy(set, &self.rules, &self.left_out, position, out)
+        let next = set.last_offset().saturating_add(1);
+        if next <= position {
+            out.push(Prepared::skipped(position, position, -1, SkipReason::BelowPosition));
+            return Ok(());
+        }
+        let (records, codec) = reencode::open_legacy(set, &self.rules)?;
+        let base_offset = records.first().map_or(set.last_offset(), |record| record.offset);
+        let encoding = Encoding::new(&self.rules, &self.left_out, (codec, set.size()), -1);
+        self.editor.encode(&encoding, records, base_offset..next, position, out)
     }
 }
 

@@ -17,6 +17,9 @@ pub enum Poison {
     RecordTooLarge { offset: i64, size: usize, limit: usize },
     #[error("source records from {offset} can't be encoded: {source}")]
     Encoding { offset: i64, source: BatchError },
+    /// The record is sound, so the partition waits for the schema, whatever `on_refused` says.
+    #[error("the source record at {offset} has schema id {id}, for which no id at the target is known")]
+    UnknownSchema { offset: i64, id: i32 },
 }
 
 impl Poison {
@@ -26,7 +29,9 @@ impl Poison {
             Self::CorruptBatch { base_offset, last_offset, .. }
             | Self::UnreadableBatch { base_offset, last_offset, .. }
             | Self::MisplacedRecord { base_offset, last_offset, .. } => (*base_offset, *last_offset),
-            Self::RecordTooLarge { offset, .. } | Self::Encoding { offset, .. } => (*offset, *offset),
+            Self::RecordTooLarge { offset, .. }
+            | Self::Encoding { offset, .. }
+            | Self::UnknownSchema { offset, .. } => (*offset, *offset),
         }
     }
 }

@@ -65,6 +65,8 @@ pub enum SkipReason {
     Gap,
     /// Compaction left nothing.
     Empty,
+    /// The topic's filter dropped every record.
+    Filtered,
     /// Copied already.
     BelowPosition,
     /// A flow copied it here from the target.
@@ -153,6 +155,7 @@ impl SkipReason {
             Self::Aborted => "aborted",
             Self::Gap => "gap",
             Self::Empty => "empty",
+            Self::Filtered => "filtered",
             Self::BelowPosition => "below_position",
             Self::Returning => "returning",
             Self::Refused => "refused",

@@ -112,7 +112,7 @@ impl<'a> Encoding<'a> {
 }
 
 /// The same batch with its LogAppendTime bit cleared: its records show the producers' times.
-pub(super) fn without_append_time(batch: &ClosedBatch) -> Result<ClosedBatch, Poison> {
+pub fn without_append_time(batch: &ClosedBatch) -> Result<ClosedBatch, Poison> {
     let header = batch.header();
     let stamped = batch.restamp(Stamp::NONE);
     let mut bytes = BytesMut::with_capacity(stamped.head.len() + stamped.payload.len());
@@ -123,29 +123,18 @@ pub(super) fn without_append_time(batch: &ClosedBatch) -> Result<ClosedBatch, Po
     })
 }
 
-/// Messages of format 0 or 1, checked and re-encoded.
-pub(super) fn legacy(
+/// The checked records and the codec of messages of format 0 or 1.
+pub(super) fn open_legacy(
     set: &LegacyMessageSet,
     rules: &RewriteRules,
-    left_out: &LeftOut,
-    position: i64,
-    out: &mut Vec<Prepared>,
-) -> Result<(), Poison> {
+) -> Result<(Vec<Record>, Compression), Poison> {
     let last_offset = set.last_offset();
-    let next = last_offset.saturating_add(1);
-    if next <= position {
-        out.push(Prepared::skipped(position, position, -1, SkipReason::BelowPosition));
-        return Ok(());
-    }
     let unreadable = |source| match source {
         BatchError::Corrupt(source) => Poison::CorruptBatch { base_offset: last_offset, last_offset, source },
         source => Poison::UnreadableBatch { base_offset: last_offset, last_offset, source },
     };
     let records = set.open(rules.decompression_limit).map_err(unreadable)?;
-    let codec = set.compression().map_err(unreadable)?;
-    let base_offset = records.first().map_or(last_offset, |record| record.offset);
-    let encoding = Encoding::new(rules, left_out, (codec, set.size()), -1);
-    encoding.encode_range(records, base_offset, position, next, out)
+    Ok((records, set.compression().map_err(unreadable)?))
 }
 
 /// The batch with base offset and leader epoch set, neither of which the checksum covers.
@@ -158,7 +147,7 @@ fn with_place(bytes: Bytes, base_offset: i64, leader_epoch: i32) -> Result<Close
     ClosedBatch::new(bytes.freeze())
 }
 
-fn check_order(records: &[Record], base_offset: i64, next: i64) -> Result<(), Poison> {
+pub(super) fn check_order(records: &[Record], base_offset: i64, next: i64) -> Result<(), Poison> {
     let mut expected = base_offset;
     for record in records {
         if record.offset < expected || record.offset >= next {

@@ -53,6 +53,11 @@ fn collect_totals(flow: &FlowStatus, families: &mut Families) {
             "Records that the target may hold twice, with delivery at least once.",
             flow.repeated_records_total,
         ),
+        (
+            "strait_flow_filtered_records_total",
+            "Records that a filter has dropped.",
+            flow.filtered_records_total,
+        ),
     ] {
         families.add(name, help, Kind::Counter, &[("flow", flow.id.as_str())], value as f64);
     }

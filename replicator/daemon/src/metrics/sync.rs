@@ -1,16 +1,17 @@
-//! Metrics of what is synced besides records: groups, ACLs, configs, quotas and users.
+//! Metrics of what is synced besides records: groups, ACLs, configs, quotas, users and schemas.
 
 use std::collections::BTreeMap;
 
 use strait_http::{Families, Kind};
 use strait_replicator_flow::configuration::Detail;
-use strait_replicator_flow::status::{ConfigState, FlowStatus, PrincipalsStatus};
+use strait_replicator_flow::status::{ConfigState, FlowStatus, PrincipalsStatus, SchemasState};
 
 pub(super) fn collect(flow: &FlowStatus, detail: Detail, families: &mut Families) {
     collect_last_syncs(flow, families);
     collect_groups(flow, detail, families);
     collect_acls(flow, families);
     collect_configs(flow, families);
+    collect_schemas(flow, families);
     let (quotas, name) = (&flow.client_quotas, "strait_client_quotas");
     collect_principals(&flow.id, name, "Client quotas", quotas, families);
     collect_users(&flow.id, &flow.scram_users, families);
@@ -24,6 +25,7 @@ fn collect_last_syncs(flow: &FlowStatus, families: &mut Families) {
         ("acls", flow.acls.at_ms),
         ("client_quotas", flow.client_quotas.at_ms),
         ("scram_users", flow.scram_users.at_ms),
+        ("schemas", flow.schemas.at_ms.unwrap_or_default()),
     ] {
         if at_ms > 0 {
             let labels = [("flow", flow.id.as_str()), ("kind", kind)];
@@ -83,6 +85,37 @@ fn collect_configs(flow: &FlowStatus, families: &mut Families) {
     let written = flow.configs.written_total as f64;
     let help = "Configs of remote topics corrected since the start.";
     families.add("strait_configs_written_total", help, Kind::Counter, &[("flow", flow.id.as_str())], written);
+}
+
+fn collect_schemas(flow: &FlowStatus, families: &mut Families) {
+    let (id, schemas) = (flow.id.as_str(), &flow.schemas);
+    let state = [("flow", id), ("state", schemas.state.as_str())];
+    families.add("strait_schemas_state", "1 for the current state of schema sync.", Kind::Gauge, &state, 1.0);
+    if schemas.state == SchemasState::Off {
+        return;
+    }
+    for (state, versions) in
+        [("synced", schemas.synced), ("missing", schemas.missing), ("differing", schemas.differing)]
+    {
+        if let Some(versions) = versions {
+            let labels = [("flow", id), ("state", state)];
+            families.add(
+                "strait_schema_versions",
+                "Versions of copied subjects by state.",
+                Kind::Gauge,
+                &labels,
+                versions as f64,
+            );
+        }
+    }
+    let help = "Schema versions written to the target's registry.";
+    families.add(
+        "strait_schema_versions_copied_total",
+        help,
+        Kind::Counter,
+        &[("flow", id)],
+        schemas.copied_total as f64,
+    );
 }
 
 fn collect_users(id: &str, users: &PrincipalsStatus, families: &mut Families) {

@@ -34,6 +34,8 @@ pub struct Facts {
     pub copy: CopyFacts,
     pub groups: GroupsFacts,
     pub synced: Vec<SyncedFacts>,
+    /// `None` if the flow copies no schemas.
+    pub schemas: Option<SchemaFacts>,
     /// Another instance syncs groups, ACLs, quotas and users, so `groups` and `synced` are empty here.
     pub is_synced_elsewhere: bool,
     pub access: AccessFacts,
@@ -46,6 +48,21 @@ pub struct Facts {
     pub reverse: ReverseFlow,
     /// If clients work at the flow's target: what the operator can do next.
     pub next_step_if_inactive: Option<String>,
+}
+
+/// The last comparison of both Schema Registries.
+#[derive(Clone, Debug, Default)]
+pub struct SchemaFacts {
+    /// `None` before the first comparison, and then the counts mean nothing.
+    pub compared_at_ms: Option<i64>,
+    pub interval_ms: i64,
+    /// Why the last attempt failed.
+    pub error: Option<String>,
+    pub has_target_failed: bool,
+    pub synced: usize,
+    /// Versions whose records cannot be read at the target.
+    pub missing: usize,
+    pub first_conflict: Option<String>,
 }
 
 /// What the flow's `topics` find at the source.

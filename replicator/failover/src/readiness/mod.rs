@@ -51,6 +51,8 @@ pub enum Check {
     Groups,
     /// ACLs, quotas and users are at the target.
     Permissions,
+    /// The schemas of the records are at the target. Only flows that copy schemas have this check.
+    Schemas,
     /// No transaction is open where the copy is.
     Transactions,
     /// The last verification is recent and found no difference.
@@ -156,8 +158,11 @@ pub struct Readiness {
 impl Readiness {
     /// Checks what is known.
     pub fn of(facts: &Facts) -> Self {
-        let checks: Vec<CheckResult> =
-            Check::VARIANTS.iter().map(|check| checks::check(*check, facts)).collect();
+        let checks: Vec<CheckResult> = Check::VARIANTS
+            .iter()
+            .filter(|check| **check != Check::Schemas || facts.schemas.is_some())
+            .map(|check| checks::check(*check, facts))
+            .collect();
         let loss = loss::loss(&facts.copy, facts.now_ms);
         Self {
             flow: facts.flow.clone(),

@@ -72,6 +72,7 @@ fn well() -> Facts {
         unknown_configs: Vec::new(),
         not_copied: Vec::new(),
         selection: Ok(SelectionFacts { has_topics: true, missing_topics: Vec::new() }),
+        schemas: None,
         is_synced_elsewhere: false,
         access: AccessFacts {
             still_open: Ok(None),
@@ -490,6 +491,26 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Credentials, Failure, "can't be used: no such file", "replace the file", |facts| {
             facts.source.credentials[0].ends_at_ms = Err("no such file".to_owned());
         }),
+        (Check::Schemas, Warning, "have not been compared yet", "flow runs", |facts| {
+            facts.schemas = Some(SchemaFacts::default())
+        }),
+        (Check::Schemas, Warning, "no answer", "after a failover", |facts| {
+            facts.schemas =
+                Some(SchemaFacts { error: Some("no answer".to_owned()), ..SchemaFacts::default() });
+        }),
+        (
+            Check::Schemas,
+            Failure,
+            "lacks 2 schema versions, such as id 7",
+            "target_schema_context",
+            |facts| {
+                facts.schemas = Some(SchemaFacts {
+                    missing: 2,
+                    first_conflict: Some("id 7".to_owned()),
+                    ..SchemaFacts::default()
+                });
+            },
+        ),
         (Check::Drill, Warning, "never rehearsed", "strait flow rehearse east--west", |facts| {
             facts.drill = None
         }),

@@ -6,6 +6,8 @@ mod check;
 mod sasl;
 mod secret;
 mod tls;
+// The Schema Registry beside the cluster.
+mod schema_registry;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,6 +15,7 @@ use std::time::Duration;
 use strait_client::{ClientConfig, Security, SecurityError};
 
 pub use sasl::{Mechanism, Sasl};
+pub use schema_registry::SchemaRegistry;
 pub use secret::Secret;
 pub use tls::Tls;
 
@@ -43,6 +46,8 @@ keys! {
             tls: Option<Tls>,
             /// User and password, or a token.
             sasl: Option<Sasl>,
+            /// The registry that has the schemas of its records.
+            schema_registry: Option<SchemaRegistry>,
         }
     }
 }
@@ -73,6 +78,9 @@ impl Cluster {
             if !is_address(address, 1) {
                 problems.push(problem(&format!("{key}.bootstrap[{index}]"), address, "host:port"));
             }
+        }
+        if let Some(registry) = &self.schema_registry {
+            registry.validate(&mut Keys { table: format!("{key}.schema_registry"), problems });
         }
         let before = problems.len();
         if let Some(tls) = &self.tls {

@@ -8,6 +8,10 @@ mod keys;
 mod of_topic;
 // Limits for hours of the day.
 mod rate_limit;
+// Filters and header changes.
+mod record_rules;
+// The keys about schemas.
+mod schemas;
 // One topic added or removed.
 mod single_topic;
 // Where a partition begins.
@@ -29,6 +33,8 @@ pub use choices::{
 pub use keys::Flow;
 pub(crate) use of_topic::LossPolicies;
 pub use rate_limit::RateLimitHours;
+pub use record_rules::{AddedHeader, RecordCondition, TranslatedParts};
+pub use schemas::SchemaIdMode;
 pub use start::Start;
 pub use topic_settings::{TopicPatterns, TopicSettings};
 
@@ -208,6 +214,7 @@ impl Flow {
             ("topic_configs_exclude", &self.topic_configs_exclude),
             ("groups", &self.groups),
             ("groups_exclude", &self.groups_exclude),
+            ("subjects", &self.subjects),
             ("topic_initial_offsets", &starts),
         ] {
             for (position, pattern) in patterns.iter().enumerate() {
@@ -222,6 +229,7 @@ impl Flow {
             }
         }
         self.validate_topic_patterns(key, problems);
+        self.validate_record_rules(key, problems);
         if self.may_keep_offsets() && self.delivery != Delivery::ExactlyOnce {
             let allowed = "exactly_once, because some topics have `offsets = \"same\"`";
             problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));

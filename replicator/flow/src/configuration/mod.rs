@@ -27,11 +27,12 @@ use strait_replicator_core::shares::Part;
 use key::keys;
 
 pub use address::Addresses;
-pub use cluster::{Cluster, Mechanism, Sasl, Secret, Tls};
+pub use cluster::{Cluster, Mechanism, Sasl, SchemaRegistry, Secret, Tls};
 pub(crate) use flow::LossPolicies;
 pub use flow::{
-    Compression, DefaultsOf, Delivery, Flow, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
-    RateLimitHours, Rename, Start, Timestamps, TopicPatterns, TopicSettings,
+    AddedHeader, Compression, DefaultsOf, Delivery, Flow, GapPadding, Isolation, OffsetSyncs, Offsets,
+    OnLoss, OnRefused, RateLimitHours, RecordCondition, Rename, SchemaIdMode, Start, Timestamps,
+    TopicPatterns, TopicSettings, TranslatedParts,
 };
 pub use http::{ClientAuth, Http, HttpTls};
 pub use key::{Key, Kind};
@@ -40,7 +41,7 @@ pub use metrics::{Detail, Metrics};
 pub(crate) use names::kept_name;
 
 /// Every key, table by table.
-pub const KEYS: [&[Key]; 9] = [
+pub const KEYS: [&[Key]; 10] = [
     Configuration::KEYS,
     Http::KEYS,
     HttpTls::KEYS,
@@ -48,6 +49,7 @@ pub const KEYS: [&[Key]; 9] = [
     Cluster::KEYS,
     Tls::KEYS,
     Sasl::KEYS,
+    SchemaRegistry::KEYS,
     Flow::KEYS,
     Limits::KEYS,
 ];
@@ -139,6 +141,7 @@ impl Configuration {
             let key = format!("flows[{index}]");
             self.validate_ends(&key, flow, &mut problems);
             flow.validate(&key, &mut problems);
+            flow.validate_schemas(&key, &self.clusters, &mut problems);
             if !ids.insert(flow.id()) {
                 problems.push(problem(&key, &flow.id(), "one flow for each pair of source and target"));
             }

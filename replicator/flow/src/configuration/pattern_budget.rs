@@ -8,10 +8,11 @@ use super::{Flow, Problem, problem};
 pub(super) fn check(flows: &[Flow]) -> Result<(), Problem> {
     let mut total = 0_u64;
     for (index, flow) in flows.iter().enumerate() {
-        let lists: [(&str, Vec<&String>); 7] = [
+        let lists: [(&str, Vec<&String>); 8] = [
             ("topics_exclude", flow.topics_exclude.iter().collect()),
             ("topic_configs_exclude", flow.topic_configs_exclude.iter().collect()),
             ("groups_exclude", flow.groups_exclude.iter().collect()),
+            ("subjects", flow.subjects.iter().collect()),
             ("groups", flow.groups.iter().collect()),
             ("topic_initial_offsets", flow.topic_starts.keys().collect()),
             (

@@ -36,6 +36,8 @@ mod registry;
 mod refill;
 // The flow's records in the state topic, read at a start.
 mod restore;
+// The schemas of copied topics.
+mod schemas;
 // Topics that are copied.
 mod selected_topics;
 // What a flow runs on, as it was changed last.

@@ -67,6 +67,7 @@ impl FlowSettings {
         let changed = self.flow.changed_keys(&other.flow);
         self.flow.paused != other.flow.paused
             || self.restarted_at_ms != other.restarted_at_ms
+            || !self.flow.has_record_rules_of(&other.flow)
             || changed.iter().any(|key| !key.is_live)
             || !self.flow.offsets_of_topics().eq(other.flow.offsets_of_topics())
     }
@@ -127,6 +128,17 @@ mod tests {
         ];
         for (case, change, restarts) in table {
             assert_eq!(settings(|_| {}).needs_restart(&settings(change)), restarts, "{case}");
+        }
+        for (name, value, restarts) in
+            [("drop_headers", serde_json::json!(["a"]), true), ("on_refused", "skip".into(), false)]
+        {
+            let tables = serde_json::from_value(serde_json::json!([{ "topics": ["a"], name: value }]))
+                .expect("tables");
+            assert_eq!(
+                settings(|_| {}).needs_restart(&settings(|flow| flow.topic_settings = tables)),
+                restarts,
+                "{name}"
+            );
         }
         let asked = FlowSettings { restarted_at_ms: 1, ..settings(|_| {}) };
         assert!(settings(|_| {}).needs_restart(&asked));

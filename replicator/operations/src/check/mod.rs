@@ -15,6 +15,8 @@ mod probes;
 mod report;
 // Equal offsets.
 mod same_offsets;
+// The Schema Registries of a flow.
+mod schemas;
 // The topics and groups of a flow.
 mod selection;
 
@@ -92,6 +94,7 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         answers.insert(alias, found);
     }
     for (flow, matches) in flows {
+        report.findings.extend(schemas::check(configuration, flow).await);
         match matches.zip(answers.get(flow.source.as_str())) {
             Some((matches, source)) => {
                 report.findings.extend(matches.findings(flow, source));

@@ -21,7 +21,7 @@ pub struct Finding {
     pub level: Level,
     /// The alias of a cluster, or the id of a flow.
     pub subject: String,
-    /// `connection`, `broker`, `topics`, `permissions` or `offsets`.
+    /// `connection`, `broker`, `topics`, `schemas`, `permissions` or `offsets`.
     pub check: &'static str,
     pub found: String,
     /// A command or an instruction that removes the problem.

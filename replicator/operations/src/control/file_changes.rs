@@ -44,6 +44,10 @@ pub fn values_outside_flows(configuration: &Configuration) -> Vec<(String, &'sta
         tables.push((format!("clusters.{alias}"), cluster.values()));
         tables.extend(cluster.tls.as_ref().map(|tls| (format!("clusters.{alias}.tls"), tls.values())));
         tables.extend(cluster.sasl.as_ref().map(|sasl| (format!("clusters.{alias}.sasl"), sasl.values())));
+        let registry = cluster.schema_registry.as_ref();
+        tables.extend(
+            registry.map(|registry| (format!("clusters.{alias}.schema_registry"), registry.values())),
+        );
     }
     let of_table = |(table, values): (String, Vec<(&'static Key, Value)>)| {
         values.into_iter().map(move |(key, value)| (path(&table, key), key, value))
@@ -97,6 +101,13 @@ fn of_cluster(table: &str, before: Option<&Cluster>, after: Option<&Cluster>) ->
     let mut keys = compare!(table, before, after, Effect::FlowRestart);
     keys.extend(compare!(&format!("{table}.tls"), tls_before, tls_after, Effect::FlowRestart));
     keys.extend(compare!(&format!("{table}.sasl"), sasl_before, sasl_after, Effect::FlowRestart));
+    let [registry_before, registry_after] = [before, after].map(|cluster| cluster?.schema_registry.as_ref());
+    keys.extend(compare!(
+        &format!("{table}.schema_registry"),
+        registry_before,
+        registry_after,
+        Effect::FlowRestart
+    ));
     keys
 }
 

@@ -12,10 +12,9 @@ use super::FailoverContext;
 /// Marks a reverse flow that an operation has created. It is a document of that flow, and is deleted with it.
 pub(super) const DERIVED: &str = "derived";
 
-/// The keys that decide which topics return, under which names, and who may move them. Each operation updates them.
-const UPDATED_KEYS: [&str; 9] = [
+/// The keys that decide which topics return, under which names and with which schemas, and who may move them. Each operation updates them.
+const UPDATED_KEYS: [&str; 14] = [
     "offsets",
-    "topic_settings",
     "topics",
     "topics_exclude",
     "rename",
@@ -23,6 +22,12 @@ const UPDATED_KEYS: [&str; 9] = [
     "rename_replacement",
     "remote_topic_names",
     "operations_need_approval",
+    "sync_schemas",
+    "schema_ids",
+    "subjects",
+    "source_schema_context",
+    "target_schema_context",
+    "topic_settings",
 ];
 
 /// The reverse flow of a pair.
@@ -129,7 +134,7 @@ fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Resu
         let topics = exceptions.try_into().map_err(|error| format!("{error}"))?;
         topic_settings.push(TopicSettings { topics, offsets, ..TopicSettings::default() });
     }
-    Ok(Flow {
+    let reverse = Flow {
         offsets: flow.offsets,
         topic_settings,
         topics,
@@ -140,7 +145,8 @@ fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Resu
         remote_topic_names,
         operations_need_approval: flow.operations_need_approval,
         ..reverse
-    })
+    };
+    Ok(reverse.returning_schemas_of(flow, copied))
 }
 
 pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, String> {

@@ -93,7 +93,7 @@ impl PartitionReplicator {
 
     /// Compaction may have removed records that the target holds beyond the position, and counting on would then drop
     /// later ones in their place. Except in a stretch, the rest is copied again and reported as repeated.
-    fn stop_counting(&mut self) {
+    pub(super) fn stop_counting(&mut self) {
         if self.written_stretch_end().is_some() || !self.history_allows_fetch() {
             return;
         }

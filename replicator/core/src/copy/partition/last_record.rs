@@ -83,7 +83,10 @@ impl PartitionReplicator {
     /// Whether no record is expected behind those that are queued.
     fn has_fetched_all(&self) -> bool {
         let is_in_left_out_range = self.queue.back().is_some_and(|item| {
-            matches!(item.kind, PreparedKind::Skipped(SkipReason::Aborted | SkipReason::Returning))
+            matches!(
+                item.kind,
+                PreparedKind::Skipped(SkipReason::Aborted | SkipReason::Returning | SkipReason::Filtered)
+            )
         });
         self.source_end - self.fetch_offset <= TRAILING_OFFSETS || is_in_left_out_range
     }

@@ -6,6 +6,8 @@
 
 // Small batches become one while they wait.
 mod combining;
+// A filter that has changed since the position was stored.
+mod filter_change;
 // Fetched batches.
 mod intake;
 // The last record of a partition is written after the commit marker.
@@ -216,6 +218,8 @@ pub struct PartitionReplicator {
     /// Nothing was ever written for the position, so the target's log is not searched for records beyond it.
     is_new_at_target: bool,
     position: Position,
+    /// See [`Self::set_filter_hash`].
+    filter_hash: i32,
     /// The position means nothing: it is never stored.
     is_held: bool,
     position_changed: bool,
@@ -285,6 +289,7 @@ impl PartitionReplicator {
             state: PartitionState::Waiting,
             adopt_sequences,
             is_new_at_target: adopt_sequences,
+            filter_hash: position.filter_hash,
             is_held: false,
             position_changed: false,
             fetch_offset: position.source_offset,

@@ -44,7 +44,7 @@ impl PartitionReplicator {
         let (adopted, repeated_before) = (self.adopt_sequences, self.repeated);
         self.on_target_end(end, now_ms);
         self.is_new_at_target = false;
-        let must_store_position = adopted && !self.adopt_sequences;
+        let must_store_position = self.follow_filter() || adopted && !self.adopt_sequences;
         Some(EndEffect { must_store_position, repeated: self.repeated - repeated_before })
     }
 

@@ -8,6 +8,7 @@ use super::{Alignment, Origin, Position, Sequence};
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
+const FILTER_HASH: &str = "#filter";
 const MARKER_FOLLOWS: &str = "#marker";
 const CONTINUES_BY_SEQUENCE: &str = "#stretch";
 
@@ -19,6 +20,7 @@ impl Position {
         });
         let added = [
             (SEQUENCE_SHIFT, self.sequence_shift.value()),
+            (FILTER_HASH, self.filter_hash),
             (MARKER_FOLLOWS, self.marker_follows.into()),
             (CONTINUES_BY_SEQUENCE, self.continues_by_sequence.into()),
         ];
@@ -53,6 +55,7 @@ impl Position {
             source_offset: stored.source_offset,
             sequences: sequences.collect(),
             sequence_shift: Sequence::from_offset(added(SEQUENCE_SHIFT).into()),
+            filter_hash: added(FILTER_HASH),
             target_offset: stored.target_offset,
             marker_follows: added(MARKER_FOLLOWS) != 0,
             continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
@@ -85,6 +88,7 @@ mod tests {
             [(0, false, false), (5, true, false), ((1 << 31) + 7, false, true)]
         {
             let position = Position {
+                filter_hash: marker_follows.into(),
                 marker_follows,
                 continues_by_sequence,
                 ..Position::beginning_at(Uuid::ZERO, offset)

@@ -29,11 +29,12 @@ struct Finding {
 const NAMED: usize = 3;
 
 /// The checks that say nothing about the direction that clients have left.
-const OF_A_RUNNING_COPY: [Check; 6] = [
+const OF_A_RUNNING_COPY: [Check; 7] = [
     Check::Lag,
     Check::Partitions,
     Check::Groups,
     Check::Permissions,
+    Check::Schemas,
     Check::Transactions,
     Check::OtherWriters,
 ];
@@ -95,6 +96,7 @@ pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
         Check::Partitions => copy::partitions(facts, &mut findings),
         Check::Groups => synced::groups(facts, &mut findings),
         Check::Permissions => synced::permissions(facts, &mut findings),
+        Check::Schemas => synced::schemas(facts, &mut findings),
         Check::Transactions => copy::transactions(facts, &mut findings),
         Check::Verification => rehearsed::verification(facts, &mut findings),
         Check::Clocks => clusters::clocks(facts, &mut findings),

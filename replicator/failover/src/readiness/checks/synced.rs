@@ -1,4 +1,4 @@
-//! What consumers need besides records: their offsets and permissions.
+//! What consumers need besides records: their offsets, permissions and schemas.
 
 use strait_replicator_core::group::GroupState;
 
@@ -157,8 +157,11 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
             SyncState::Failed(reason) => findings.unknown(&format!("{name} of both sides are"), reason),
         }
     }
-    others.push("schemas".to_owned());
-    let mut others = format!("not compared: {}", others.join(", "));
+    if facts.schemas.is_none() {
+        others.push("schemas".to_owned());
+    }
+    let mut others =
+        format!("not compared: {}", if others.is_empty() { "nothing".to_owned() } else { others.join(", ") });
     if granted > 0 {
         let acls = counted(granted, "ACL");
         others = format!("an operation will create {acls} for groups and transactional ids; {others}");
@@ -167,4 +170,49 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
         true => others,
         false => format!("the target has {} of the source; {others}", compared.join(", ")),
     }
+}
+
+pub(super) fn schemas(facts: &Facts, findings: &mut Findings) -> String {
+    let Some(known) = &facts.schemas else { return String::new() };
+    if facts.is_synced_elsewhere {
+        findings.warning(
+            "another instance copies the schemas, so their state is not known here".to_owned(),
+            ASK_OTHER_INSTANCE,
+        );
+        return String::new();
+    }
+    let age = match known.compared_at_ms {
+        None => "have not been compared yet".to_owned(),
+        Some(at_ms) => format!("were compared {} ago", between(at_ms, facts.now_ms)),
+    };
+    let is_late = known
+        .compared_at_ms
+        .is_none_or(|at_ms| facts.now_ms - at_ms > LATE_ROUNDS * known.interval_ms + LATE_MS);
+    match &known.error {
+        Some(error) if known.has_target_failed => {
+            findings.failure(
+                format!("the registries {age}: {error}"),
+                "repair the target's registry, or Strait's access to it",
+            );
+        }
+        // A failover must be possible without the source's registry.
+        Some(error) => findings.warning(
+            format!("the registries {age}: {error}"),
+            "after a failover, register the schemas that are newer than that at the target",
+        ),
+        None if is_late => findings.warning(format!("the registries {age}"), "make sure that the flow runs"),
+        None => {}
+    }
+    match &known.first_conflict {
+        Some(conflict) if known.missing > 0 => findings.failure(
+            format!("the target lacks {}, such as {conflict}", counted(known.missing, "schema version")),
+            "remove what is in the way at the target, or set `target_schema_context` or `schema_ids = \"translated\"`",
+        ),
+        Some(conflict) => findings.warning(
+            format!("records are readable, but the registries differ in {conflict}"),
+            "delete the version that is not needed permanently",
+        ),
+        None => {}
+    }
+    format!("the target has {}; the registries {age}", counted(known.synced, "schema version"))
 }

@@ -11,7 +11,7 @@ use strait_replicator_core::topic_plan::DEFAULT_CONFIG_EXCLUDES;
 
 use super::{
     Compression, DefaultsOf, Delivery, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
-    RateLimitHours, Rename, Start, Timestamps, TopicSettings,
+    RateLimitHours, Rename, SchemaIdMode, Start, Timestamps, TopicSettings,
 };
 use crate::configuration::key::{Kind, keys};
 use crate::configuration::{NAME_CHARACTERS, Secret};
@@ -84,6 +84,8 @@ keys! {
             /// Settings of some topics, in place of those of the flow. A table has `topics` (patterns) and `initial_offset`,
             /// `offsets`, `timestamps`, `rate_limit_bytes` (of these topics together) or keys that begin with `on_`. The first table that
             /// matches a topic and has the setting applies. Can be written as `[[flows.topic_settings]]`.
+            /// `keep_if`, `drop_if`, `add_headers`, `drop_headers` and `translate_schema_ids` filter and change records, and a
+            /// change of them restarts the flow.
             topic_settings: Vec<TopicSettings> = Vec::new(),
                 allowed: "tables with `topics` (patterns) and initial_offset, offsets, timestamps, rate_limit_bytes, \
                           on_retention_gap, on_recreated, on_truncated, on_diverged or on_refused",
@@ -124,6 +126,25 @@ keys! {
             /// Interval at which client quotas and SCRAM users are synced.
             principal_interval_ms as "sync_quotas_and_users_interval_ms": u64 = 10_000,
                 former: Some("principal_interval_ms"), range: INTERVAL, example: "60000", is_live: true;
+        }
+
+        "Schemas" {
+            /// Copies schemas if both clusters have a `schema_registry`.
+            sync_schemas: bool = true, example: "false", is_live: true;
+            /// Interval at which both registries are compared.
+            sync_schemas_interval_ms: u64 = 10_000, range: INTERVAL, example: "60000", is_live: true;
+            /// Ids of schemas at the target. `same`: they are imported with the source's ids. `translated`: the target chooses
+            /// them, and they are replaced in the records of topics with `translate_schema_ids` in `topic_settings`.
+            schema_ids: SchemaIdMode = SchemaIdMode::Same, example: "\"translated\"";
+            /// Subjects to copy besides those that are named after a copied topic and those that they reference. The default
+            /// matches the subjects of RecordNameStrategy.
+            subjects: Vec<String> = texts(["[^-]*"]), kind: Kind::Patterns, example: "['shared-.*']", is_live: true;
+            /// Context of the source's registry that is copied. If neither context is set, all contexts keep their names.
+            source_schema_context: String = String::new(), allowed: "the name of a context; empty: the default one",
+                example: "\".lab\"";
+            /// Context of the target's registry into which schemas are copied. It has ids of its own, so they cannot collide.
+            target_schema_context: String = String::new(), allowed: "the name of a context; empty: the default one",
+                example: "\".east\"";
         }
 
         "Consumer groups" {

@@ -19,7 +19,11 @@ pub(crate) struct LossPolicies {
 
 impl Flow {
     /// The first table for a topic that has a setting counts.
-    fn of_topic<T>(&self, topic: &str, setting: impl Fn(&TopicSettings) -> Option<T>) -> Option<T> {
+    pub(super) fn of_topic<T>(
+        &self,
+        topic: &str,
+        setting: impl Fn(&TopicSettings) -> Option<T>,
+    ) -> Option<T> {
         let is_for = |settings: &&TopicSettings| settings.topics.includes(topic);
         self.topic_settings.iter().filter(is_for).find_map(setting)
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::selection::{PatternError, TopicFilter};
 
-use super::{Offsets, OnLoss, OnRefused, Start, Timestamps};
+use super::{AddedHeader, Offsets, OnLoss, OnRefused, RecordCondition, Start, Timestamps, TranslatedParts};
 use crate::configuration::is_name;
 use crate::configuration::key::{Kind, Typed};
 
@@ -29,6 +29,16 @@ pub struct TopicSettings {
     pub on_diverged: Option<OnLoss>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_refused: Option<OnRefused>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_if: Option<Vec<RecordCondition>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drop_if: Option<Vec<RecordCondition>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub add_headers: Option<Vec<AddedHeader>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drop_headers: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub translate_schema_ids: Option<TranslatedParts>,
     /// Of all these topics together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate_limit_bytes: Option<u64>,

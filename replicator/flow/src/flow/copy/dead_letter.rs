@@ -7,6 +7,7 @@ use bytes::Bytes;
 use strait_client::{
     BrokerError, ClientError, Cluster, ConnectionError, NewTopic, ProduceOutcome, UnsupportedApiError,
 };
+use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::batch::{
     BatchBuilder, BatchError, Compression, DecompressionLimit, Entry, Header, Record, Stamp, closed_batches,
@@ -66,6 +67,8 @@ pub(in crate::flow) struct DeadLetter {
     pub(in crate::flow) source_topic_id: Uuid,
     pub(in crate::flow) range: (i64, i64),
     pub(in crate::flow) reason: String,
+    /// What the flow keeps from the target does not reach the dead-letter topic either.
+    pub(in crate::flow) rules: RecordRules,
     pub(in crate::flow) compression: Compression,
 }
 
@@ -74,7 +77,10 @@ impl DeadLetter {
     pub(in crate::flow) async fn send(&self) -> Result<(), DeadLetterError> {
         let leader = self.leader_of_topic().await?;
         let now_ms = unix_ms();
-        for record in self.records().await? {
+        for mut record in self.records().await? {
+            if !self.rules.apply(&mut record) {
+                continue;
+            }
             let headers = self.headers(&record);
             // Brokers refuse times of the future, perhaps this is why it is here.
             let timestamp = record.timestamp.min(now_ms);

@@ -9,6 +9,7 @@ mod sessions;
 
 use strait_client::ConnectionError;
 use strait_replicator_core::copy::{BatchProducer, Intake, IntakeError, PartitionState};
+use strait_replicator_core::rewrite::Poison;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
@@ -65,8 +66,10 @@ impl CopyTask {
         let verdicts = std::mem::take(&mut self.verdicts);
         let leader = self.copied[index].as_ref().map(|copied| copied.assignment.target.leader);
         let request_limit = leader.and_then(|id| self.targets.get(id).1.request_limit.reported());
+        let schema_ids = self.context.schema_ids.ids.borrow().clone();
         let (mut repeated, mut unknown) = (0, Vec::new());
         let taken = self.with_partition(index, |copied| {
+            copied.rewriter.editor().set_schema_ids(schema_ids);
             let before = copied.replicator.repeated();
             let largest_batch =
                 request_limit.map(|bytes| largest_batch(bytes, &copied.assignment.target.topic));
@@ -86,6 +89,7 @@ impl CopyTask {
             taken
         });
         self.verdicts = verdicts;
+        self.count_filtered(index);
         if let Some(copied) = self.copied[index].as_ref().filter(|_| repeated > 0) {
             let name = &copied.assignment.name;
             warn!(
@@ -97,6 +101,9 @@ impl CopyTask {
             None => {}
             Some(Ok(())) => self.say_stopped(index, "the records that were fetched can't be copied"),
             Some(Err(IntakeError::UnknownProducers)) => self.classify(index, unknown),
+            Some(Err(IntakeError::Poison(Poison::UnknownSchema { offset, id }))) => {
+                self.await_schema(index, offset, id)
+            }
             Some(Err(IntakeError::Poison(poison))) => self.on_poison(index, &poison),
             Some(Err(IntakeError::Batch(error))) => {
                 let state = PartitionState::Poisoned { detail: error.to_string() };

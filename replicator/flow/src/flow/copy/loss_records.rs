@@ -29,6 +29,7 @@ impl CopyTask {
             target: self.context.target.clone(),
             topic: self.context.flow.dead_letter_topic(),
             replication_factor: self.context.flow.replication_factor,
+            rules: self.context.flow.record_rules(&name.topic),
             name,
             source_topic_id,
             range: (loss.first_offset, loss.last_offset),

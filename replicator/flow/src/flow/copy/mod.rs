@@ -44,6 +44,8 @@ mod rate_limits;
 mod reachability;
 // Resets and skipped records that a person asks for.
 mod requests;
+// Filtered records, and partitions that wait for a schema.
+mod record_rules;
 // Refused partitions are tried again.
 mod retries;
 // Batches, markers and fillers of partitions that keep their offsets.
@@ -150,6 +152,7 @@ pub(super) struct CopyContext {
     /// Chunks that were stored before the start, or are of partitions that are gone for now.
     pub(super) chunks: StoredChunks,
     /// Notified when leaders or topics seem to have changed.
+    pub(super) schema_ids: Rc<super::schemas::KnownSchemaIds>,
     pub(super) refresh: Arc<Notify>,
     pub(super) losses: Losses,
     pub(super) status: DaemonStatus,
@@ -225,6 +228,8 @@ pub(super) struct CopyTask {
     by_topic_id: HashMap<(Uuid, i32), usize>,
     /// How far partitions were copied that are gone, or have no leader, for now.
     parked: HashMap<TopicPartition, Position>,
+    /// Partitions that have met an unknown schema id.
+    awaiting_schemas: BTreeSet<usize>,
     sources: Brokers<SourceSide>,
     targets: Brokers<TargetSide>,
     events: FuturesUnordered<LocalBoxFuture<'static, Event>>,
@@ -281,6 +286,7 @@ impl CopyTask {
             by_name: HashMap::new(),
             by_topic_id: HashMap::new(),
             parked: HashMap::new(),
+            awaiting_schemas: BTreeSet::new(),
             sources: Brokers::default(),
             targets: Brokers::default(),
             events: FuturesUnordered::new(),
@@ -545,6 +551,7 @@ impl CopyTask {
         self.look_for_open_transactions();
         self.retry_refused();
         self.watch_offsets();
+        self.resume_for_schemas();
         self.do_requests();
     }
 

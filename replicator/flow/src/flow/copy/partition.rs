@@ -8,12 +8,13 @@ use strait_replicator_core::copy::{
     StateName, TransactionUse, WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
-use strait_replicator_core::rewrite::{RewriteRules, Rewriter, Timestamps};
+use strait_replicator_core::rewrite::{Editor, RewriteRules, Rewriter, Timestamps};
 use strait_wire::message::fetch::PartitionData;
 use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
 use super::caught_up::CaughtUp;
+use super::record_rules::AwaitedSchema;
 use crate::configuration;
 use crate::configuration::{Delivery, Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
@@ -60,6 +61,7 @@ pub(in crate::flow) struct CopiedPartition {
     pub(super) stalled_at: Option<i64>,
     /// Something is being asked about it before it can be fetched again.
     pub(in crate::flow) is_asking: bool,
+    pub(super) awaited_schema: Option<AwaitedSchema>,
     /// What happens when records of it are lost or refused.
     pub(in crate::flow) policies: LossPolicies,
     /// The table of `topic_settings` that limits its rate.
@@ -116,12 +118,15 @@ impl CopiedPartition {
         }
         let mut replicator = PartitionReplicator::new(settings, position.clone(), assignment.adopt_sequences);
         replicator.set_rules(write_rules);
+        let (mut rewriter, record_rules) = (Rewriter::new(rules), flow.record_rules(&assignment.name.topic));
+        replicator.set_filter_hash(record_rules.filter_hash());
+        *rewriter.editor() = Editor::new(record_rules);
         Self {
             source: SourceLog::reaching(position.source_offset),
             told_at_ms: None,
             is_end_followed: false,
             left_session_after_ms: 0,
-            rewriter: Rewriter::new(rules),
+            rewriter,
             replicator,
             ready: false,
             wants_round: false,
@@ -135,6 +140,7 @@ impl CopiedPartition {
             is_listed_behind: false,
             stalled_at: None,
             is_asking: false,
+            awaited_schema: None,
             policies: flow.loss_policies(&assignment.name.topic),
             rate_limit: flow.rate_limit_of(&assignment.name.topic),
             is_throttled: false,
@@ -294,6 +300,8 @@ impl CopiedPartition {
         }
         let status = if self.is_paused && !state.is_stopped() {
             status.in_state(StateName::Paused, "paused by `paused_topics`".to_owned())
+        } else if let Some(awaited) = self.awaited_schema.filter(|_| *state == PartitionState::Running) {
+            status.in_state(StateName::Waiting, awaited.detail())
         } else if self.replicator.waits_for_late_requests() {
             let detail = "a produce request from before a restart or a lost connection may still reach the target; \
                           the partition waits for up to 30 s, so that no record is written twice";

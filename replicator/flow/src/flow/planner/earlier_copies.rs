@@ -380,8 +380,9 @@ impl Planner {
         let unrelated = beside.at_target.difference(&predecessors.producer_ids).copied().collect();
         let source = PartitionReader::new(self.context.source.clone(), name.topic.clone(), name.partition);
         let target = PartitionReader::new(self.context.target.clone(), remote_topic, name.partition);
-        let source = source.without(beside.at_source.clone());
-        let target = target.committed().without(Arc::new(unrelated));
+        let rules = self.context.flow.record_rules(&name.topic);
+        let source = source.without(beside.at_source.clone()).with_record_rules(rules.clone());
+        let target = target.without_schema_ids(&rules).committed().without(Arc::new(unrelated));
         let remote = RemoteLog::read(&target).await?;
         if remote.is_open {
             return Ok((CopyEnd::Hidden { from: remote.end }, Finality::Final));

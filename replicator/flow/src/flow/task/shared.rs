@@ -12,6 +12,7 @@ use crate::flow::mm2::take_over::TakeOver;
 use crate::flow::offsets::chunk_topic::ChunkTopic;
 use crate::flow::ownership::Lease;
 use crate::flow::provenance::{FlowClusters, Provenance};
+use crate::flow::schemas::KnownSchemaIds;
 use crate::state_topic::StateTopic;
 
 /// What the tasks of a shard have in common.
@@ -29,6 +30,7 @@ pub(super) struct Shared {
     pub(super) take_over: Option<Rc<TakeOver>>,
     pub(super) refresh: Arc<Notify>,
     pub(super) losses: Losses,
+    pub(super) schema_ids: Rc<KnownSchemaIds>,
 }
 
 impl Shared {

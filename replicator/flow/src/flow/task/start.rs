@@ -31,6 +31,7 @@ use crate::flow::ownership::Ownership;
 use crate::flow::planner::{Planner, PlannerContext};
 use crate::flow::provenance::{FlowClusters, Provenance};
 use crate::flow::restore;
+use crate::flow::schemas::SchemaTask;
 use crate::flow::selected_topics::renamed_before;
 use crate::internal_topic::InternalTopic;
 use crate::status::Subject;
@@ -81,6 +82,7 @@ pub(super) async fn start(
         take_over,
         refresh: Arc::new(Notify::new()),
         losses,
+        schema_ids: Rc::default(),
     });
     let peers = PeerOffsets::new(&shard, &shared.clusters, state.clone(), chunk_topic.clone());
     let (translator, questions) = Translator::new(chunk_topic, peers);
@@ -88,6 +90,8 @@ pub(super) async fn start(
         true => Box::pin(once::run(shared.clone(), translator, (loaded.acls, loaded.principals))),
         false => Box::pin(std::future::pending()),
     };
+    let schemas = Box::pin(shared.schema_task().run());
+    let beside = Box::pin(async { drop(futures_util::future::select(beside, schemas).await) });
     let (assignments, assigned) = mpsc::channel(1);
     let copy_task = shared.copy_task(&loaded.producers, loaded.chunks, assigned, questions).await?;
     let positions = (loaded.positions, loaded.has_lost_positions);
@@ -105,6 +109,17 @@ async fn with_former_names(flow: Flow, clusters: &FlowClusters) -> Result<Flow, 
 }
 
 impl Shared {
+    fn schema_task(&self) -> SchemaTask {
+        SchemaTask {
+            shard: self.context.shard.clone(),
+            live: self.live(),
+            clusters: [self.context.source.clone(), self.context.target.clone()],
+            lease: self.lease.clone(),
+            known: self.schema_ids.clone(),
+            status: self.context.status.clone(),
+        }
+    }
+
     async fn copy_task(
         &self,
         producers: &FlowProducers,
@@ -141,6 +156,7 @@ impl Shared {
             hand_over: hand_over(flow, &target),
             map_topic: self.chunk_topic.clone(),
             chunks,
+            schema_ids: self.schema_ids.clone(),
             refresh: self.refresh.clone(),
             losses: self.losses.clone(),
             status: self.context.status.clone(),

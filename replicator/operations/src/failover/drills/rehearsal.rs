@@ -50,7 +50,7 @@ pub(super) async fn run(
     drill.readiness = evaluated.ok();
     step(drill, "the last records are the same on both sides", last_records(verifications, flow)).await;
     match context.flows.get(&flow.id()) {
-        Some(handle) => step(drill, "groups continue at the same records", groups(&handle)).await,
+        Some(handle) => step(drill, "groups continue at the same records", groups(&handle, flow)).await,
         None => drill.not_covered.push("groups: the flow does not run here".to_owned()),
     }
     canaries(context, flow, drill).await;
@@ -88,7 +88,7 @@ async fn last_records(verifications: &Verifications, flow: &Flow) -> Found {
 }
 
 /// Compares the next record of each group on both sides.
-async fn groups(handle: &FlowHandle) -> Found {
+async fn groups(handle: &FlowHandle, flow: &Flow) -> Found {
     let ask = |answer| GroupQuestion::Sync { groups: Groups::All, dry_run: true, answer };
     let groups = handle.ask_groups(ask).await.map_err(told)?;
     let exact =
@@ -99,7 +99,7 @@ async fn groups(handle: &FlowHandle) -> Found {
         if same + at_end >= MOST_PLACES {
             continue;
         }
-        match compare(handle, place).await? {
+        match compare(handle, flow, place).await? {
             true => same += 1,
             false => at_end += 1,
         }
@@ -112,14 +112,21 @@ async fn groups(handle: &FlowHandle) -> Found {
 }
 
 /// True where both are the same, false at the end of the source.
-async fn compare(handle: &FlowHandle, place: &GroupPartitionStatus) -> Result<bool, String> {
+async fn compare(handle: &FlowHandle, flow: &Flow, place: &GroupPartitionStatus) -> Result<bool, String> {
     let Some(target_offset) = place.target_offset else { return Ok(false) };
     let reader = |cluster: &Cluster, topic: &str| {
         PartitionReader::new(cluster.clone(), topic.to_owned(), place.partition).committed()
     };
-    let source = first_at(&reader(&handle.source, &place.topic), place.source_offset).await.map_err(told)?;
+    let rules = flow.record_rules(&place.topic);
+    let source =
+        first_at(&reader(&handle.source, &place.topic).with_record_rules(rules.clone()), place.source_offset)
+            .await
+            .map_err(told)?;
     let Some(source) = source else { return Ok(false) };
-    let target = first_at(&reader(&handle.target, &place.remote_topic), target_offset).await.map_err(told)?;
+    let target =
+        first_at(&reader(&handle.target, &place.remote_topic).without_schema_ids(&rules), target_offset)
+            .await
+            .map_err(told)?;
     match target {
         Some(target) if are_same(&source, &target) => Ok(true),
         // It was written since and is not copied yet.

@@ -104,7 +104,7 @@ impl Steps {
                 since.map_err(|error| NotDone::not_yet(format!("{}-{}: {error}", place.0, place.1)))?.offset;
             let mut is_stranded = false;
             if since >= 0 {
-                let reader = back.source_reader(&place).committed().without(copies.clone());
+                let reader = back.copied_reader(&place).committed().without(copies.clone());
                 read_from(&reader, since, |_| {
                     is_stranded = true;
                     false

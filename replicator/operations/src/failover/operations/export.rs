@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use strait_client::{Producer, ProducerConfig, ProducerRecord};
 use strait_failover::report::UnsentPartition;
+use strait_replicator_core::rewrite::{RecordRules, SchemaParts};
 use strait_replicator_flow::create_topic::create_missing_topic;
 use strait_wire::batch::Record;
 
@@ -38,8 +39,13 @@ pub(super) async fn export(
             let partitions = metadata.topics.get(&one.topic).map_or(1, |topic| topic.partitions.len());
             make_topic(leg, &topic, partitions).await?;
         }
-        let reader =
-            leg.source_reader(&(one.topic.clone(), one.partition)).committed().without(producers.clone());
+        // Exported records keep the schema ids of the source.
+        let rules = RecordRules { schema_parts: SchemaParts::default(), ..leg.flow.record_rules(&one.topic) };
+        let reader = leg
+            .source_reader(&(one.topic.clone(), one.partition))
+            .with_record_rules(rules)
+            .committed()
+            .without(producers.clone());
         let mut offset = one.first_offset;
         let leader = reader.leader().await.map_err(NotDone::not_yet)?;
         let leader = leader.ok_or_else(|| NotDone::not_yet(format!("{} has no leader", one.topic)))?;

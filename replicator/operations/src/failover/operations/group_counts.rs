@@ -97,7 +97,7 @@ async fn count_all(leg: &Leg, ranges: Ranges, groups: usize) -> Result<Vec<u64>,
     for (place, mut ranges) in ranges {
         ranges.retain(|(_, range)| !range.is_empty());
         ranges.sort_by_key(|(_, range)| range.start);
-        count_ranges(&leg.source_reader(&place).committed(), &ranges, &mut counts).await?;
+        count_ranges(&leg.copied_reader(&place).committed(), &ranges, &mut counts).await?;
     }
     Ok(counts)
 }

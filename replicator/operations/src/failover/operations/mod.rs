@@ -57,6 +57,8 @@ mod runner;
 mod running;
 // Dropping, exporting or replaying unsent records.
 mod settle;
+// The Schema Registries of both sides.
+mod schemas;
 // What the steps work with.
 mod steps;
 // Writes at the side that clients have left.

@@ -8,6 +8,7 @@ use tokio::time::timeout;
 
 use super::outcome::{Done, Tried, unchanged};
 use super::progress::Offsets;
+use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::{FailoverOperations, settle, unsent, writes};
 
@@ -83,6 +84,9 @@ impl Steps {
     /// Consumers that were sent away arrive as soon as the other side is open, so their offsets have to be there before.
     async fn drain_for_clients(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let drained = self.drain(direction).await?;
+        let side = if direction == Direction::Forward { Side::Source } else { Side::Target };
+        let drained =
+            with_schemas(drained, self.copy_schemas(side, self.asked.options.force, findings).await)?;
         if !findings.is_closed_to_consumers {
             return Ok(drained);
         }
@@ -99,6 +103,8 @@ impl Steps {
             }
             self.mark_switch_point(findings).await?;
         }
+        // A registry that does not answer must not keep producers out, so its error comes last.
+        let schemas = self.open_schemas(side, operation).await;
         let opened = writes::open(self, side, moves_clients, findings).await?;
         let opened =
             jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened));
@@ -108,7 +114,7 @@ impl Steps {
                 timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;
             findings.partitions = accounts.ok().and_then(Result::ok).unwrap_or_default();
         }
-        Ok(opened)
+        with_schemas(opened, schemas)
     }
 
     /// Denies writes, and sends clients away. In a planned move consumers first read to the end, unless only sending all clients away
@@ -127,8 +133,13 @@ impl Steps {
         Ok(done.and(sent).and(Done { found, has_changed: false }))
     }
 
-    /// A failover continues without a source that does not answer.
     async fn close(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+        let closed = self.close_cluster(side, operation, findings).await?;
+        with_schemas(closed, self.close_schemas(side, operation, findings).await)
+    }
+
+    /// A failover continues without a source that does not answer.
+    async fn close_cluster(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
         let alias = &self.alias(side)?;
         if !operation.options.deny_writes {
             return unchanged("writes are not denied, as asked: others stop the producers");

@@ -64,9 +64,15 @@ impl Leg {
         PartitionReader::new(self.source.clone(), topic.clone(), *partition)
     }
 
+    /// Reads only the records that the flow copies, in the form in which [`Self::target_reader`] reads their copies.
+    pub(super) fn copied_reader(&self, place: &Place) -> PartitionReader {
+        self.source_reader(place).with_record_rules(self.flow.record_rules(&place.0))
+    }
+
     /// Reads the remote partition of a partition of the source.
     pub(super) fn target_reader(&self, (topic, partition): &Place) -> PartitionReader {
         PartitionReader::new(self.target.clone(), self.remote_topic(topic), *partition)
+            .without_schema_ids(&self.flow.record_rules(topic))
     }
 
     /// The target's state topic, with what was committed in transactions.

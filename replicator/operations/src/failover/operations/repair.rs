@@ -241,7 +241,7 @@ impl Search<'_> {
 
     /// Whether the first record at or after an offset differs from its copy. `None` if there is no copy to compare it with.
     async fn differs(&self, place: &Place, offset: i64, until: i64) -> Result<Option<bool>, NotDone> {
-        let source = self.leg.source_reader(place).committed().without(self.copies_at_source.clone());
+        let source = self.leg.copied_reader(place).committed().without(self.copies_at_source.clone());
         let record = first_at(&source, offset).await.map_err(NotDone::not_yet)?;
         let Some(record) = record.filter(|record| record.offset < until) else { return Ok(None) };
         let Some(at) = self.forward.translate_one(ToTarget, place, record.offset).await?.exact() else {
@@ -268,7 +268,7 @@ impl Search<'_> {
     /// A daemon that was killed has copied more than its stored position says, and the source may have lost just these records.
     async fn lost_beyond(&self, place: &Place, position: &StoredPosition) -> Result<Option<Damage>, NotDone> {
         let copied = self.leg.copied_beyond(place, position).await?;
-        let source = self.leg.source_reader(place).committed().without(self.copies_at_source.clone());
+        let source = self.leg.copied_reader(place).committed().without(self.copies_at_source.clone());
         let (kept, lost_from) = pass(&source, position.source_offset, copied).await?;
         if kept == copied {
             return Ok(None);

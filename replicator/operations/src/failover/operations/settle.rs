@@ -140,7 +140,7 @@ async fn outdated_ranges(
     let mut ranges: Vec<SkippedRange> = Vec::new();
     for one in unsent.iter().filter(|one| compacted.contains(&one.topic)) {
         let (place, mut records) = (place_of(one), Vec::new());
-        let source = leg.source_reader(&place).committed().without(copies_at_source.clone());
+        let source = leg.copied_reader(&place).committed().without(copies_at_source.clone());
         read_from(&source, one.first_offset, |record| {
             // A copy of the key, because the record shares the memory of its whole batch.
             records.push((record.offset, record.key.map(|key| key.to_vec())));

@@ -26,7 +26,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let begun: Vec<(Place, i64)> =
         positions.clone().into_iter().filter(|(place, from)| *from < ends[place]).collect();
     let counted = stream::iter(begun).map(|(place, from)| {
-        let reader = leg.source_reader(&place).committed().without(producers.clone());
+        let reader = leg.copied_reader(&place).committed().without(producers.clone());
         async move { count_partition(&reader, from).await }
     });
     let counted: Vec<Option<UnsentPartition>> = counted.buffered(READ_AT_ONCE).try_collect().await?;
@@ -110,7 +110,7 @@ async fn copied_until(
             (None, None) => 0,
             (None, Some(stored)) if stored.source_offset >= end => stored.source_offset,
             (None, Some(stored)) => {
-                let reader = leg.source_reader(&place).committed().without(producers.clone());
+                let reader = leg.copied_reader(&place).committed().without(producers.clone());
                 pass(&reader, stored.source_offset, leg.copied_beyond(&place, stored).await?).await?.1
             }
         };

@@ -16,7 +16,7 @@ use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_parti
 use super::history::KeptHistory;
 use super::selection::{self, CompiledSelection, is_of_applications};
 use super::writers::{Writers, since_failback};
-use super::{Evaluations, brokers, history, reverse, topics};
+use super::{Evaluations, brokers, history, reverse, schemas, topics};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
 
@@ -115,6 +115,7 @@ impl Looker {
             not_copied: problems.map(|topic| (topic.topic.clone(), topic.reason.clone())).collect(),
             groups: groups_facts(&status, flow, &mut self.rates),
             synced: synced_facts(&status),
+            schemas: schemas::facts(&configured.clusters, flow, &status.schemas),
             is_synced_elsewhere: status.is_synced_elsewhere,
             selection,
             access,

@@ -12,6 +12,8 @@ mod topics;
 mod selection;
 // ACLs that applications need at the target, and topics that no ACL closes.
 mod acls;
+// Schemas.
+mod schemas;
 // Disks and clocks of brokers.
 mod brokers;
 // Certificates and tokens.

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use strait_client::{Cluster, ListOffsetsAt};
-use strait_replicator_core::rewrite::{AbortedTransactions, Poison};
+use strait_replicator_core::rewrite::{AbortedTransactions, Poison, RecordRules, without_append_time};
 use strait_replicator_flow::partition_reader::{Leader, PartitionError, PartitionReader};
 use strait_wire::batch::{
-    BatchError, ClosedBatch, Compression, DecompressionLimit, Entry, Record, closed_batches, reencode,
+    BatchError, ClosedBatch, Compression, DecompressionLimit, Entry, Record, closed_batches, open, reencode,
 };
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
@@ -18,7 +18,7 @@ use tokio::task::JoinHandle;
 
 /// Of one fetch. Two are in memory for each side.
 const FETCH_BYTES: i32 = 1 << 20;
-/// What one message of an old format may need.
+/// What one opened batch may need.
 const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
 /// For an answer to a fetch, which waits for nothing.
 const FETCH_LIMIT: Duration = Duration::from_secs(30);
@@ -58,6 +58,8 @@ pub(super) struct Log {
     left_out: Arc<BTreeSet<i64>>,
     /// No producer is left out below this offset.
     complete_until: i64,
+    /// With record rules: the copies have the times of their producers, and not those of the log.
+    has_producer_times: bool,
 }
 
 /// A log that is read from an offset on.
@@ -79,12 +81,45 @@ impl Log {
         let reader = PartitionReader::new(cluster.clone(), topic.to_owned(), partition);
         let reader = if is_committed { reader.committed() } else { reader };
         let leader = reader.leader().await?;
-        Ok(leader.map(|leader| Self { reader, leader, left_out, complete_until: 0 }))
+        Ok(leader.map(|leader| Self {
+            reader,
+            leader,
+            left_out,
+            complete_until: 0,
+            has_producer_times: false,
+        }))
     }
 
     /// Includes the records of every producer below an offset.
     pub(super) fn complete_until(self, offset: i64) -> Self {
         Self { complete_until: offset, ..self }
+    }
+
+    /// See [`PartitionReader::with_record_rules`].
+    pub(super) fn with_record_rules(self, rules: RecordRules, has_producer_times: bool) -> Self {
+        Self { reader: self.reader.with_record_rules(rules), has_producer_times, ..self }
+    }
+
+    /// See [`PartitionReader::without_schema_ids`].
+    pub(super) fn without_schema_ids(self, rules: &RecordRules) -> Self {
+        Self { reader: self.reader.without_schema_ids(rules), ..self }
+    }
+
+    /// What the record rules make of a batch.
+    fn edited(&self, mut batch: ClosedBatch) -> Result<Vec<ClosedBatch>, LogError> {
+        let offset = batch.header().base_offset;
+        if self.has_producer_times && batch.header().attributes.is_log_append_time() {
+            let (topic, partition) = (self.reader.topic.clone(), self.reader.partition);
+            batch = without_append_time(&batch).map_err(|source| LogError::Unreadable {
+                topic,
+                partition,
+                offset,
+                source,
+            })?;
+        }
+        let mut records = open(&batch, OPEN_LIMIT).map_err(|source| self.wrong(offset, source))?;
+        self.reader.apply_rules(&mut records);
+        in_new_format(&records).map_err(|source| self.wrong(offset, source))
     }
 
     pub(super) fn leader(&self) -> &Leader {
@@ -184,12 +219,19 @@ impl Reading<'_> {
                         || header.attributes.is_control()
                         || self.log.left_out.contains(&header.producer_id)
                             && header.next_offset() > self.log.complete_until;
-                    if !is_left_out && header.records_count > 0 {
+                    if is_left_out || header.records_count == 0 {
+                        continue;
+                    }
+                    if self.log.reader.has_rules() {
+                        batches.extend(self.log.edited(batch)?);
+                    } else {
                         batches.push(batch);
                     }
                 }
                 Entry::Legacy(set) => {
-                    let records = set.open(OPEN_LIMIT).map_err(|source| self.log.wrong(offset, source))?;
+                    let mut records =
+                        set.open(OPEN_LIMIT).map_err(|source| self.log.wrong(offset, source))?;
+                    self.log.reader.apply_rules(&mut records);
                     self.next = self.next.max(set.last_offset() + 1);
                     batches.extend(in_new_format(&records).map_err(|source| self.log.wrong(offset, source))?);
                 }
@@ -213,7 +255,7 @@ impl Drop for Reading<'_> {
     }
 }
 
-/// Records of an old format as batches, each without holes between its offsets.
+/// Records as batches, each without holes between its offsets.
 fn in_new_format(records: &[Record]) -> Result<Vec<ClosedBatch>, BatchError> {
     let runs = records.chunk_by(|one, next| one.offset + 1 == next.offset);
     let mut batches = Vec::new();

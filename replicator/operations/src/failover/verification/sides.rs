@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strait_client::{Cluster, Topic, TopicConfig};
 use strait_failover::verification::{Known, PartitionProgress, PartitionVerification, Rules, Scope};
 use strait_replicator_core::copy::StateName;
+use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
 use strait_replicator_flow::configuration::{Delivery, Flow, Isolation, Start, Timestamps};
 use strait_replicator_flow::flow::{CopiedPartition, OtherProducers, StoredCopy, selected_topics};
@@ -187,6 +188,10 @@ impl Sides {
 
     pub(super) fn settings(&self, topic: &str) -> TopicSettings {
         self.settings.get(topic).copied().unwrap_or_default()
+    }
+
+    pub(super) fn record_rules(&self, topic: &str) -> RecordRules {
+        self.flow.record_rules(topic)
     }
 
     /// Whether the copy has committed records only.

@@ -49,6 +49,8 @@ impl Work<'_> {
         let Some(source) = source.map(|log| log.complete_until(copied.refills_until)) else {
             return Ok(Opened::NotComparable("the source no longer has the topic"));
         };
+        let (rules, record_rules) = (sides.rules(copied), sides.record_rules(&name.topic));
+        let source = source.with_record_rules(record_rules.clone(), !rules.has_append_times);
         let place = (remote_topic, name.partition);
         let Some(target) = Log::open(&sides.target, place, others.at_target.clone(), true).await? else {
             return Ok(Opened::SourceOnly(source));
@@ -57,6 +59,6 @@ impl Work<'_> {
             let reason = "the source's topic was deleted and recreated, and is not copied yet";
             return Ok(Opened::NotComparable(reason));
         }
-        Ok(Opened::Both(Logs { source, target, rules: sides.rules(copied) }))
+        Ok(Opened::Both(Logs { source, target: target.without_schema_ids(&record_rules), rules }))
     }
 }

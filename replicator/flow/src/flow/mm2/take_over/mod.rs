@@ -62,6 +62,7 @@ impl TakeOverError {
 
 /// What MirrorMaker 2 left of a flow.
 pub(crate) struct TakeOver {
+    flow: Flow,
     source: Cluster,
     target: Cluster,
     positions: BTreeMap<TopicPartition, StoredPosition>,
@@ -88,7 +89,7 @@ impl TakeOver {
             "positions and offset syncs of MirrorMaker 2 are read"
         );
         let (source, target) = (source.clone(), target.clone());
-        Ok(Some(Self { source, target, positions, syncs }))
+        Ok(Some(Self { flow: flow.clone(), source, target, positions, syncs }))
     }
 
     /// Whether MirrorMaker 2 stored something of a partition.
@@ -104,7 +105,9 @@ impl TakeOver {
     ) -> Result<CopyEnd, TakeOverError> {
         let source = PartitionReader::new(self.source.clone(), name.topic.clone(), name.partition);
         let target = PartitionReader::new(self.target.clone(), remote_topic.to_owned(), name.partition);
-        let target = target.committed();
+        let rules = self.flow.record_rules(&name.topic);
+        let (target, source) =
+            (target.committed().without_schema_ids(&rules), source.with_record_rules(rules));
         let remote = RemoteLog::read(&target).await?;
         if remote.is_open {
             return Ok(CopyEnd::Hidden { from: remote.end });

@@ -1,0 +1,198 @@
+//! Requests to a registry over HTTP.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use rustls::crypto::aws_lc_rs::default_provider;
+use rustls::pki_types::PrivateKeyDer;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use strait_client::{Identity, SecretSource, SecurityError};
+use tokio::sync::oneshot;
+use ureq::Agent;
+use ureq::http::{Method, Request, Uri};
+use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
+
+use crate::configuration::SchemaRegistry;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(30);
+const MOST_RESPONSE_BYTES: u64 = 64 << 20;
+/// Of a registry's error message, which can quote a whole schema.
+const SHOWN_CHARACTERS: usize = 300;
+const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+
+/// Why a registry did not do what it was asked.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("the Schema Registry of {alias}: {reason}")]
+pub struct RegistryError {
+    /// The cluster that the registry belongs to.
+    pub alias: String,
+    pub reason: String,
+    /// The HTTP status, if the registry answered with an error.
+    status: Option<u16>,
+    /// The registry's own error code, which a proxy in front of it does not send.
+    code: Option<i64>,
+}
+
+impl RegistryError {
+    pub(super) fn new(alias: &str, reason: impl ToString) -> Self {
+        Self { alias: alias.to_owned(), reason: printable(&reason.to_string()), status: None, code: None }
+    }
+
+    /// The subject, version or setting does not exist, as opposed to the path.
+    pub(super) fn is_absent(&self) -> bool {
+        self.status == Some(404) && self.code.is_some_and(|code| code > 40_400)
+    }
+
+    /// The registry refuses this one change, and may well accept others.
+    pub(super) fn is_refusal(&self) -> bool {
+        matches!(self.status, Some(409 | 422))
+    }
+}
+
+pub(super) fn printable(text: &str) -> String {
+    text.chars()
+        .map(
+            |letter| {
+                if letter.is_control() { letter.escape_default().to_string() } else { letter.to_string() }
+            },
+        )
+        .collect()
+}
+
+/// The connections to one registry.
+#[derive(Clone, Debug)]
+pub(super) struct Http {
+    pub(super) alias: String,
+    settings: Arc<SchemaRegistry>,
+    agent: Agent,
+}
+
+impl Http {
+    /// Reads the certificates, and does not connect yet.
+    pub(super) fn new(alias: &str, settings: &SchemaRegistry) -> Result<Self, RegistryError> {
+        let agent = agent(settings).map_err(|reason| RegistryError::new(alias, reason))?;
+        Ok(Self { alias: alias.to_owned(), settings: Arc::new(settings.clone()), agent })
+    }
+
+    /// The HTTP client blocks. A thread of the runtime's pool would delay the flow's stop until a silent registry has timed out.
+    pub(super) async fn call<T: DeserializeOwned + Send + 'static>(
+        &self,
+        method: Method,
+        path: String,
+        body: Option<Value>,
+    ) -> Result<T, RegistryError> {
+        let (http, (answer, answered)) = (self.clone(), oneshot::channel());
+        let call = move || drop(answer.send(http.call_blocking(&method, &path, body.as_ref())));
+        std::thread::Builder::new()
+            .name("schema-registry".to_owned())
+            .spawn(call)
+            .map_err(|error| self.failed(error))?;
+        answered.await.map_err(|error| self.failed(error))?
+    }
+
+    fn call_blocking<T: DeserializeOwned>(
+        &self,
+        method: &Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<T, RegistryError> {
+        let url = format!("{}{path}", self.settings.url.trim_end_matches('/'));
+        let failed = |reason: &dyn std::fmt::Display| self.failed(format!("{method} {url}: {reason}"));
+        let mut request = Request::builder().method(method).uri(&url);
+        for (name, value) in &self.settings.headers {
+            request = request.header(name, value);
+        }
+        if let Some(authorization) = self.authorization().map_err(|error| self.failed(error))? {
+            request = request.header("authorization", authorization);
+        }
+        let response = match body {
+            Some(body) => request
+                .header("content-type", CONTENT_TYPE)
+                .body(body.to_string())
+                .map(|one| self.agent.run(one)),
+            None => request.body(()).map(|one| self.agent.run(one)),
+        };
+        let mut response = response.map_err(|error| failed(&error))?.map_err(|error| failed(&error))?;
+        let status = response.status();
+        let bytes = response.body_mut().with_config().limit(MOST_RESPONSE_BYTES).read_to_vec();
+        let bytes = bytes.map_err(|error| failed(&error))?;
+        if status.is_success() {
+            return serde_json::from_slice(&bytes)
+                .map_err(|error| failed(&format!("unexpected answer: {error}")));
+        }
+        let answer: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        let reason = match (status.as_u16(), answer["message"].as_str()) {
+            // The body may quote the credentials.
+            (401 | 403, _) => {
+                format!("{status}; check the credentials in `schema_registry` and their permissions")
+            }
+            (_, Some(message)) => format!("{status}: {message:.SHOWN_CHARACTERS$}"),
+            (_, None) => status.to_string(),
+        };
+        Err(RegistryError {
+            status: Some(status.as_u16()),
+            code: answer["error_code"].as_i64(),
+            ..failed(&reason)
+        })
+    }
+
+    fn authorization(&self) -> Result<Option<String>, SecurityError> {
+        if let Some(file) = &self.settings.token_file {
+            return Ok(Some(format!("Bearer {}", SecretSource::File(file.clone()).read()?.expose())));
+        }
+        let Some((user, password)) = self.settings.username.as_ref().zip(self.settings.password_source())
+        else {
+            return Ok(None);
+        };
+        Ok(Some(format!("Basic {}", STANDARD.encode(format!("{user}:{}", password.read()?.expose())))))
+    }
+
+    pub(super) fn failed(&self, reason: impl ToString) -> RegistryError {
+        RegistryError::new(&self.alias, reason)
+    }
+}
+
+/// It follows no redirect, which would take the credentials elsewhere.
+fn agent(settings: &SchemaRegistry) -> Result<Agent, String> {
+    let url: Uri = settings.url.parse().map_err(|error| format!("url: {error}"))?;
+    let authorities = match settings.truststore() {
+        Some(store) => store.trusted().map_err(|error| error.to_string())?,
+        None if url.scheme_str() == Some("https") => rustls_native_certs::load_native_certs().certs,
+        None => Vec::new(),
+    };
+    let roots = authorities.iter().map(|authority| Certificate::from_der(authority).to_owned());
+    let identity = settings.identity().map_err(|error| error.to_string())?;
+    let tls = TlsConfig::builder()
+        .root_certs(RootCerts::from(roots))
+        .client_cert(identity.map(client_certificate).transpose()?)
+        .unversioned_rustls_crypto_provider(Arc::new(default_provider()));
+    let config = Agent::config_builder()
+        .tls_config(tls.build())
+        .user_agent(concat!("strait/", env!("CARGO_PKG_VERSION")))
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .timeout_connect(Some(CONNECT_TIMEOUT))
+        .timeout_global(Some(TIMEOUT));
+    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+    let is_loopback = host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    Ok(if is_loopback { config.proxy(None) } else { config }.build().into())
+}
+
+/// The HTTP client takes a private key only as PEM.
+fn client_certificate(Identity { chain, key }: Identity) -> Result<ClientCert, String> {
+    let label = match key {
+        PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
+        PrivateKeyDer::Sec1(_) => "EC PRIVATE KEY",
+        _ => "PRIVATE KEY",
+    };
+    let pem =
+        format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", STANDARD.encode(key.secret_der()));
+    let key = PrivateKey::from_pem(pem.as_bytes()).map_err(|error| format!("key_file: {error}"))?;
+    let chain = Vec::from_iter(chain.iter().map(|certificate| Certificate::from_der(certificate).to_owned()));
+    Ok(ClientCert::new_with_certs(&chain, key))
+}

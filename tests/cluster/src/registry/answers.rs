@@ -1,0 +1,251 @@
+//! What the registry holds, and its answer to each call.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+const NO_SUBJECT: i64 = 40401;
+const NO_VERSION: i64 = 40402;
+const NO_SCHEMA: i64 = 40403;
+const NO_LEVEL: i64 = 40408;
+const NO_MODE: i64 = 40409;
+const INVALID_SCHEMA: i64 = 42201;
+const NOT_PERMITTED: i64 = 42205;
+const REFERENCED: i64 = 42206;
+/// A registry's limit is 1,000. This one makes small tests read several pages.
+const PAGE: usize = 3;
+
+/// The state of a registry.
+#[derive(Debug, Default)]
+pub struct Contents {
+    /// HTTP requests are answered with 503.
+    pub is_down: bool,
+    /// The header that HTTP requests must have.
+    pub authorization: Option<String>,
+    /// Like Karapace, it refuses to set modes.
+    pub lacks_modes: bool,
+    /// How often an import has replaced a version.
+    pub overwritten: usize,
+    versions: BTreeMap<(String, i64), Stored>,
+    /// By subject, by context as `:.name:`, or for the whole registry under the empty name.
+    modes: BTreeMap<String, String>,
+    levels: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug)]
+struct Stored {
+    id: i64,
+    /// The text, type and references.
+    schema: Value,
+    is_deleted: bool,
+}
+
+fn context_of(subject: &str) -> &str {
+    subject.strip_prefix(":.").and_then(|rest| rest.find(':')).map_or("", |end| &subject[..end + 3])
+}
+
+fn schema_of(body: &Value) -> Value {
+    let references = body["references"].as_array().cloned().unwrap_or_default();
+    json!({ "schema": body["schema"], "schemaType": body["schemaType"].as_str().unwrap_or("AVRO"), "references": references })
+}
+
+fn referenced(subject: &str, schema: &Value) -> Vec<(String, i64)> {
+    let place = |used: &Value| {
+        (
+            format!("{}{}", context_of(subject), used["subject"].as_str().unwrap_or_default()),
+            used["version"].as_i64().unwrap_or(0),
+        )
+    };
+    schema["references"].as_array().into_iter().flatten().map(place).collect()
+}
+
+fn shown(((subject, version), stored): (&(String, i64), &Stored)) -> Value {
+    let mut shown = stored.schema.clone();
+    (shown["subject"], shown["version"], shown["id"]) = (json!(subject), json!(version), json!(stored.id));
+    shown
+}
+
+fn decoded(text: &str) -> String {
+    let mut parts = text.split('%');
+    let mut bytes = Vec::from(parts.next().unwrap_or_default());
+    for part in parts {
+        bytes.push(u8::from_str_radix(&part[..2], 16).expect("an escape"));
+        bytes.extend(part[2..].bytes());
+    }
+    String::from_utf8(bytes).expect("UTF-8")
+}
+
+impl Contents {
+    pub(super) fn answer(&mut self, method: &str, target: &str, body: &Value) -> Result<Value, i64> {
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let query: BTreeMap<&str, String> = query
+            .split('&')
+            .filter_map(|pair| pair.split_once('='))
+            .map(|(name, value)| (name, decoded(value)))
+            .collect();
+        let flag = |name| query.get(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        let number = |name| query.get(name).and_then(|value| value.parse::<usize>().ok());
+        let is_listed = |stored: &Stored| {
+            if flag("deletedOnly") { stored.is_deleted } else { flag("deleted") || !stored.is_deleted }
+        };
+        let path: Vec<String> = path.split('/').skip(1).map(decoded).collect();
+        match (method, Vec::from_iter(path.iter().map(String::as_str)).as_slice()) {
+            ("GET", ["schemas"]) => {
+                let listed = self
+                    .versions
+                    .iter()
+                    .filter(|(_, stored)| is_listed(stored))
+                    .skip(number("offset").unwrap_or(0));
+                Ok(listed.take(number("limit").unwrap_or(PAGE).min(PAGE)).map(shown).collect())
+            }
+            ("GET", ["schemas", "ids", id]) => {
+                let context = context_of(query.get("subject").map_or("", String::as_str));
+                self.of_context(context)
+                    .find(|(_, stored)| id.parse() == Ok(stored.id))
+                    .map(shown)
+                    .ok_or(NO_SCHEMA)
+            }
+            ("GET", ["subjects", subject, "versions"]) => {
+                let listed = self.of_subject(subject)?.filter(|(_, stored)| is_listed(stored));
+                Ok(listed.map(|((_, version), _)| *version).collect())
+            }
+            ("GET", ["subjects", subject, "versions", version]) => {
+                let listed = self.of_subject(subject)?.filter(|(_, stored)| is_listed(stored));
+                listed
+                    .filter(|((_, known), _)| *version == "latest" || version.parse() == Ok(*known))
+                    .last()
+                    .map(shown)
+                    .ok_or(NO_VERSION)
+            }
+            ("POST", ["subjects", subject]) => self
+                .of_subject(subject)?
+                .find(|(_, stored)| is_listed(stored) && stored.schema == schema_of(body))
+                .map(shown)
+                .ok_or(NO_SCHEMA),
+            ("POST", ["subjects", subject, "versions"]) => self.register(subject, body),
+            ("DELETE", ["subjects", subject, "versions", version]) => {
+                self.delete(subject, version.parse().ok()).map(|mut all| all[0].take())
+            }
+            ("DELETE", ["subjects", subject]) => self.delete(subject, None),
+            ("GET", ["mode", subject @ ..]) => {
+                let mode = self
+                    .modes
+                    .get(&subject.concat())
+                    .map(String::as_str)
+                    .or(subject.is_empty().then_some("READWRITE"));
+                Ok(json!({ "mode": mode.ok_or(NO_MODE)? }))
+            }
+            ("PUT", ["mode", subject @ ..]) => self.set_mode(&subject.concat(), body, flag("force")),
+            ("GET", ["config", subject @ ..]) => {
+                let level = self
+                    .levels
+                    .get(&subject.concat())
+                    .map(String::as_str)
+                    .or(subject.is_empty().then_some("BACKWARD"));
+                Ok(json!({ "compatibilityLevel": level.ok_or(NO_LEVEL)? }))
+            }
+            ("PUT", ["config", subject @ ..]) if self.mode(&subject.concat()) == "READONLY" => {
+                Err(NOT_PERMITTED)
+            }
+            ("PUT", ["config", subject @ ..]) => {
+                self.levels
+                    .insert(subject.concat(), body["compatibility"].as_str().unwrap_or_default().to_owned());
+                Ok(body.clone())
+            }
+            _ => Err(404),
+        }
+    }
+
+    /// The mode that is in force for a subject.
+    pub fn mode(&self, subject: &str) -> &str {
+        [subject, context_of(subject), ""]
+            .iter()
+            .find_map(|name| self.modes.get(*name))
+            .map_or("READWRITE", String::as_str)
+    }
+
+    fn of_context<'a>(&'a self, context: &'a str) -> impl Iterator<Item = (&'a (String, i64), &'a Stored)> {
+        self.versions.iter().filter(move |((subject, _), _)| context_of(subject) == context)
+    }
+
+    fn of_subject(&self, subject: &str) -> Result<impl Iterator<Item = (&(String, i64), &Stored)>, i64> {
+        let versions = self.versions.range((subject.to_owned(), 0)..(subject.to_owned(), i64::MAX));
+        versions.clone().next().map(|_| versions).ok_or(NO_SUBJECT)
+    }
+
+    fn register(&mut self, subject: &str, body: &Value) -> Result<Value, i64> {
+        let (schema, context) = (schema_of(body), context_of(subject));
+        if !referenced(subject, &schema).iter().all(|used| self.versions.contains_key(used)) {
+            return Err(INVALID_SCHEMA);
+        }
+        let versions = || self.of_subject(subject).into_iter().flatten();
+        let next_version = versions().last().map_or(1, |((_, version), _)| version + 1);
+        let (id, version) = if let Some(id) = body["id"].as_i64() {
+            let is_taken =
+                self.of_context(context).any(|(_, stored)| stored.id == id && stored.schema != schema);
+            if self.mode(subject) != "IMPORT" || is_taken {
+                return Err(NOT_PERMITTED);
+            }
+            (id, body["version"].as_i64().unwrap_or(next_version))
+        } else {
+            if let Some(known) = versions().find(|(_, stored)| !stored.is_deleted && stored.schema == schema)
+            {
+                return Ok(shown(known));
+            }
+            if self.mode(subject) != "READWRITE" {
+                return Err(NOT_PERMITTED);
+            }
+            let same = self
+                .of_context(context)
+                .find(|(_, stored)| stored.schema == schema)
+                .map(|(_, stored)| stored.id);
+            (
+                same.unwrap_or_else(|| {
+                    self.of_context(context).map(|(_, stored)| stored.id).max().unwrap_or(0) + 1
+                }),
+                next_version,
+            )
+        };
+        let (place, stored) = ((subject.to_owned(), version), Stored { id, schema, is_deleted: false });
+        let answer = shown((&place, &stored));
+        self.overwritten +=
+            usize::from(self.versions.insert(place, stored).is_some_and(|before| before.id != id));
+        Ok(answer)
+    }
+
+    /// Soft-deletes one version or all.
+    fn delete(&mut self, subject: &str, version: Option<i64>) -> Result<Value, i64> {
+        let places = self.of_subject(subject)?.map(|(place, _)| place.clone());
+        let places: Vec<_> =
+            places.filter(|(_, known)| version.is_none_or(|version| version == *known)).collect();
+        let live = self.versions.iter().filter(|(_, stored)| !stored.is_deleted);
+        if places.is_empty() {
+            return Err(NO_VERSION);
+        } else if self.mode(subject) == "READONLY" {
+            return Err(NOT_PERMITTED);
+        } else if live
+            .flat_map(|((user, _), stored)| referenced(user, &stored.schema))
+            .any(|used| places.contains(&used))
+        {
+            return Err(REFERENCED);
+        }
+        self.versions
+            .iter_mut()
+            .filter(|(place, _)| places.contains(place))
+            .for_each(|(_, stored)| stored.is_deleted = true);
+        Ok(places.into_iter().map(|(_, version)| version).collect())
+    }
+
+    fn set_mode(&mut self, scope: &str, body: &Value, is_forced: bool) -> Result<Value, i64> {
+        let mode = body["mode"].as_str().filter(|_| !self.lacks_modes).ok_or(NOT_PERMITTED)?;
+        if mode == "IMPORT" && !is_forced {
+            let is_inside = |subject: &str| subject == scope || context_of(subject) == scope;
+            if self.versions.iter().any(|((subject, _), stored)| is_inside(subject) && !stored.is_deleted) {
+                return Err(NOT_PERMITTED);
+            }
+            self.versions.retain(|(subject, _), _| !is_inside(subject));
+        }
+        self.modes.insert(scope.to_owned(), mode.to_owned());
+        Ok(body.clone())
+    }
+}
