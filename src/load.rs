@@ -120,9 +120,12 @@ pub(crate) fn cluster(path: &Path, mut value: Value) -> Result<ClientConfig, Fai
         return Err(Failure::WrongInput(message(path, &problems, &Origins::new(), str::to_owned)));
     }
     let cluster: Cluster = serde_json::from_value(value).map_err(|error| wrong(path, &error.to_string()))?;
-    let config = cluster.client_config();
-    config.security.check().map_err(|error| wrong(path, &error.to_string()))?;
-    Ok(config)
+    cluster.validate_access("clusters.client", &mut problems);
+    if !problems.is_empty() {
+        let name_of = |key: &str| key.trim_start_matches("clusters.client.").to_owned();
+        return Err(Failure::WrongInput(message(path, &problems, &Origins::new(), name_of)));
+    }
+    Ok(cluster.client_config())
 }
 
 /// The bytes of a file that a user names.

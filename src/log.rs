@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use clap::ValueEnum;
 use strait_replicator::ProcessLog;
-use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::filter::{LevelFilter, filter_fn};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
@@ -36,6 +36,8 @@ pub(crate) fn start(initial_filter: &str, format: LogFormat) -> Result<Arc<dyn P
     let (layer, filter) =
         reload::Layer::new(EnvFilter::try_new(initial_filter).map_err(|error| error.to_string())?);
     let (registry, lines) = (tracing_subscriber::registry().with(layer), fmt::layer().with_writer(|| Writer));
+    // At the level `trace` the HTTP client logs the bytes that it sends and receives, which include secrets and tokens.
+    let registry = registry.with(filter_fn(|event| !event.target().starts_with("ureq")));
     match format {
         LogFormat::Text => registry.with(lines.with_ansi(false)).init(),
         LogFormat::Json => registry.with(lines.json()).init(),

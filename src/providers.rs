@@ -75,13 +75,16 @@ impl Providers {
         (providers, errors)
     }
 
-    /// The names that Kafka's documentation uses, for files that cannot declare providers.
+    /// The names that Kafka's documentation and Strimzi use, for files that cannot declare providers.
     pub(crate) fn usual() -> Self {
         let names = [
             ("env", Provider::Environment),
             ("file", Provider::File),
             ("dir", Provider::Folder),
             ("directory", Provider::Folder),
+            ("strimzienv", Provider::Environment),
+            ("strimzifile", Provider::File),
+            ("strimzidir", Provider::Folder),
         ];
         let unlimited = |provider| Declared { provider, pattern: None, paths: Vec::new() };
         Self(names.into_iter().map(|(name, provider)| (name.to_owned(), unlimited(provider))).collect())

@@ -10,8 +10,17 @@ use crate::keys::{self, former};
 use crate::references::{self, Provider, Reference};
 
 /// Endings of the keys that name a file with a secret in it.
-const SECRET_FILE_KEYS: [&str; 6] =
-    ["password_file", "token_file", "tokens_file", "key_file", "keystore_file", "otlp_headers_file"];
+const SECRET_FILE_KEYS: [&str; 9] = [
+    "password_file",
+    "secret_file",
+    "assertion_file",
+    "keytab_file",
+    "token_file",
+    "tokens_file",
+    "key_file",
+    "keystore_file",
+    "otlp_headers_file",
+];
 
 /// Finds keys that would show what the same configuration uses as a secret.
 pub(crate) fn shared_with_secrets(configuration: &Value) -> Vec<Problem> {

@@ -16,7 +16,8 @@ use super::settings::{Reader, Setting, Settings, declared_providers};
 
 const BOOTSTRAP: &str = "bootstrap.servers";
 /// What is about the connection and not about records.
-const CONNECTION: [&str; 6] = ["bootstrap.servers", "security.", "sasl.", "ssl.", "config.providers", "pem."];
+const CONNECTION: [&str; 8] =
+    ["bootstrap.servers", "security.", "sasl.", "ssl.", "config.providers", "pem.", "proxy.", "address.map"];
 /// Beginnings of keys that Java's clients do not have on their own.
 const BESIDES: [&str; 2] = ["config.providers", "pem."];
 
@@ -57,7 +58,7 @@ pub(crate) fn client(path: Option<&Path>, bootstrap: Option<&str>) -> Result<Cli
     let mut report = Report::default();
     let providers = declared_providers(&all, &mut report);
     let mut reader = Reader { settings: &all, providers: &providers, report: &mut report };
-    let value = cluster::translate(&mut reader, "client", Purpose::Run);
+    let value = cluster::translate(&mut reader, "", Purpose::Run);
     let is_connection = |key: &String| CONNECTION.iter().any(|prefix| key.starts_with(prefix));
     let mut settings = BTreeMap::new();
     for name in all.keys().filter(|key| !is_connection(key)) {

@@ -1,5 +1,7 @@
 //! From a client's keys to those of a cluster.
 
+// A proxy and an address map.
+mod network;
 // Who Strait is.
 mod sasl;
 // Passwords, and where they stand.
@@ -9,13 +11,17 @@ mod tls;
 
 use serde_json::{Map, Value};
 
+pub(super) use sasl::STRIMZI_HANDLER;
+
 use super::plan::Purpose;
+use super::report::MISSING;
 use super::settings::Reader;
 
-/// The cluster by Strait's keys.
+/// The cluster by Strait's keys. The only cluster of a client's file has an empty alias.
 pub(super) fn translate(reader: &mut Reader<'_>, alias: &str, purpose: Purpose) -> Value {
-    let mut cluster = Map::new();
-    cluster.insert("bootstrap".to_owned(), bootstrap(reader, alias).into());
+    let (mut cluster, refused_before) = (Map::new(), reader.report.refusals.len());
+    cluster.insert("bootstrap".to_owned(), bootstrap(reader).into());
+    network::translate(reader, &mut cluster);
     let protocol = reader.text("security.protocol").unwrap_or_default().to_ascii_uppercase();
     match protocol.as_str() {
         "" | "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL" => {}
@@ -34,11 +40,17 @@ pub(super) fn translate(reader: &mut Reader<'_>, alias: &str, purpose: Purpose) 
     if protocol.starts_with("SASL") {
         cluster.insert("sasl".to_owned(), sasl::translate(reader, alias, purpose));
     }
+    // A missing key has no place in the file that would show its cluster.
+    for refusal in reader.report.refusals.iter_mut().skip(refused_before) {
+        if refusal.value == MISSING && !alias.is_empty() {
+            refusal.key = format!("{alias}.{}", refusal.key);
+        }
+    }
     Value::Object(cluster)
 }
 
 /// Addresses, which Kafka takes with a protocol before them too.
-fn bootstrap(reader: &mut Reader<'_>, alias: &str) -> Vec<String> {
+fn bootstrap(reader: &mut Reader<'_>) -> Vec<String> {
     match reader.list("bootstrap.servers") {
         Some(addresses) => addresses
             .iter()
@@ -46,7 +58,7 @@ fn bootstrap(reader: &mut Reader<'_>, alias: &str) -> Vec<String> {
             .collect(),
         None => {
             if reader.raw("bootstrap.servers").is_none() {
-                reader.refuse(&format!("{alias}.bootstrap.servers"), "one or more host:port must be given");
+                reader.refuse("bootstrap.servers", "one or more host:port must be given");
             }
             Vec::new()
         }

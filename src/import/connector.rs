@@ -4,10 +4,10 @@ use serde_json::{Map, Value};
 
 use crate::providers::Providers;
 
-use super::names;
 use super::plan::{FlowSettings, Plan, is_repeated, judge, judge_client, judge_connector, judge_unknown};
 use super::report::{MISSING, Report};
 use super::settings::{Reader, Setting, Settings, take_over};
+use super::{names, replicator};
 
 const PACKAGE: &str = "org.apache.kafka.connect.mirror.";
 const SOURCE: &str = "MirrorSourceConnector";
@@ -61,11 +61,11 @@ fn taken(beside: &mut Vec<Beside>, class: &str, ends: (&str, &str), of: &Setting
 
 /// Gives each flow what the connectors beside it were told; what has none is switched off.
 fn join(plan: &mut Plan, mut beside: Vec<Beside>, report: &mut Report) {
-    for flow in &mut plan.flows {
+    for flow in plan.flows.iter_mut().filter(|flow| !flow.is_replicator()) {
         let (source, target) = aliases(&flow.connector);
         for (class, switch) in BESIDE {
             match taken(&mut beside, class, (&source, &target), &flow.connector) {
-                Some(settings) => take_over(&mut flow.connector, settings),
+                Some(settings) => take_over(&mut flow.connector, settings, report),
                 None => {
                     flow.connector.insert(switch.to_owned(), off(class));
                     if class == CHECKPOINT {
@@ -155,6 +155,22 @@ fn connector(
             judge_key(setting, &settings, report);
         }
         return beside.push(Beside { class, source, target, settings });
+    }
+    if class == replicator::CLASS {
+        let connector = replicator::as_mirror_maker(&mut reader);
+        let source = add_cluster("source", "", None, &connector, plan);
+        let target = add_cluster("target", "", Some(&source), &connector, plan);
+        let paused = found.held.map(str::to_owned);
+        let flow = FlowSettings {
+            source,
+            target,
+            connector,
+            paused,
+            positions: None,
+            connector_name: None,
+            way_back: None,
+        };
+        return plan.flows.push(flow);
     }
     if class != SOURCE {
         let name = found.name.unwrap_or(&full_class).to_owned();

@@ -8,6 +8,8 @@ mod groups;
 mod rename;
 // Connect's chain of transformations, with its filters and header changes.
 mod transforms;
+// Topics and names of Confluent Replicator.
+mod replicator;
 
 use std::collections::BTreeMap;
 
@@ -17,9 +19,10 @@ use super::plan::FlowSettings;
 use super::settings::Reader;
 
 const DEFAULT_POLICY: &str = "org.apache.kafka.connect.mirror.DefaultReplicationPolicy";
-const IDENTITY_POLICIES: [&str; 2] = [
+const IDENTITY_POLICIES: [&str; 3] = [
     "org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
     "io.strimzi.kafka.connect.mirror.IdentityReplicationPolicy",
+    "com.amazonaws.kafka.samples.CustomMM2ReplicationPolicy",
 ];
 /// MirrorMaker 2's default, where Strait's is that of the target cluster.
 const REPLICATION_FACTOR: i64 = 2;
@@ -59,8 +62,13 @@ pub(super) fn translate(
         draft.keys.insert("mirror_maker_connector".to_owned(), name.clone().into());
     }
     aliases(reader, settings, &mut draft);
-    topics(reader, &mut draft);
     policy(reader, &mut draft);
+    if settings.is_replicator() {
+        replicator::topics(reader, &mut draft);
+        replicator::rename(reader, &mut draft);
+    } else {
+        topics(reader, &mut draft);
+    }
     topic_configs(reader, &mut draft);
     topic_acls(reader, &mut draft);
     consumer(reader, &mut draft);
@@ -116,8 +124,8 @@ fn policy(reader: &mut Reader<'_>, draft: &mut Draft) {
         draft.set(reader, "rename", "replication.policy.class", "identity");
     } else if class != DEFAULT_POLICY && !class.is_empty() {
         let reason = format!(
-            "custom classes are not supported: expected {DEFAULT_POLICY} or {}; `rename = \"template\"` and \
-             `rename = \"regex\"` make other names",
+            "custom classes are not supported: expected {DEFAULT_POLICY}, or {} if the class keeps the names of \
+             topics, as most do; `rename = \"template\"` and `rename = \"regex\"` make other names",
             IDENTITY_POLICIES[0]
         );
         reader.refuse("replication.policy.class", reason);
@@ -138,6 +146,10 @@ fn policy(reader: &mut Reader<'_>, draft: &mut Draft) {
         draft.set(reader, "topic_settings", "transforms", tables);
     }
     if let Some(rule) = chain.router.and_then(|alias| rename::rule(reader, &alias, is_identity)) {
+        if !rule.replacement.replace("$$", "").contains('$') {
+            let reason = "every matching topic gets this one name; Strait does not merge topics, and holds them as `conflict`";
+            reader.note(&rule.replacement_name, reason);
+        }
         draft.set(reader, "rename", "transforms", "regex");
         draft.set(reader, "rename_pattern", &rule.pattern_name, rule.pattern);
         draft.set(reader, "rename_replacement", &rule.replacement_name, rule.replacement);

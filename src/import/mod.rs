@@ -3,6 +3,7 @@
 // The formats.
 mod connector;
 mod mirror_maker;
+mod replicator;
 mod resources;
 mod strimzi;
 

@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use super::names::Effect;
 use super::report::Report;
 use super::settings::{Reader, Setting, Settings};
-use super::{cluster, flow, names};
+use super::{cluster, flow, names, replicator};
 use crate::keys;
 use crate::providers::Providers;
 
@@ -34,6 +34,13 @@ pub(super) struct FlowSettings {
     pub(super) connector_name: Option<String>,
     /// What the connectors of the way back would be given, where none runs but for heartbeats.
     pub(super) way_back: Option<Settings>,
+}
+
+impl FlowSettings {
+    /// Whether the connector is Confluent Replicator.
+    pub(super) fn is_replicator(&self) -> bool {
+        self.connector.get("connector.class").is_some_and(|class| class.value.trim() == replicator::CLASS)
+    }
 }
 
 /// What secrets are written as.
@@ -175,6 +182,7 @@ pub(super) fn judge(effect: Effect, setting: &Setting, report: &mut Report) {
 
 pub(super) fn judge_unknown(setting: &Setting, name: &str, report: &mut Report) {
     match keys::nearest(name, names::all()) {
+        Some(nearest) if nearest == name => report.note(&setting.key, "it has no effect in this place"),
         Some(nearest) => report.note(&setting.key, format!("unknown; the nearest known key is `{nearest}`")),
         None => report.note(&setting.key, "unknown"),
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::properties::{self, Entry};
 use crate::providers::{self, Providers};
 
+use super::names::{self, Effect};
 use super::patterns::patterns;
 use super::report::{MISSING, Report};
 
@@ -44,10 +45,23 @@ pub(super) fn declared_providers(all: &Settings, report: &mut Report) -> Provide
     declared
 }
 
-/// Adds the settings of a connector that works beside another; those of the other win.
-pub(super) fn take_over(settings: &mut Settings, beside: Settings) {
+/// Adds what a checkpoint or heartbeat connector decides to the settings of the source connector, which win. Only the
+/// source connector decides which topics are copied, how and under which names.
+pub(super) fn take_over(settings: &mut Settings, beside: Settings, report: &mut Report) {
+    const OWN: [&str; 4] = ["groups", "emit.checkpoints.", "emit.heartbeats.", "sync.group.offsets."];
+    const OF_EACH: [&str; 4] = ["connector.class", "enabled", "source.cluster.alias", "target.cluster.alias"];
     for (name, setting) in beside {
-        settings.entry(name).or_insert(setting);
+        if OWN.iter().any(|start| name.starts_with(start)) {
+            settings.entry(name).or_insert(setting);
+        } else if names::connector(&name) == Some(Effect::Taken)
+            && !OF_EACH.contains(&name.as_str())
+            && settings.get(&name).is_none_or(|own| own.value.trim() != setting.value.trim())
+        {
+            report.note(
+                &setting.key,
+                "it differs from the source connector's setting or default, which applies",
+            );
+        }
     }
 }
 

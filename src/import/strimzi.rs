@@ -2,6 +2,8 @@
 
 // A cluster of the resource.
 mod cluster;
+// Its login with OAuth.
+mod oauth;
 
 use serde_json::{Map, Value};
 
@@ -87,7 +89,7 @@ fn add_mirror(plan: &mut Plan, mirror: &Value, path: &str, target: Option<&str>,
             }
             connector => connector_settings(connector, &path, report),
         };
-        take_over(&mut settings, others);
+        take_over(&mut settings, others, report);
     }
     for (name, key) in PATTERNS {
         let pattern = mirror.get(name).and_then(|value| setting(&format!("{path}.{name}"), value, report));

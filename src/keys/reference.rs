@@ -86,7 +86,8 @@ made by `keytool -genkeypair` are accepted.",
         path: "clusters.ALIAS.sasl",
         about: "\
 A secret is in a file (`password_file`, whose final line break is ignored), in an environment variable (`${env:NAME}`),
-or in the configuration itself. It is never printed or logged. PLAIN and OAUTHBEARER without TLS cause a warning.",
+or in the configuration itself. It is never printed or logged. PLAIN, OAUTHBEARER and AWS_MSK_IAM without TLS cause a
+warning. [logins.md](logins.md) has an example of each login.",
     },
     Table {
         heading: "Schema Registry: `[clusters.ALIAS.schema_registry]`",

@@ -1,5 +1,8 @@
 //! What `strait config import` and `strait replicate --mm2` make of MirrorMaker 2's files, by the real program.
 
+// Logins, networks and other replicators.
+mod logins;
+
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
@@ -207,7 +210,10 @@ fn what_cannot_be_honoured_is_refused() {
         ),
         ("a->b.transforms = mask", "a->b.transforms = mask: records can't be transformed"),
         ("a.consumer.interceptor.classes = com.example.I", "interceptors are Java classes"),
-        ("a.security.protocol = SASL_SSL", "sasl.mechanism = missing: expected PLAIN"),
+        (
+            "a.security.protocol = SASL_SSL",
+            "a.sasl.jaas.config = missing: a login must be given for GSSAPI, the default",
+        ),
         ("a.security.protocol = TLS", "a.security.protocol = TLS: expected PLAINTEXT, SSL"),
         (
             "a.consumer.security.protocol = SSL",
@@ -245,9 +251,8 @@ fn what_cannot_be_honoured_is_refused() {
 fn logins_that_strait_does_not_have_are_refused() {
     let secured = "a.security.protocol = SASL_SSL\na.sasl.";
     for (lines, part) in [
-        ("mechanism = GSSAPI", "a.sasl.mechanism = GSSAPI: expected PLAIN"),
-        ("mechanism = AWS_MSK_IAM", "a.sasl.mechanism = AWS_MSK_IAM: expected PLAIN"),
-        ("mechanism = PLAIN", "sasl.jaas.config = missing: a login must be given"),
+        ("mechanism = DIGEST-MD5", "a.sasl.mechanism = DIGEST-MD5: expected PLAIN"),
+        ("mechanism = PLAIN", "a.sasl.jaas.config = missing: a login must be given"),
         (
             "mechanism = PLAIN\na.sasl.jaas.config = x.Y required a=\"canary\";",
             "= (secret): its module must be",
@@ -260,7 +265,10 @@ fn logins_that_strait_does_not_have_are_refused() {
             "mechanism = PLAIN\na.sasl.client.callback.handler.class = x.Y",
             "handler.class = x.Y: custom classes",
         ),
-        ("mechanism = OAUTHBEARER", "token.endpoint.url = missing: tokens are read from a file only"),
+        (
+            "mechanism = OAUTHBEARER\na.sasl.jaas.config = org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
+            "a.sasl.oauthbearer.token.endpoint.url = missing: expected an https:// or file:// URL",
+        ),
     ] {
         let (code, said) = import_text("mm2.properties", &format!("{TWO}{secured}{lines}\n"));
         assert_eq!(code, Some(2), "{lines}");

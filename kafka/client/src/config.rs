@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::security::Security;
+use crate::security::{Security, SecurityError};
 use crate::transport::{Tcp, Transport};
 
 /// Settings of connections to a cluster.
@@ -23,6 +23,23 @@ pub struct ClientConfig {
     pub max_in_flight: usize,
     pub transport: Arc<dyn Transport>,
     pub security: Security,
+}
+
+impl ClientConfig {
+    /// Reads all files and variables that a connection needs, including those of the transport and its login.
+    pub fn check(&self) -> Result<(), SecurityError> {
+        self.security.check_with(self.transport.inline_pem())?;
+        self.transport.check()?;
+        self.transport.login().map_or(Ok(()), |login| login.check())
+    }
+
+    /// Whether a password, a token or a signature that can be replayed is sent without encryption.
+    pub(crate) fn sends_secrets_in_clear(&self) -> bool {
+        let Some(login) = self.transport.login() else { return self.security.sends_secrets_in_clear() };
+        self.security.tls.is_none()
+            && login.mechanism() != "GSSAPI"
+            && !login.mechanism().starts_with("SCRAM")
+    }
 }
 
 impl Default for ClientConfig {

@@ -59,8 +59,9 @@ pub use producer::{
     partition_for_key,
 };
 pub use security::{
-    ClientIdentity, Identity, JaasError, LoginModule, SaltedPassword, SaslConfig, ScramHash, Secret,
-    SecretSource, Security, SecurityError, Store, TlsConfig, Trust, is_sasl_extension, parse_jaas,
+    ClientIdentity, Conversation, Credentials, Identity, InlinePem, JaasError, Login, LoginError,
+    LoginModule, Preparing, SaltedPassword, SaslConfig, ScramHash, Secret, SecretSource, Security,
+    SecurityError, Store, TlsConfig, Trust, is_sasl_extension, parse_jaas, private_key_from_pem,
     system_trust, trusted_from_pem,
 };
 pub use settings::{Chosen, SettingError};

@@ -4,11 +4,14 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
+
+use crate::security::{InlinePem, Login, SecurityError};
 
 /// A stream of bytes in both directions.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -24,6 +27,21 @@ pub type Opening<'a> = Pin<Box<dyn Future<Output = io::Result<BoxedStream>> + Se
 /// Opens streams to `host:port`. Host names are resolved with each call.
 pub trait Transport: fmt::Debug + Send + Sync {
     fn open<'a>(&'a self, address: &'a str) -> Opening<'a>;
+
+    /// The login of connections over this transport. It overrides `sasl` of [`Security`](crate::Security).
+    fn login(&self) -> Option<Arc<dyn Login>> {
+        None
+    }
+
+    /// Certificates and keys that override those of `tls` of [`Security`](crate::Security).
+    fn inline_pem(&self) -> Option<&InlinePem> {
+        None
+    }
+
+    /// Reads the secrets that opening a stream needs, such as the password of a proxy.
+    fn check(&self) -> Result<(), SecurityError> {
+        Ok(())
+    }
 }
 
 /// TCP with `TCP_NODELAY`. Keepalive keeps idle connections known to firewalls, and detects a lost peer after 80 s.

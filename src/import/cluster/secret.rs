@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 
+use crate::keys;
 use crate::providers::Providers;
 use crate::references::{self, Provider, Reference};
 
@@ -9,7 +10,7 @@ use super::super::settings::Reader;
 
 const STANDS_OPEN: &str = "the secret is in plain text in the file, and in what is written from it";
 
-/// Puts the password of `name` under `key`, or under `key` with `_file` when it is a file of its own.
+/// Puts the password of `name` under `key`, or under `key` with `_file` when it is a file of its own and such a key exists.
 pub(super) fn put(reader: &mut Reader<'_>, name: &str, table: &mut Map<String, Value>, key: &str) {
     if let Some(setting) = reader.raw(name) {
         put_text(reader, name, setting.value.trim(), table, key);
@@ -32,7 +33,10 @@ pub(super) fn put_text(
         return;
     };
     let is_whole = reference.text.len() == text.len();
-    if is_whole && reader.providers.get(reference.provider) == Some(Provider::Folder) {
+    let has_file_key = ["", ".tls", ".sasl"]
+        .iter()
+        .any(|table| keys::find(&format!("clusters.ALIAS{table}.{key}_file")).is_some());
+    if is_whole && has_file_key && reader.providers.get(reference.provider) == Some(Provider::Folder) {
         let Reference { path, key: file, .. } = reference;
         table.insert(format!("{key}_file"), format!("{}/{file}", path.trim_end_matches('/')).into());
         return;

@@ -14,8 +14,9 @@ const PEM_FILES: [(&str, &str); 2] =
     [("pem.certificate.location", "certificate_file"), ("pem.key.location", "key_file")];
 /// Certificates of several files, such as `*.crt` of a folder.
 const TRUSTED_FILES: &str = "pem.trusted.locations";
-const INLINE: [&str; 3] =
-    ["ssl.truststore.certificates", "ssl.keystore.certificate.chain", "ssl.keystore.key"];
+/// Certificates as PEM text (KIP-651).
+const INLINE: [(&str, &str); 2] =
+    [("ssl.truststore.certificates", "ca_pem"), ("ssl.keystore.certificate.chain", "certificate_pem")];
 
 pub(super) fn translate(reader: &mut Reader<'_>) -> Value {
     let mut tls = Map::new();
@@ -29,7 +30,13 @@ pub(super) fn translate(reader: &mut Reader<'_>) -> Value {
         tls.insert(file_key.to_owned(), file.into());
         secret::put(reader, &format!("{prefix}.password"), &mut tls, password_key);
     }
-    if tls.contains_key("keystore_file") {
+    for (name, key) in INLINE {
+        if let Some(text) = reader.text(name).filter(|text| !text.is_empty()) {
+            tls.insert(key.to_owned(), text.into());
+        }
+    }
+    secret::put(reader, "ssl.keystore.key", &mut tls, "key_pem");
+    if tls.contains_key("keystore_file") || tls.contains_key("key_pem") {
         secret::put(reader, "ssl.key.password", &mut tls, "key_password");
     }
     for (name, key) in PEM_FILES {
@@ -39,13 +46,6 @@ pub(super) fn translate(reader: &mut Reader<'_>) -> Value {
     }
     if let Some(files) = reader.list(TRUSTED_FILES) {
         tls.insert("ca_files".to_owned(), files.into());
-    }
-    for name in INLINE.iter().filter(|name| reader.settings.contains_key(**name)) {
-        reader.refuse(
-            name,
-            "certificates and keys can't be inline: write them to a PEM file and name it as \
-                             ssl.truststore.location or ssl.keystore.location",
-        );
     }
     if reader.text("ssl.engine.factory.class").is_some_and(|class| !class.is_empty()) {
         reader.refuse("ssl.engine.factory.class", "custom classes are not supported");

@@ -5,17 +5,40 @@ use super::Effect;
 const TUNING: &str = "it tunes Java's clients; Strait's bounds are under [limits] and clusters.ALIAS";
 const WORKER: &str = "it is for Connect workers; Strait runs without Kafka Connect";
 const FIXED: &str = "it is not configurable in Strait";
-const OTHER_MECHANISM: &str = "it belongs to an authentication method that Strait lacks";
+const TICKETS: &str = "the Kerberos library gets and renews tickets";
+const TOKENS: &str = "only brokers validate tokens";
+const ASSERTIONS: &str =
+    "the key decides an assertion's algorithm, and it always has `jti`, and `nbf` 60 s in the past";
 
 /// Who a client is and how its stream is encrypted: the same for all clients of a cluster.
 const COMMON_TAKEN: &[&str] = &[
+    "address.map",
     "bootstrap.servers",
+    "proxy.password",
+    "proxy.url",
+    "proxy.username",
     "sasl.client.callback.handler.class",
     "sasl.jaas.config",
+    "sasl.kerberos.service.name",
     "sasl.login.callback.handler.class",
     "sasl.login.class",
     "sasl.mechanism",
+    "sasl.oauthbearer.assertion.claim.aud",
+    "sasl.oauthbearer.assertion.claim.exp.seconds",
+    "sasl.oauthbearer.assertion.claim.iss",
+    "sasl.oauthbearer.assertion.claim.sub",
+    "sasl.oauthbearer.assertion.file",
+    "sasl.oauthbearer.assertion.private.key.file",
+    "sasl.oauthbearer.assertion.private.key.passphrase",
+    "sasl.oauthbearer.assertion.template.file",
+    "sasl.oauthbearer.client.credentials.client.id",
+    "sasl.oauthbearer.client.credentials.client.secret",
+    "sasl.oauthbearer.header.urlencode",
+    "sasl.oauthbearer.jwt.retriever.class",
+    "sasl.oauthbearer.scope",
+    "sasl.oauthbearer.token.command",
     "sasl.oauthbearer.token.endpoint.url",
+    "sasl.oauthbearer.token.provider",
     "security.protocol",
     "ssl.endpoint.identification.algorithm",
     "ssl.engine.factory.class",
@@ -170,8 +193,19 @@ pub(crate) fn client(name: &str) -> Option<Effect> {
         Some(Effect::Taken)
     } else if COMMON_FIXED.contains(&name) {
         Some(Effect::Nothing(FIXED))
-    } else if name.starts_with("sasl.kerberos.") || name.starts_with("sasl.oauthbearer.") {
-        Some(Effect::Nothing(OTHER_MECHANISM))
+    } else if name.starts_with("sasl.kerberos.") {
+        Some(Effect::Nothing(TICKETS))
+    } else if let Some(rest) = name.strip_prefix("sasl.oauthbearer.") {
+        let is_of_broker = ["jwks.", "expected.", "allow.", "clock.", "jwt.validator."]
+            .iter()
+            .any(|start| rest.starts_with(start));
+        Some(Effect::Nothing(match rest {
+            "assertion.algorithm" | "assertion.claim.jti.include" | "assertion.claim.nbf.seconds" => {
+                ASSERTIONS
+            }
+            _ if is_of_broker || rest.ends_with(".claim.name") => TOKENS,
+            _ => return None,
+        }))
     } else {
         None
     }
@@ -203,6 +237,9 @@ pub(crate) fn admin(name: &str) -> Option<Effect> {
 pub(crate) fn worker(name: &str) -> Option<Effect> {
     if name == "offset.storage.topic" {
         return Some(Effect::Taken);
+    }
+    if matches!(name, "key.converter" | "value.converter" | "header.converter") {
+        return super::connector(name);
     }
     let is_known = WORKERS.contains(&name) || WORKER_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
     is_known.then_some(Effect::Nothing(WORKER))

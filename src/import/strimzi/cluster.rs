@@ -2,11 +2,12 @@
 
 use serde_json::Value;
 
+use super::super::cluster::STRIMZI_HANDLER;
 use super::super::names;
 use super::super::plan::{Plan, judge, judge_client, judge_unknown};
 use super::super::report::{MISSING, Report};
 use super::super::settings::{Setting, Settings};
-use super::{KUBERNETES, given, setting, table, text};
+use super::{KUBERNETES, given, oauth, setting, table, text};
 
 /// Where Secrets are to be mounted, each in a folder of its name.
 const MOUNTED: &str = "/etc/strait";
@@ -45,6 +46,27 @@ pub(super) fn add(plan: &mut Plan, cluster: &Value, path: &str, report: &mut Rep
     Some(alias)
 }
 
+/// The path of a file in a Secret.
+fn mounted(report: &mut Report, key: &str, secret: &Value, file: &str) -> Option<String> {
+    let Some(name) = text(&secret["secretName"]) else {
+        report.refuse(key, &secret.to_string(), "a secretName must be given");
+        return None;
+    };
+    report.note(key, format!("mount the Secret `{name}` as the folder {MOUNTED}/{name}"));
+    Some(format!("{MOUNTED}/{name}/{file}"))
+}
+
+/// A value of `sasl.jaas.config` for one of Kafka's modules.
+fn jaas(module: &str, options: &[(String, String)]) -> String {
+    let quoted = |(name, value): &(String, String)| {
+        format!(" {name}=\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\""))
+    };
+    format!(
+        "org.apache.kafka.common.security.{module} required{};",
+        options.iter().map(quoted).collect::<String>()
+    )
+}
+
 struct Draft<'a> {
     settings: Settings,
     path: &'a str,
@@ -62,15 +84,8 @@ impl Draft<'_> {
         self.settings.insert(name.to_owned(), Setting { key, value });
     }
 
-    /// The path of a file in a Secret.
     fn mounted(&mut self, key: &str, secret: &Value, file: &str) -> Option<String> {
-        let key = format!("{}.{key}", self.path);
-        let Some(name) = text(&secret["secretName"]) else {
-            self.report.refuse(&key, &secret.to_string(), "a secretName must be given");
-            return None;
-        };
-        self.report.note(&key, format!("mount the Secret `{name}` as the folder {MOUNTED}/{name}"));
-        Some(format!("{MOUNTED}/{name}/{file}"))
+        mounted(self.report, &format!("{}.{key}", self.path), secret, file)
     }
 
     fn trust(&mut self, certificates: &Value) {
@@ -108,9 +123,24 @@ impl Draft<'_> {
                 self.user(&kind, authentication);
                 true
             }
+            "oauth" => {
+                self.oauth(authentication);
+                true
+            }
+            "custom" => {
+                let prefix = format!("{}.authentication.config.", self.path);
+                for (name, setting) in given(&table(&authentication["config"]), &prefix, self.report) {
+                    self.config(name, setting);
+                }
+                authentication["sasl"] == true
+            }
             _ => {
                 let key = format!("{}.authentication.type", self.path);
-                self.report.refuse(&key, &kind, "expected tls, plain, scram-sha-256 or scram-sha-512");
+                self.report.refuse(
+                    &key,
+                    &kind,
+                    "expected tls, plain, scram-sha-256, scram-sha-512, oauth or custom",
+                );
                 false
             }
         }
@@ -134,12 +164,18 @@ impl Draft<'_> {
         let folder = path.strip_suffix(&file).unwrap_or_default().trim_end_matches('/');
         let module = if kind == "plain" { "plain.PlainLoginModule" } else { "scram.ScramLoginModule" };
         let username = text(&authentication["username"]).unwrap_or_default();
-        let login = format!(
-            "org.apache.kafka.common.security.{module} required username=\"{username}\" \
-             password=\"${{dir:{folder}:{file}}}\";"
-        );
+        let password = format!("${{dir:{folder}:{file}}}");
+        let login = jaas(module, &[("username".to_owned(), username), ("password".to_owned(), password)]);
         self.put_text("sasl.mechanism", "authentication.type", kind.to_ascii_uppercase());
         self.put_text("sasl.jaas.config", KEY, login);
+    }
+
+    fn oauth(&mut self, authentication: &Value) {
+        const KEY: &str = "authentication";
+        let options = oauth::options(authentication, &format!("{}.{KEY}", self.path), self.report, mounted);
+        self.put_text("sasl.mechanism", KEY, "OAUTHBEARER".to_owned());
+        self.put_text("sasl.login.callback.handler.class", KEY, STRIMZI_HANDLER.to_owned());
+        self.put_text("sasl.jaas.config", KEY, jaas("oauthbearer.OAuthBearerLoginModule", &options));
     }
 
     fn config(&mut self, name: String, setting: Setting) {

@@ -100,7 +100,7 @@ impl Cluster {
 
     /// Connects with the first call, so the cluster need not be available yet.
     pub(crate) fn lazy(config: ClientConfig) -> Self {
-        if config.security.sends_secrets_in_clear() && is_first_warning(&config.bootstrap) {
+        if config.sends_secrets_in_clear() && is_first_warning(&config.bootstrap) {
             warn!(bootstrap = ?config.bootstrap, "credentials are sent without encryption: SASL without TLS");
         }
         let inner = Inner {

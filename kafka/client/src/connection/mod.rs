@@ -32,6 +32,7 @@ use crate::error::{ConnectionError, UnsupportedApiError};
 use crate::sync::lock;
 use exchange::Exchange;
 use reauthentication::keep_authenticated;
+use sasl::Authenticator;
 use shared::{Outgoing, Queued, Shared};
 use tls::Opened;
 
@@ -46,11 +47,16 @@ pub struct Connection {
 impl Connection {
     /// Connects, asks for the supported versions, and authenticates.
     pub async fn open(config: &ClientConfig, address: &str) -> Result<Self, ConnectionError> {
+        // The credentials come first, so that no connection is opened while their issuer is unreachable.
+        let login = match Authenticator::of(config) {
+            Some(authenticator) => Some((authenticator.prepare(address).await?, authenticator)),
+            None => None,
+        };
         let connection = Self::over(config, address, connect(config, address).await?);
         connection.negotiate().await?;
-        if let Some(sasl) = &config.security.sasl {
-            let lifetime = connection.authenticate(sasl).await?;
-            keep_authenticated(&connection, sasl.clone(), lifetime);
+        if let Some((prepared, authenticator)) = login {
+            let lifetime = connection.authenticate(&authenticator, prepared).await?;
+            keep_authenticated(&connection, authenticator, lifetime);
         }
         Ok(connection)
     }
@@ -192,7 +198,7 @@ async fn connect(config: &ClientConfig, address: &str) -> Result<Opened, Connect
         let stream =
             opened.map_err(|source| ConnectionError::Connect { address: address.to_owned(), source })?;
         match &config.security.tls {
-            Some(settings) => tls::connect(settings, address, stream).await,
+            Some(settings) => tls::connect(settings, config.transport.inline_pem(), address, stream).await,
             None => Ok(Opened { stream, certificates: Vec::new() }),
         }
     });

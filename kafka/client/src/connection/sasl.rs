@@ -1,6 +1,8 @@
 //! SASL authentication by `SaslHandshake` and `SaslAuthenticate`.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
@@ -12,29 +14,121 @@ use strait_wire::message::sasl_handshake::SaslHandshakeRequest;
 
 use super::Connection;
 use super::exclusive::ExclusiveConnection;
+use super::tls::host_of;
+use crate::config::ClientConfig;
 use crate::error::ConnectionError;
-use crate::security::{SaslConfig, ScramClient, ScramHash, ScramProof, Secret, SecurityError, random_bytes};
+use crate::security::{
+    Conversation, Credentials, Login, LoginError, SaslConfig, ScramClient, ScramHash, ScramProof, Secret,
+    SecurityError, random_bytes,
+};
 
 /// With version 0 SASL messages are sent without Kafka frames.
 const FRAMED_VERSION: i16 = 1;
 /// A broker's reason for a refusal is shortened to this length.
 const MAX_REASON_CHARACTERS: usize = 300;
+/// No mechanism needs more messages.
+const MAX_MESSAGES: usize = 16;
+/// Amazon MSK reports these as failed authentications, but the same credentials work a moment later.
+const TEMPORARY_REFUSALS: [&str; 2] = ["Too many connects", "Session too short"];
+
+/// Where the credentials of a connection come from.
+pub(super) enum Authenticator {
+    Configured(SaslConfig),
+    Login(Arc<dyn Login>),
+}
+
+/// The credentials for one authentication.
+pub(super) enum Prepared {
+    Plain { username: String, password: Secret },
+    Scram { hash: ScramHash, username: String, password: Secret },
+    Other(Credentials),
+}
+
+impl Authenticator {
+    /// `None` if the connection does not use SASL.
+    pub(super) fn of(config: &ClientConfig) -> Option<Self> {
+        let login = config.transport.login().map(Self::Login);
+        login.or_else(|| config.security.sasl.clone().map(Self::Configured))
+    }
+
+    fn mechanism(&self) -> &'static str {
+        match self {
+            Self::Configured(sasl) => sasl.mechanism(),
+            Self::Login(login) => login.mechanism(),
+        }
+    }
+
+    /// Reads or fetches the credentials for the broker at `address`.
+    pub(super) async fn prepare(&self, address: &str) -> Result<Prepared, ConnectionError> {
+        let sasl = match self {
+            Self::Configured(sasl) => sasl,
+            Self::Login(login) => {
+                let credentials = login.prepare(host_of(address)).await;
+                return credentials.map(Prepared::Other).map_err(|error| login_failure(address, error));
+            }
+        };
+        let unreadable = |source| ConnectionError::Security { address: address.to_owned(), source };
+        let secret = sasl.read_secret().map_err(unreadable)?;
+        Ok(match sasl {
+            SaslConfig::Plain { username, .. } => {
+                Prepared::Plain { username: username.clone(), password: secret }
+            }
+            SaslConfig::Scram { hash, username, .. } => {
+                Prepared::Scram { hash: *hash, username: username.clone(), password: secret }
+            }
+            SaslConfig::OauthBearer { extensions, .. } => {
+                Prepared::Other(Credentials::Bearer { token: secret, extensions: extensions.clone() })
+            }
+        })
+    }
+}
+
+fn login_failure(address: &str, error: LoginError) -> ConnectionError {
+    let address = address.to_owned();
+    match error.is_temporary() {
+        true => ConnectionError::Connect { address, source: io::Error::other(error) },
+        false => ConnectionError::Unauthorized { address, reason: error.to_string() },
+    }
+}
 
 impl Connection {
     /// Authenticates while no other request is sent. Returns the lifetime of the session; zero: unlimited.
-    pub(crate) async fn authenticate(&self, sasl: &SaslConfig) -> Result<Duration, ConnectionError> {
-        let secret = sasl.read_secret().map_err(|source| self.credentials_error(source))?;
-        let exchange = SaslExchange { connection: self, exclusive: self.exclusive().await?, sasl };
+    pub(super) async fn authenticate(
+        &self,
+        authenticator: &Authenticator,
+        prepared: Prepared,
+    ) -> Result<Duration, ConnectionError> {
+        let mechanism = authenticator.mechanism();
+        let exchange = SaslExchange { connection: self, exclusive: self.exclusive().await?, mechanism };
         exchange.handshake().await?;
-        let last = match sasl {
-            SaslConfig::Plain { username, .. } => {
-                let message = format!("\0{username}\0{}", secret.expose());
-                exchange.send(message).await?
+        let last = match prepared {
+            Prepared::Plain { username, password } => {
+                exchange.send(format!("\0{username}\0{}", password.expose())).await
             }
-            SaslConfig::OauthBearer { extensions, .. } => exchange.bearer(&secret, extensions).await?,
-            SaslConfig::Scram { hash, username, .. } => exchange.scram(*hash, username, secret).await?,
+            Prepared::Scram { hash, username, password } => {
+                exchange.scram(ScramClient::new(hash, &username, &self.nonce()?), password).await
+            }
+            Prepared::Other(Credentials::DelegationToken { hash, id, hmac }) => {
+                let client = ScramClient::new(hash, &id, &self.nonce()?).for_delegation_token();
+                exchange.scram(client, hmac).await
+            }
+            Prepared::Other(Credentials::Bearer { token, extensions }) => {
+                exchange.bearer(&token, &extensions).await
+            }
+            Prepared::Other(Credentials::Messages { first, conversation }) => {
+                exchange.converse(first, conversation).await
+            }
         };
-        Ok(Duration::from_millis(u64::try_from(last.session_lifetime_ms).unwrap_or(0)))
+        if let Authenticator::Login(login) = authenticator
+            && last.as_ref().is_err_and(ConnectionError::is_unauthorized)
+        {
+            login.on_refused();
+        }
+        Ok(Duration::from_millis(u64::try_from(last?.session_lifetime_ms).unwrap_or(0)))
+    }
+
+    fn nonce(&self) -> Result<String, ConnectionError> {
+        Ok(URL_SAFE_NO_PAD.encode(random_bytes().map_err(|source| self.credentials_error(source))?))
     }
 
     fn credentials_error(&self, source: SecurityError) -> ConnectionError {
@@ -50,12 +144,12 @@ impl Connection {
 struct SaslExchange<'a> {
     connection: &'a Connection,
     exclusive: ExclusiveConnection<'a>,
-    sasl: &'a SaslConfig,
+    mechanism: &'static str,
 }
 
 impl SaslExchange<'_> {
     async fn handshake(&self) -> Result<(), ConnectionError> {
-        let mechanism = self.sasl.mechanism();
+        let mechanism = self.mechanism;
         let request = SaslHandshakeRequest { mechanism: mechanism.to_owned() };
         let response = self.exclusive.call(&request, FRAMED_VERSION).await?;
         let reason = match ErrorCode(response.error_code) {
@@ -69,8 +163,8 @@ impl SaslExchange<'_> {
         Err(self.connection.unauthorized(&reason))
     }
 
-    async fn send(&self, message: String) -> Result<SaslAuthenticateResponse, ConnectionError> {
-        let request = SaslAuthenticateRequest { auth_bytes: Bytes::from(message) };
+    async fn send(&self, message: impl Into<Bytes>) -> Result<SaslAuthenticateResponse, ConnectionError> {
+        let request = SaslAuthenticateRequest { auth_bytes: message.into() };
         let version = self.connection.version_of::<SaslAuthenticateRequest>()?;
         let response = self.exclusive.call(&request, version).await?;
         let code = ErrorCode(response.error_code);
@@ -78,7 +172,28 @@ impl SaslExchange<'_> {
             return Ok(response);
         }
         let reason = response.error_message.unwrap_or_else(|| code.to_string());
-        Err(self.connection.unauthorized(&format!("{}: {reason}", self.sasl.mechanism())))
+        if let Some(refusal) = TEMPORARY_REFUSALS.iter().find(|refusal| reason.contains(**refusal)) {
+            let error = LoginError::temporary(format!("the broker turned the login away for now: {refusal}"));
+            return Err(login_failure(self.connection.address(), error));
+        }
+        Err(self.connection.unauthorized(&format!("{}: {reason}", self.mechanism)))
+    }
+
+    async fn converse(
+        &self,
+        mut message: Vec<u8>,
+        mut conversation: Box<dyn Conversation>,
+    ) -> Result<SaslAuthenticateResponse, ConnectionError> {
+        for _ in 0..MAX_MESSAGES {
+            let response = self.send(message).await?;
+            match conversation.reply(&response.auth_bytes) {
+                Ok(Some(reply)) => message = reply,
+                Ok(None) => return Ok(response),
+                Err(error) => return Err(login_failure(self.connection.address(), error)),
+            }
+        }
+        let reason = format!("{}: not complete after {MAX_MESSAGES} messages", self.mechanism);
+        Err(self.connection.unauthorized(&reason))
     }
 
     /// A broker that rejects the token sends the reason, and its refusal after one more byte (RFC 7628).
@@ -94,17 +209,14 @@ impl SaslExchange<'_> {
         let details = String::from_utf8_lossy(&response.auth_bytes).into_owned();
         let refused = self.send("\u{1}".to_owned()).await.err();
         let reason = refused.map_or(details.clone(), |error| format!("{details} ({error})"));
-        Err(self.connection.unauthorized(&format!("{}: {reason}", self.sasl.mechanism())))
+        Err(self.connection.unauthorized(&format!("{}: {reason}", self.mechanism)))
     }
 
     async fn scram(
         &self,
-        hash: ScramHash,
-        username: &str,
+        client: ScramClient,
         password: Secret,
     ) -> Result<SaslAuthenticateResponse, ConnectionError> {
-        let nonce = nonce().map_err(|source| self.connection.credentials_error(source))?;
-        let client = ScramClient::new(hash, username, &nonce);
         let first = self.send(client.first_message()).await?;
         let proof = self.prove(client, text(&first.auth_bytes), password).await?;
         let last = self.send(proof.message.clone()).await?;
@@ -135,10 +247,6 @@ fn bearer_message(token: &Secret, extensions: &BTreeMap<String, String>) -> Stri
 
 fn text(bytes: &Bytes) -> String {
     String::from_utf8_lossy(bytes).into_owned()
-}
-
-fn nonce() -> Result<String, SecurityError> {
-    Ok(URL_SAFE_NO_PAD.encode(random_bytes()?))
 }
 
 #[cfg(test)]

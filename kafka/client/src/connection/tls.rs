@@ -8,7 +8,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::TlsConnector;
 
 use crate::error::ConnectionError;
-use crate::security::{SecurityError, TlsConfig};
+use crate::security::{InlinePem, SecurityError, TlsConfig};
 use crate::transport::BoxedStream;
 
 /// A stream to a broker.
@@ -21,12 +21,13 @@ pub(super) struct Opened {
 /// Encrypts a stream to `address` and verifies the broker's certificate.
 pub(super) async fn connect(
     tls: &TlsConfig,
+    inline: Option<&InlinePem>,
     address: &str,
     stream: BoxedStream,
 ) -> Result<Opened, ConnectionError> {
     let own = |source| ConnectionError::Security { address: address.to_owned(), source };
-    let (read, name) = (tls.clone(), server_name(address).map_err(own)?);
-    let config = tokio::task::spawn_blocking(move || read.client_config())
+    let (read, inline, name) = (tls.clone(), inline.cloned(), server_name(address).map_err(own)?);
+    let config = tokio::task::spawn_blocking(move || read.client_config(inline.as_ref()))
         .await
         .map_err(|error| io_failure(address, io::Error::other(error)))?
         .map_err(own)?;
@@ -67,9 +68,14 @@ pub(super) fn is_refusal(error: &io::Error) -> bool {
     )
 }
 
-fn server_name(address: &str) -> Result<ServerName<'static>, SecurityError> {
+/// The host of `host:port`, without the brackets of an IPv6 address.
+pub(super) fn host_of(address: &str) -> &str {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    let host = host.trim_start_matches('[').trim_end_matches(']');
+    host.trim_start_matches('[').trim_end_matches(']')
+}
+
+fn server_name(address: &str) -> Result<ServerName<'static>, SecurityError> {
+    let host = host_of(address);
     ServerName::try_from(host.to_owned()).map_err(|_| SecurityError::NoServerName { host: host.to_owned() })
 }
 

@@ -133,6 +133,15 @@ pub fn trusted_from_pem(name: &str, text: &str) -> Result<Vec<CertificateDer<'st
     pem_certificates(Path::new(name), text.as_bytes())
 }
 
+/// Reads a private key from PEM text, which may be encrypted; errors report `name` as its source.
+pub fn private_key_from_pem(
+    name: &Path,
+    text: &Secret,
+    password: Option<&Secret>,
+) -> Result<PrivateKeyDer<'static>, SecurityError> {
+    pem_key(name, text.expose().as_bytes(), password)
+}
+
 enum Format {
     Pem,
     Pkcs12,

@@ -8,19 +8,25 @@ mod files;
 // Certificates and keys: PEM, PKCS#12, JKS.
 mod jks;
 mod key_store;
+// The same as text in the settings.
+mod inline_pem;
 // TLS settings.
 mod tls;
 // SASL settings, and the messages of SCRAM.
 mod sasl;
 mod scram;
+// Credentials that are fetched or computed for each authentication.
+mod login;
 // The syntax of `sasl.jaas.config`.
 mod jaas;
 
 use std::io;
 use std::path::{Path, PathBuf};
 
+pub use inline_pem::InlinePem;
 pub use jaas::{JaasError, LoginModule, parse_jaas};
-pub use key_store::{ClientIdentity, Identity, Store, trusted_from_pem};
+pub use key_store::{ClientIdentity, Identity, Store, private_key_from_pem, trusted_from_pem};
+pub use login::{Conversation, Credentials, Login, LoginError, Preparing};
 pub use sasl::{SaslConfig, is_sasl_extension};
 pub use scram::{SaltedPassword, ScramHash};
 pub(crate) use scram::{ScramClient, ScramProof, random_bytes};
@@ -37,8 +43,12 @@ pub struct Security {
 impl Security {
     /// Reads all files that the settings name, as a connection does.
     pub fn check(&self) -> Result<(), SecurityError> {
+        self.check_with(None)
+    }
+
+    pub(crate) fn check_with(&self, inline: Option<&InlinePem>) -> Result<(), SecurityError> {
         if let Some(tls) = &self.tls {
-            tls.client_config()?;
+            tls.client_config(inline)?;
         }
         match &self.sasl {
             Some(sasl) => sasl.check(),

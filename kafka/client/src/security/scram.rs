@@ -73,6 +73,12 @@ impl ScramClient {
         Self { hash, nonce: nonce.to_owned(), first_bare: format!("n={username},r={nonce}") }
     }
 
+    /// The user name is the id of a delegation token. The extension that says so is part of what is signed.
+    pub(crate) fn for_delegation_token(mut self) -> Self {
+        self.first_bare.push_str(",tokenauth=true");
+        self
+    }
+
     pub(crate) fn first_message(&self) -> String {
         format!("n,,{}", self.first_bare)
     }

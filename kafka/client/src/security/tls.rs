@@ -1,6 +1,6 @@
 //! How a broker's certificate is verified, and which one the client presents.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -13,6 +13,7 @@ use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, RootCert
 
 use super::SecurityError;
 use super::files::{matching_files, unusable};
+use super::inline_pem::InlinePem;
 use super::key_store::{ClientIdentity, Identity, Store};
 
 /// TLS settings of a client.
@@ -42,18 +43,32 @@ pub enum Trust {
 }
 
 impl TlsConfig {
-    /// Reads all files that the settings name.
-    pub(crate) fn client_config(&self) -> Result<ClientConfig, SecurityError> {
-        let builder = self.with_trust()?;
-        let Some(identity) = &self.identity else { return Ok(builder.with_no_client_auth()) };
-        let Identity { chain, key } = identity.read()?;
-        builder
-            .with_client_auth_cert(chain, key)
-            .map_err(|error| unusable(identity.file(), &error.to_string()))
+    /// Reads all files that the settings name, except those that `inline` replaces.
+    pub(crate) fn client_config(&self, inline: Option<&InlinePem>) -> Result<ClientConfig, SecurityError> {
+        let builder = self.with_trust(inline)?;
+        let inline = inline.map(InlinePem::read_identity).transpose()?.flatten();
+        let (Identity { chain, key }, file) = match (inline, &self.identity) {
+            (Some(identity), _) => (identity, Path::new(InlinePem::IDENTITY)),
+            (None, Some(identity)) => (identity.read()?, identity.file()),
+            (None, None) => return Ok(builder.with_no_client_auth()),
+        };
+        builder.with_client_auth_cert(chain, key).map_err(|error| unusable(file, &error.to_string()))
     }
 
-    fn with_trust(&self) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SecurityError> {
-        let (roots, provider) = (roots(&self.trust)?, Arc::new(default_provider()));
+    fn with_trust(
+        &self,
+        inline: Option<&InlinePem>,
+    ) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SecurityError> {
+        let roots = match inline.map(InlinePem::read_trusted).transpose()?.flatten() {
+            Some(certificates) => {
+                let mut roots = RootCertStore::empty();
+                let added = certificates.into_iter().try_for_each(|certificate| roots.add(certificate));
+                added.map_err(|error| unusable(Path::new(InlinePem::TRUSTED), &error.to_string()))?;
+                roots
+            }
+            None => roots(&self.trust)?,
+        };
+        let provider = Arc::new(default_provider());
         let builder = ClientConfig::builder_with_provider(provider.clone())
             .with_safe_default_protocol_versions()
             .map_err(|error| SecurityError::NoSystemTrust { reason: error.to_string() })?;

@@ -2,6 +2,8 @@
 
 // Problems below one key.
 mod check;
+// The proxy and the address map.
+mod network;
 // Authentication and encryption.
 mod sasl;
 mod secret;
@@ -9,12 +11,14 @@ mod tls;
 // The Schema Registry beside the cluster.
 mod schema_registry;
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
-use strait_client::{ClientConfig, Security, SecurityError};
+use strait_client::{ClientConfig, InlinePem, Security, SecurityError};
 
-pub use sasl::{Mechanism, Sasl};
+pub use sasl::{GrantType, Mechanism, Sasl, TokenProvider};
 pub use schema_registry::SchemaRegistry;
 pub use secret::Secret;
 pub use tls::Tls;
@@ -41,6 +45,21 @@ keys! {
             connect_timeout_ms: u64 = 10_000, range: 0..=i64::MAX, allowed: "milliseconds", example: "5000";
         }
 
+        "Network" {
+            /// SOCKS5 or HTTP proxy for the connections to brokers. The proxy resolves their host names.
+            proxy: Option<String> = None, allowed: "socks5://HOST:PORT or http://HOST:PORT",
+                example: "\"socks5://bastion:1080\"";
+            /// User name for the proxy.
+            proxy_username: Option<String> = None, allowed: "a name", example: "\"strait\"";
+            /// Password for the proxy.
+            proxy_password: Option<Secret> = None, example: "\"${env:PROXY_PASSWORD}\"";
+            /// File with the password for the proxy.
+            proxy_password_file: Option<PathBuf> = None, allowed: "a file", example: "\"proxy.password\"";
+            /// Addresses to dial instead of bootstrap or advertised addresses. TLS and logins still use the original name.
+            address_map: BTreeMap<String, String> = BTreeMap::new(), allowed: "host:port or host on both sides",
+                example: "{ \"kafka-1.internal:9092\" = \"gateway:19092\" }";
+        }
+
         besides {
             /// Encryption, and certificates on both sides.
             tls: Option<Tls>,
@@ -61,12 +80,13 @@ impl Cluster {
             request_timeout: Duration::from_millis(self.request_timeout_ms),
             connect_timeout: Duration::from_millis(self.connect_timeout_ms),
             security: self.security(),
+            transport: Arc::new(self.route()),
             ..ClientConfig::default()
         }
     }
 
     fn security(&self) -> Security {
-        Security { tls: self.tls.as_ref().map(Tls::client), sasl: self.sasl.as_ref().map(Sasl::client) }
+        Security { tls: self.tls.as_ref().map(Tls::client), sasl: self.sasl.as_ref().and_then(Sasl::client) }
     }
 
     /// What is wrong with addresses and security.
@@ -82,7 +102,13 @@ impl Cluster {
         if let Some(registry) = &self.schema_registry {
             registry.validate(&mut Keys { table: format!("{key}.schema_registry"), problems });
         }
+        self.validate_access(key, problems);
+    }
+
+    /// What is wrong with the keys for the network, TLS and SASL, and with the files and variables that they name.
+    pub fn validate_access(&self, key: &str, problems: &mut Vec<Problem>) {
         let before = problems.len();
+        self.validate_network(&mut Keys { table: key.to_owned(), problems });
         if let Some(tls) = &self.tls {
             tls.validate(&mut Keys { table: format!("{key}.tls"), problems });
         }
@@ -91,7 +117,7 @@ impl Cluster {
         }
         // Files are read only when it is clear which ones count.
         if problems.len() == before
-            && let Err(error) = self.security().check()
+            && let Err(error) = self.client_config().check()
         {
             let (name, value) = self.blame(&error);
             problems.push(problem(&format!("{key}.{name}"), &value, &format!("{USABLE}: {error}")));
@@ -102,22 +128,33 @@ impl Cluster {
     fn blame(&self, error: &SecurityError) -> (String, String) {
         let (tls, sasl) = (self.tls.clone().unwrap_or_default(), self.sasl.as_ref());
         if let Some(file) = error.file() {
-            let sasl_files = sasl.map(Sasl::files).unwrap_or_default();
+            let shown = file.display().to_string();
             let named = |table: &str, files: &[(&str, Option<&PathBuf>)]| {
                 let found = files.iter().find(|(_, path)| path.is_some_and(|path| path == file));
-                found.map(|(key, _)| (format!("{table}.{key}"), file.display().to_string()))
+                found.map(|(key, _)| (format!("{table}{key}"), shown.clone()))
             };
-            let found = named("tls", &tls.files()).or_else(|| named("sasl", &sasl_files));
-            return found.unwrap_or_else(|| ("tls".to_owned(), file.display().to_string()));
+            let inline = [("tls.ca_pem", InlinePem::TRUSTED), ("tls.certificate_pem", InlinePem::IDENTITY)];
+            let inline = inline.iter().find(|(_, name)| file == Path::new(name));
+            let found = named("tls.", &tls.files())
+                .or_else(|| named("sasl.", &sasl?.files()))
+                .or_else(|| named("", &[("proxy_password_file", self.proxy_password_file.as_ref())]))
+                .or_else(|| inline.map(|(key, _)| ((*key).to_owned(), "the text".to_owned())));
+            return found.unwrap_or_else(|| match sasl {
+                Some(sasl) if file == Path::new(strait_login::KERBEROS_LIBRARY) => {
+                    ("sasl.mechanism".to_owned(), sasl.mechanism.name().to_owned())
+                }
+                _ => ("tls".to_owned(), shown),
+            });
         }
-        let sasl_secrets = sasl.map(Sasl::secrets).unwrap_or_default();
         let named = |table: &str, secrets: &[(&str, Option<&Secret>)]| {
             let SecurityError::NoVariable { name } = error else { return None };
             let wanted = Secret::Environment(name.clone());
             let found = secrets.iter().find(|(_, secret)| secret.is_some_and(|secret| *secret == wanted));
-            found.map(|(key, _)| (format!("{table}.{key}"), wanted.to_string()))
+            found.map(|(key, _)| (format!("{table}{key}"), wanted.to_string()))
         };
-        let found = named("tls", &tls.secrets()).or_else(|| named("sasl", &sasl_secrets));
+        let found = named("tls.", &tls.secrets())
+            .or_else(|| named("sasl.", &sasl?.secrets()))
+            .or_else(|| named("", &[("proxy_password", self.proxy_password.as_ref())]));
         found.unwrap_or_else(|| ("tls".to_owned(), "the table".to_owned()))
     }
 }
@@ -134,7 +171,75 @@ mod tests {
         let cluster: Cluster = serde_json::from_value(cluster).expect("a cluster");
         let mut problems = Vec::new();
         cluster.validate("clusters.east", &mut problems);
+        assert!(!format!("{problems:?} {:?}", cluster.client_config().security).contains("canary"));
         problems.into_iter().map(|problem| problem.key).collect()
+    }
+
+    #[test]
+    fn each_login_takes_its_own_keys_only() {
+        let endpoint = r#""mechanism": "OAUTHBEARER", "token_endpoint": "https://login.example/token""#;
+        let secret = format!(r#"{endpoint}, "client_id": "a", "client_secret": "canary""#);
+        let iam = r#""mechanism": "AWS_MSK_IAM""#;
+        for (keys, more, expected) in [
+            (secret.as_str(), "", ""),
+            (&secret, r#""token_file": "a""#, "token_file"),
+            (&secret, r#""assertion_file": "a""#, "assertion_file"),
+            (&secret, r#""grant_type": "jwt-bearer""#, "grant_type"),
+            (&secret, r#""aws_region": "eu-west-1""#, "aws_region"),
+            (&secret, r#""token_endpoint": "https://me:canary@login.example""#, "token_endpoint"),
+            (&secret, r#""endpoint_truststore_file": "/no/such""#, "endpoint_truststore_file"),
+            (&secret, r#""client_secret": "${env:STRAIT_NO_SUCH}""#, "client_secret"),
+            (endpoint, "", "client_secret"),
+            (endpoint, r#""client_secret": "canary""#, "client_id"),
+            (endpoint, r#""assertion_key_file": "a""#, "assertion_claims"),
+            (endpoint, r#""assertion_file": "/no/such""#, "assertion_file"),
+            // Validation must not run the program.
+            (r#""mechanism": "OAUTHBEARER""#, r#""token_command": ["/no/such"]"#, ""),
+            (r#""mechanism": "OAUTHBEARER""#, r#""token_provider": "google", "scope": "a""#, "scope"),
+            (iam, "", ""),
+            (iam, r#""token_provider": "aws""#, "token_provider"),
+            (iam, r#""client_secret": "canary""#, "client_secret"),
+            (iam, r#""aws_access_key_id": "canary""#, "aws_secret_access_key"),
+            (iam, r#""aws_role_external_id": "canary""#, "aws_role_external_id"),
+            (iam, r#""aws_region": "eu/west""#, "aws_region"),
+            (r#""mechanism": "GSSAPI""#, r#""kerberos_keytab_file": "/no/such""#, "kerberos_keytab_file"),
+            (
+                r#""mechanism": "PLAIN", "username": "u", "password": "p""#,
+                r#""delegation_token": true"#,
+                "delegation_token",
+            ),
+        ] {
+            let text = format!(r#"{{ "sasl": {{ {} }} }}"#, format!("{keys},{more}").trim_end_matches(','));
+            let expected =
+                Vec::from_iter((!expected.is_empty()).then(|| format!("clusters.east.sasl.{expected}")));
+            assert_eq!(problems(&serde_json::from_str(&text).expect("JSON")), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_network_and_inline_certificates_are_checked() {
+        for (keys, expected) in [
+            (r#""proxy": "socks5://bastion:1080", "address_map": { "a:1": "b", "[::1]": "c:2" }"#, ""),
+            (r#""proxy": "socks5://me:canary@bastion:1080""#, "proxy"),
+            (r#""proxy": "http://b:1", "proxy_username": "me""#, "proxy_username"),
+            (
+                r#""proxy": "http://b:1", "proxy_username": "me", "proxy_password_file": "/no/such""#,
+                "proxy_password_file",
+            ),
+            (r#""address_map": { "a": "b:port" }"#, "address_map.a"),
+            (r#""tls": { "ca_pem": "none" }"#, "tls.ca_pem"),
+            (r#""tls": { "ca_pem": "none", "ca_file": "a" }"#, "tls.ca_pem"),
+            (r#""tls": { "key_pem": "canary" }"#, "tls.key_pem"),
+            (r#""tls": { "certificate_pem": "canary" }"#, "tls.certificate_pem"),
+        ] {
+            let expected =
+                Vec::from_iter((!expected.is_empty()).then(|| format!("clusters.east.{expected}")));
+            assert_eq!(
+                problems(&serde_json::from_str(&format!("{{ {keys} }}")).expect("JSON")),
+                expected,
+                "{keys}"
+            );
+        }
     }
 
     #[test]

@@ -27,7 +27,7 @@ use strait_replicator_core::shares::Part;
 use key::keys;
 
 pub use address::Addresses;
-pub use cluster::{Cluster, Mechanism, Sasl, SchemaRegistry, Secret, Tls};
+pub use cluster::{Cluster, GrantType, Mechanism, Sasl, SchemaRegistry, Secret, Tls, TokenProvider};
 pub(crate) use flow::LossPolicies;
 pub use flow::{
     AddedHeader, Compression, DefaultsOf, Delivery, Flow, GapPadding, Isolation, OffsetSyncs, Offsets,

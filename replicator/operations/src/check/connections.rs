@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_client::{Broker, ClientConfig, Connection, ConnectionError};
-use strait_replicator_flow::configuration::Cluster;
+use strait_replicator_flow::configuration::{Cluster, Sasl};
 use strait_wire::message::metadata::{MetadataRequest, MetadataResponse};
 use tokio::time::Instant;
 
@@ -65,6 +65,7 @@ pub(super) async fn connect(alias: &str, cluster: &Cluster) -> (Option<Connected
                 .with_fix(format!("Use a SASL_SSL listener, and add [clusters.{alias}.tls].")),
         );
     }
+    findings.extend(cluster.sasl.iter().flat_map(|sasl| login_warnings(alias, sasl)));
     let brokers = metadata.brokers.iter().map(|broker| Broker {
         id: broker.node_id,
         host: broker.host.clone(),
@@ -90,6 +91,25 @@ pub(super) async fn connect(alias: &str, cluster: &Cluster) -> (Option<Connected
         Err(error) => failure(Level::Failure, "broker", Origin::Advertised(*id), &error),
     }));
     (Some(Connected { config, connection, is_complete }), findings)
+}
+
+fn login_warnings(alias: &str, sasl: &Sasl) -> Vec<Finding> {
+    let warning =
+        |found: &str, fix| Finding::new(Level::Warning, alias, "connection", found.to_owned()).with_fix(fix);
+    let mut warnings = Vec::new();
+    if sasl.token_endpoint.as_ref().is_some_and(|url| url.starts_with("http://")) {
+        warnings.push(warning(
+            "the token endpoint is used without TLS, so others on the network can read the credentials and the token",
+            format!("Use an https:// URL in clusters.{alias}.sasl.token_endpoint."),
+        ));
+    }
+    if sasl.is_aws_iam() {
+        warnings.push(warning(
+            "Kafka's ACLs do not apply to IAM identities, so a failover cannot close this cluster to their producers",
+            "Before a failover, stop these producers or deny kafka-cluster:WriteData in their IAM policies.".to_owned(),
+        ));
+    }
+    warnings
 }
 
 /// A listener that expects SASL accepts a connection without it, and closes it only at the first real request.

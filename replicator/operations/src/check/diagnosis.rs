@@ -1,7 +1,7 @@
 //! The likely cause of a failed connection, and its fix. Pure.
 
-use strait_client::ConnectionError;
-use strait_replicator_flow::configuration::Cluster;
+use strait_client::{ConnectionError, LoginError};
+use strait_replicator_flow::configuration::{Cluster, Mechanism, Sasl};
 
 /// Where the address of a connection comes from.
 #[derive(Clone, Copy)]
@@ -20,6 +20,26 @@ pub(super) fn diagnose(
 ) -> (&'static str, String) {
     let table = format!("clusters.{alias}");
     match (error, origin) {
+        (ConnectionError::Connect { source, .. }, _)
+            if source.get_ref().is_some_and(|inner| inner.is::<LoginError>()) =>
+        {
+            (
+                "the login is not possible at the moment",
+                format!(
+                    "Make the service that the message names reachable from this machine, or correct [{table}.sasl]."
+                ),
+            )
+        }
+        (ConnectionError::Connect { .. } | ConnectionError::ConnectTimeout { .. }, _)
+            if cluster.proxy.is_some() =>
+        {
+            (
+                "the broker is unreachable through the proxy",
+                format!(
+                    "Correct {table}.proxy and its login, or let the proxy resolve and reach this address."
+                ),
+            )
+        }
         (ConnectionError::Connect { .. } | ConnectionError::ConnectTimeout { .. }, Origin::Bootstrap) => (
             "the bootstrap address is unreachable",
             format!("Correct {table}.bootstrap, start the broker, or open its port to this machine."),
@@ -30,16 +50,13 @@ pub(super) fn diagnose(
         ) => (
             "the broker's advertised address is unreachable",
             format!(
-                "Set advertised.listeners of broker {id} to an address that this machine can reach, or make {address} resolvable and reachable from here."
+                "Set advertised.listeners of broker {id} to an address that this machine can reach, make {address} resolvable and reachable from here, or add it to {table}.address_map."
             ),
         ),
         (ConnectionError::Tls { source, .. }, _) => diagnose_tls(&table, &source.to_string()),
-        (ConnectionError::Unauthorized { .. }, _) if cluster.sasl.is_some() => (
-            "the login was refused",
-            format!(
-                "Correct the user name, the password or the mechanism in [{table}.sasl], or create the user on the cluster."
-            ),
-        ),
+        (ConnectionError::Unauthorized { .. }, _) if let Some(sasl) = &cluster.sasl => {
+            ("the login was refused", fix_login(&table, sasl))
+        }
         (ConnectionError::Unauthorized { .. }, _) => (
             "the broker refused the client",
             format!("Give [{table}.tls] a client certificate that the broker trusts, or add [{table}.sasl]."),
@@ -69,6 +86,28 @@ pub(super) fn diagnose(
                 fix,
             )
         }
+    }
+}
+
+fn fix_login(table: &str, sasl: &Sasl) -> String {
+    match sasl.mechanism {
+        _ if sasl.is_aws_iam() => format!(
+            "Correct the AWS credentials or the region in [{table}.sasl] or the environment, and allow kafka-cluster:Connect in their IAM policy."
+        ),
+        Mechanism::Gssapi => format!(
+            "Correct the keytab, the principal or the service name in [{table}.sasl]; the broker needs a principal for its advertised host name."
+        ),
+        Mechanism::OauthBearer => format!(
+            "Correct the credentials or the scope in [{table}.sasl]; the token needs the issuer and the audience that the brokers expect."
+        ),
+        _ if sasl.delegation_token => {
+            format!(
+                "Correct the id or the HMAC of the delegation token in [{table}.sasl], or renew the token."
+            )
+        }
+        _ => format!(
+            "Correct the user name, the password or the mechanism in [{table}.sasl], or create the user on the cluster."
+        ),
     }
 }
 

@@ -59,7 +59,7 @@ pub(super) fn as_request(acl: &ApplicationAcl) -> Acl {
 pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
     let cluster = configuration.clusters.get(alias)?;
     match &cluster.sasl {
-        Some(sasl) => sasl.username.as_ref().map(|name| format!("User:{name}")),
+        Some(sasl) => sasl.user().map(|name| format!("User:{name}")),
         // With TLS, a client certificate may name it.
         None => cluster.tls.is_none().then(|| "User:ANONYMOUS".to_owned()),
     }

@@ -6,6 +6,9 @@ use std::path::PathBuf;
 use super::secret::Secret;
 use crate::configuration::{Problem, problem};
 
+/// Shown for an invalid URL, which may contain a password.
+pub(super) const HIDDEN: &str = "(not shown)";
+
 /// Where problems of one table go.
 pub(in crate::configuration) struct Keys<'a> {
     pub(in crate::configuration) table: String,

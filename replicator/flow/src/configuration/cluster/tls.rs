@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use strait_client::{ClientIdentity, Store, TlsConfig, Trust};
+use strait_client::{ClientIdentity, InlinePem, Store, TlsConfig, Trust};
 
 use super::check::Keys;
 use super::secret::Secret;
@@ -15,13 +15,16 @@ keys! {
     /// TLS. The table alone enables it, even if it is empty.
     pub struct Tls in "clusters.ALIAS.tls." {
         "TLS" {
-            /// Trusted certificates. Without this key, `ca_files` and `truststore_file`, those of the system are trusted.
+            /// Trusted certificates. Without this key or another one for them, those of the system are trusted.
             ca_file: Option<PathBuf> = None, allowed: "a file in PEM; not with truststore_file", example: "\"ca.pem\"";
             /// Trusted certificates in several files.
             ca_files: Vec<PathBuf> = Vec::new(),
                 allowed: "files in PEM, JKS or PKCS#12 without a password; `*` and `?` in their names; not with ca_file or \
                           truststore_file",
                 example: "[\"/etc/strait/ca/*.crt\"]";
+            /// Trusted certificates as text. Any white space may replace the line breaks.
+            ca_pem: Option<String> = None, allowed: "PEM; not with another key for trusted certificates",
+                example: "\"${env:CA_PEM}\"";
             /// Trusted certificates in a truststore.
             truststore_file: Option<PathBuf> = None, allowed: STORE, example: "\"trust.jks\"";
             /// Password of the truststore.
@@ -33,6 +36,11 @@ keys! {
                 example: "\"strait.pem\"";
             /// Private key of that certificate.
             key_file: Option<PathBuf> = None, allowed: "a file in PEM, with certificate_file", example: "\"strait.key\"";
+            /// Strait's certificate chain as text.
+            certificate_pem: Option<String> = None, allowed: "PEM, with key_pem; not with certificate_file or keystore_file",
+                example: "\"${env:CERTIFICATE_PEM}\"";
+            /// Private key of that certificate as text.
+            key_pem: Option<Secret> = None, allowed: "PEM or `${env:NAME}`, with certificate_pem", example: "\"${env:KEY_PEM}\"";
             /// Password of the private key. In a keystore the default is the keystore's password.
             key_password: Option<Secret> = None, example: "\"${env:KEY_PASSWORD}\"";
             /// File with the password of the private key.
@@ -64,8 +72,9 @@ impl Tls {
         named.into_iter().chain(self.ca_files.iter().map(|file| ("ca_files", Some(file)))).collect()
     }
 
-    pub(super) fn secrets(&self) -> [(&'static str, Option<&Secret>); 3] {
+    pub(super) fn secrets(&self) -> [(&'static str, Option<&Secret>); 4] {
         [
+            ("key_pem", self.key_pem.as_ref()),
             ("key_password", self.key_password.as_ref()),
             ("truststore_password", self.truststore_password.as_ref()),
             ("keystore_password", self.keystore_password.as_ref()),
@@ -95,12 +104,46 @@ impl Tls {
             (None, Some(file)) => keys.problem("key_file", &file.display(), "together with certificate_file"),
             _ => {}
         }
-        let has_key = self.key_file.is_some() || self.keystore_file.is_some();
+        self.validate_inline(keys);
+        let has_key = self.key_pem.is_some() || self.key_file.is_some() || self.keystore_file.is_some();
         keys.password("key_password", self.key_password.as_ref(), self.key_password_file.as_ref(), has_key);
         let (text, file) = (self.truststore_password.as_ref(), self.truststore_password_file.as_ref());
         keys.password("truststore_password", text, file, self.truststore_file.is_some());
         let (text, file) = (self.keystore_password.as_ref(), self.keystore_password_file.as_ref());
         keys.password("keystore_password", text, file, self.keystore_file.is_some());
+    }
+
+    fn validate_inline(&self, keys: &mut Keys<'_>) {
+        // Somebody may have put a private key into the wrong key.
+        const SHOWN: &str = "the text";
+        if self.ca_pem.is_some() && self.trust() != Trust::System {
+            keys.problem("ca_pem", &SHOWN, "only one of ca_pem, ca_file, ca_files and truststore_file");
+        }
+        keys.password("key_pem", self.key_pem.as_ref(), None, self.certificate_pem.is_some());
+        if self.certificate_pem.is_some() && (self.key_pem.is_none() || self.identity().is_some()) {
+            keys.problem(
+                "certificate_pem",
+                &SHOWN,
+                "together with key_pem, and without certificate_file or keystore_file",
+            );
+        }
+        for (key, text) in [("ca_pem", &self.ca_pem), ("certificate_pem", &self.certificate_pem)] {
+            if text.as_ref().is_some_and(|text| text.contains("PRIVATE KEY")) {
+                keys.problem(
+                    key,
+                    &SHOWN,
+                    "certificates only, because this key is shown; a private key belongs in key_pem",
+                );
+            }
+        }
+    }
+
+    pub(super) fn inline_pem(&self) -> InlinePem {
+        let mut inline = InlinePem::default();
+        inline.trusted.clone_from(&self.ca_pem);
+        inline.identity = self.certificate_pem.clone().zip(self.key_pem.as_ref().map(Secret::source_of));
+        inline.key_password = Secret::source(self.key_password.as_ref(), self.key_password_file.as_ref());
+        inline
     }
 
     pub(super) fn client(&self) -> TlsConfig {

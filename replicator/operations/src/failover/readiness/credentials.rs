@@ -7,7 +7,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
-use strait_client::{Cluster, SaslConfig, SecretSource, Security};
+use strait_client::{ClientConfig, Cluster, InlinePem, SaslConfig, SecretSource};
 use strait_failover::readiness::facts::{Credential, Known};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration;
@@ -49,9 +49,9 @@ impl CheckedCredentials {
         {
             return found.clone();
         }
-        let security = configured.client_config().security;
-        let has_tls = security.tls.is_some();
-        let reading = tokio::task::spawn_blocking(move || of_files(&security));
+        let config = configured.client_config();
+        let has_tls = config.security.tls.is_some();
+        let reading = tokio::task::spawn_blocking(move || of_files(&config));
         let presented = async {
             // A cluster that does not answer has a check of its own.
             if has_tls { clusters.ask(alias, of_brokers).await.unwrap_or_default() } else { Vec::new() }
@@ -64,16 +64,15 @@ impl CheckedCredentials {
     }
 }
 
-fn of_files(security: &Security) -> Vec<Credential> {
-    let mut found = Vec::new();
-    if let Err(error) = security.check() {
+fn of_files(config: &ClientConfig) -> Vec<Credential> {
+    let (security, mut found) = (&config.security, Vec::new());
+    if let Err(error) = config.check() {
         let name = "what the configuration names".to_owned();
         found.push(Credential { name, ends_at_ms: Err(error.to_string()), is_renewed: false });
         return found;
     }
-    if let Some(identity) = security.tls.as_ref().and_then(|tls| tls.identity.as_ref())
-        && let Ok(identity) = identity.read()
-    {
+    let inline = config.transport.inline_pem().map(InlinePem::read_identity).and_then(Result::ok).flatten();
+    if let Some(identity) = inline.or_else(|| security.tls.as_ref()?.identity.as_ref()?.read().ok()) {
         found.extend(identity.chain.first().map(|certificate| certificate_of("Strait's", certificate)));
     }
     if let Some(SaslConfig::OauthBearer { token_file, .. }) = &security.sasl

@@ -1,0 +1,222 @@
+//! JWT assertions (RFC 7523), read from a file or signed with RS256 or ES256.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, RSA_PKCS1_SHA256, RsaKeyPair};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use serde_json::{Map, Value, json};
+use strait_client::{Secret, SecretSource, SecurityError, private_key_from_pem};
+
+use super::token::{encode_part, unix_seconds};
+
+/// `nbf` is this many seconds in the past, for a server whose clock is behind.
+const CLOCK_SKEW_SECONDS: u64 = 60;
+
+/// A JWT by which the client proves its identity to the token endpoint.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum Assertion {
+    /// Another program writes it, such as Kubernetes. The file is read for each request.
+    File(PathBuf),
+    Signed(SigningKey),
+}
+
+/// A private key, and the content of the assertions that it signs.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct SigningKey {
+    /// PEM. An RSA key signs with RS256, and a P-256 key with ES256.
+    pub file: PathBuf,
+    pub password: Option<SecretSource>,
+    /// Such as `iss`, `sub` and `aud`. The claims `iat`, `nbf`, `exp` and `jti` are always added.
+    pub claims: BTreeMap<String, String>,
+    /// JSON with the objects `header` and `payload`, whose members are added (KIP-1139).
+    pub template_file: Option<PathBuf>,
+    pub lifetime: Duration,
+}
+
+impl SigningKey {
+    pub fn new(file: PathBuf) -> Self {
+        let lifetime = Duration::from_secs(300);
+        Self { file, password: None, claims: BTreeMap::new(), template_file: None, lifetime }
+    }
+
+    fn sign(&self) -> Result<Secret, SecurityError> {
+        let pem = SecretSource::File(self.file.clone()).read()?;
+        let password = self.password.as_ref().map(SecretSource::read).transpose()?;
+        let signer = Signer::new(&self.file, &pem, password.as_ref())?;
+        let [header, template] = self.template_file.as_deref().map(template).transpose()?.unwrap_or_default();
+        let mut claims: Map<String, Value> =
+            self.claims.iter().map(|(name, value)| (name.clone(), value.as_str().into())).collect();
+        claims.extend(template);
+        signer.assertion(header, claims, self.lifetime)
+    }
+}
+
+impl Assertion {
+    pub(super) fn current(&self) -> Result<Secret, SecurityError> {
+        match self {
+            Self::File(file) => {
+                Ok(Secret::new(SecretSource::File(file.clone()).read()?.expose().trim().to_owned()))
+            }
+            Self::Signed(key) => key.sign(),
+        }
+    }
+}
+
+/// The header and the claims of a template.
+fn template(file: &Path) -> Result<[Map<String, Value>; 2], SecurityError> {
+    let text = SecretSource::File(file.to_owned()).read()?;
+    let invalid = || unusable(file, "expected JSON with the objects `header` and `payload`");
+    let mut parts: Map<String, Value> = serde_json::from_str(text.expose()).map_err(|_| invalid())?;
+    let mut part = |name| match parts.remove(name) {
+        None => Ok(Map::new()),
+        Some(Value::Object(members)) => Ok(members),
+        Some(_) => Err(invalid()),
+    };
+    let found = [part("header")?, part("payload")?];
+    if parts.is_empty() { Ok(found) } else { Err(invalid()) }
+}
+
+fn unusable(file: &Path, reason: &str) -> SecurityError {
+    SecurityError::Unusable { file: file.to_owned(), reason: reason.to_owned() }
+}
+
+enum Key {
+    Rsa(RsaKeyPair),
+    P256(EcdsaKeyPair),
+}
+
+pub(super) struct Signer<'a> {
+    key: Key,
+    /// Where the key comes from.
+    file: &'a Path,
+}
+
+impl<'a> Signer<'a> {
+    pub(super) fn new(
+        file: &'a Path,
+        pem: &Secret,
+        password: Option<&Secret>,
+    ) -> Result<Self, SecurityError> {
+        let key = private_key_from_pem(file, pem, password)?;
+        let der = key.secret_der();
+        let key = RsaKeyPair::from_pkcs8(der)
+            .or_else(|_| RsaKeyPair::from_der(der))
+            .map(Key::Rsa)
+            .or_else(|_| {
+                EcdsaKeyPair::from_private_key_der(&ECDSA_P256_SHA256_FIXED_SIGNING, der).map(Key::P256)
+            })
+            .map_err(|_| {
+                unusable(file, "expected an RSA key of at least 2048 bits, or an EC key on the curve P-256")
+            })?;
+        Ok(Self { key, file })
+    }
+
+    /// Adds the algorithm, the times and a unique id, which servers need to detect a replay, and signs the result.
+    pub(super) fn assertion(
+        &self,
+        mut header: Map<String, Value>,
+        mut claims: Map<String, Value>,
+        lifetime: Duration,
+    ) -> Result<Secret, SecurityError> {
+        let algorithm = if matches!(self.key, Key::Rsa(_)) { "RS256" } else { "ES256" };
+        header.insert("alg".to_owned(), algorithm.into());
+        header.entry("typ").or_insert("JWT".into());
+        let (now, mut id) = (unix_seconds(), [0; 16]);
+        aws_lc_rs::rand::fill(&mut id).map_err(|_| SecurityError::NoRandomness)?;
+        let added = [
+            ("iat", json!(now)),
+            ("nbf", json!(now.saturating_sub(CLOCK_SKEW_SECONDS))),
+            ("exp", json!(now.saturating_add(lifetime.as_secs()))),
+            ("jti", json!(URL_SAFE_NO_PAD.encode(id))),
+        ];
+        claims.extend(added.map(|(name, value)| (name.to_owned(), value)));
+        let signed = format!("{}.{}", encode_part(&header.into()), encode_part(&claims.into()));
+        let signature =
+            self.sign(signed.as_bytes()).ok_or_else(|| unusable(self.file, "signing with it failed"))?;
+        Ok(Secret::new(format!("{signed}.{}", URL_SAFE_NO_PAD.encode(signature))))
+    }
+
+    fn sign(&self, message: &[u8]) -> Option<Vec<u8>> {
+        match &self.key {
+            Key::Rsa(key) => {
+                let mut signature = vec![0; key.public_modulus_len()];
+                key.sign(&RSA_PKCS1_SHA256, &SystemRandom::new(), message, &mut signature).ok()?;
+                Some(signature)
+            }
+            Key::P256(key) => Some(key.sign(&SystemRandom::new(), message).ok()?.as_ref().to_vec()),
+        }
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use aws_lc_rs::encoding::AsDer;
+    use aws_lc_rs::rsa::KeySize;
+    use aws_lc_rs::signature::{
+        ECDSA_P256_SHA256_FIXED, KeyPair, RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey,
+    };
+    use base64::engine::general_purpose::STANDARD;
+
+    use super::*;
+
+    fn pem(der: &[u8]) -> String {
+        format!("-----BEGIN PRIVATE KEY-----\n{}\n-----END PRIVATE KEY-----\n", STANDARD.encode(der))
+    }
+
+    /// A private key in PEM, and its public key.
+    pub(in crate::oauth) fn p256() -> (String, UnparsedPublicKey<Vec<u8>>) {
+        let key = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_FIXED_SIGNING).expect("a key");
+        let public = UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, key.public_key().as_ref().to_vec());
+        (pem(key.to_pkcs8v1().expect("PKCS#8").as_ref()), public)
+    }
+
+    pub(in crate::oauth) fn rsa() -> (String, UnparsedPublicKey<Vec<u8>>) {
+        let key = RsaKeyPair::generate(KeySize::Rsa2048).expect("a key");
+        let public = UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, key.public_key().as_ref().to_vec());
+        (pem(key.as_der().expect("PKCS#8").as_ref()), public)
+    }
+
+    /// The header and the claims of a JWT whose signature is valid.
+    pub(in crate::oauth) fn verified(jwt: &str, public: &UnparsedPublicKey<Vec<u8>>) -> [Value; 2] {
+        let decode = |part: &str| URL_SAFE_NO_PAD.decode(part).expect("Base64");
+        let (signed, signature) = jwt.rsplit_once('.').expect("three parts");
+        public.verify(signed.as_bytes(), &decode(signature)).expect("a valid signature");
+        let (header, claims) = signed.split_once('.').expect("three parts");
+        [header, claims].map(|part| serde_json::from_slice(&decode(part)).expect("JSON"))
+    }
+
+    #[test]
+    fn the_key_decides_the_algorithm() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (file, template) = (folder.path().join("key.pem"), folder.path().join("template.json"));
+        std::fs::write(&template, r#"{"header":{"kid":"k1"},"payload":{"aud":["a","b"]}}"#).expect("written");
+        for ((pem, public), algorithm) in [(rsa(), "RS256"), (p256(), "ES256")] {
+            std::fs::write(&file, pem).expect("written");
+            let claims = [("iss".to_owned(), "strait".to_owned())].into();
+            let key =
+                SigningKey { claims, template_file: Some(template.clone()), ..SigningKey::new(file.clone()) };
+            let sign = || verified(key.sign().expect("signed").expose(), &public);
+            let [header, claims] = sign();
+            assert_eq!(header, json!({ "alg": algorithm, "typ": "JWT", "kid": "k1" }));
+            assert_eq!((&claims["iss"], &claims["aud"]), (&json!("strait"), &json!(["a", "b"])));
+            let issued = claims["iat"].as_u64().expect("a time");
+            assert_eq!((&claims["nbf"], &claims["exp"]), (&json!(issued - 60), &json!(issued + 300)));
+            assert_ne!(claims["jti"], sign()[1]["jti"]);
+        }
+    }
+
+    #[test]
+    fn a_template_has_a_header_and_a_payload_only() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        for text in ["", "[]", r#"{"header":1}"#, r#"{"iss":"strait"}"#] {
+            std::fs::write(file.path(), text).expect("written");
+            assert!(template(file.path()).is_err(), "{text}");
+        }
+    }
+}

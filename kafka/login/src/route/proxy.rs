@@ -1,0 +1,282 @@
+//! Tunnels through a SOCKS5 proxy (RFC 1928, RFC 1929) or an HTTP proxy (`CONNECT`). The proxy resolves host names.
+
+use std::io;
+use std::net::IpAddr;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use strait_client::{BoxedStream, Secret, SecretSource, SecurityError, Tcp, Transport};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+const SOCKS_VERSION: u8 = 5;
+const NO_AUTHENTICATION: u8 = 0;
+const BY_PASSWORD: u8 = 2;
+const IPV4: u8 = 1;
+const HOST_NAME: u8 = 3;
+const IPV6: u8 = 4;
+/// The reply codes from 1 on.
+const SOCKS_FAILURES: [&str; 8] = [
+    "general failure",
+    "its rules do not allow the connection",
+    "network unreachable",
+    "host unreachable",
+    "connection refused",
+    "TTL expired",
+    "command not supported",
+    "address type not supported",
+];
+const LONGEST_HTTP_HEAD: usize = 16 << 10;
+
+/// A proxy for the connections to brokers.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Proxy {
+    url: String,
+    /// A user name and its password.
+    pub user: Option<(String, SecretSource)>,
+}
+
+enum Protocol {
+    Socks5,
+    Http,
+}
+
+type User<'a> = Option<(&'a str, &'a Secret)>;
+
+impl Proxy {
+    /// What a proxy's URL must be.
+    pub const EXPECTED: &str = "socks5://HOST:PORT or http://HOST:PORT, without a user name or password";
+
+    /// With an invalid URL, every connection fails; none bypasses the proxy.
+    pub fn new(url: String) -> Self {
+        Self { url, user: None }
+    }
+
+    /// An invalid URL may contain a password, so it must not be shown.
+    pub fn is_valid_url(url: &str) -> bool {
+        parse(url).is_some()
+    }
+
+    pub(super) fn check(&self) -> Result<(), SecurityError> {
+        self.user.as_ref().map_or(Ok(()), |(_, password)| password.read().map(drop))
+    }
+
+    pub(super) async fn connect(&self, target: &str) -> io::Result<BoxedStream> {
+        let invalid = || io::Error::other(format!("invalid proxy: expected {}", Self::EXPECTED));
+        let (protocol, address) = parse(&self.url).ok_or_else(invalid)?;
+        let tunnel = async {
+            let password = self.user.as_ref().map(|(_, password)| password.read());
+            let password = password.transpose().map_err(io::Error::other)?;
+            let user = self.user.as_ref().map(|(name, _)| name.as_str()).zip(password.as_ref());
+            let mut stream = Tcp.open(address).await?;
+            match protocol {
+                Protocol::Socks5 => socks5(&mut stream, target, user).await?,
+                Protocol::Http => http_connect(&mut stream, target, user).await?,
+            }
+            Ok(stream)
+        };
+        tunnel.await.map_err(|error: io::Error| {
+            let is_closed = error.kind() == io::ErrorKind::UnexpectedEof;
+            let reason = if is_closed { "it closed the connection".to_owned() } else { error.to_string() };
+            io::Error::new(error.kind(), format!("the proxy {}: {reason}", self.url))
+        })
+    }
+}
+
+fn parse(url: &str) -> Option<(Protocol, &str)> {
+    let (scheme, address) = url.trim_end_matches('/').split_once("://")?;
+    let protocol = match scheme {
+        "socks5" | "socks5h" => Protocol::Socks5,
+        "http" => Protocol::Http,
+        _ => return None,
+    };
+    split(address).ok().map(|_| (protocol, address))
+}
+
+/// Brokers choose their advertised names, which must not add anything to a request to the proxy.
+fn split(address: &str) -> io::Result<(&str, u16)> {
+    let is_host = |host: &str| {
+        !host.is_empty() && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._:".contains(&byte))
+    };
+    let parts = address
+        .rsplit_once(':')
+        .and_then(|(host, port)| Some((host.trim_matches(['[', ']']), port.parse().ok()?)));
+    let parts = parts.filter(|(host, port)| is_host(host) && *port > 0);
+    parts.ok_or_else(|| io::Error::other(format!("{address:?} is not host:port")))
+}
+
+/// Appends a text with its length in one byte.
+fn push_text(message: &mut Vec<u8>, text: &str, what: &str) -> io::Result<()> {
+    let too_long =
+        |_| io::Error::other(format!("the {what} is longer than the 255 bytes that SOCKS5 allows"));
+    message.push(u8::try_from(text.len()).map_err(too_long)?);
+    message.extend_from_slice(text.as_bytes());
+    Ok(())
+}
+
+async fn exchange<const N: usize>(stream: &mut BoxedStream, message: &[u8]) -> io::Result<[u8; N]> {
+    stream.write_all(message).await?;
+    let mut reply = [0; N];
+    stream.read_exact(&mut reply).await?;
+    Ok(reply)
+}
+
+async fn socks5(stream: &mut BoxedStream, target: &str, user: User<'_>) -> io::Result<()> {
+    let (host, port) = split(target)?;
+    let greeting: &[u8] = match user {
+        Some(_) => &[SOCKS_VERSION, 2, NO_AUTHENTICATION, BY_PASSWORD],
+        None => &[SOCKS_VERSION, 1, NO_AUTHENTICATION],
+    };
+    match (exchange::<2>(stream, greeting).await?, user) {
+        ([SOCKS_VERSION, NO_AUTHENTICATION], _) => {}
+        ([SOCKS_VERSION, BY_PASSWORD], Some((name, password))) => {
+            let mut message = vec![1];
+            push_text(&mut message, name, "user name")?;
+            push_text(&mut message, password.expose(), "password")?;
+            if exchange::<2>(stream, &message).await?[1] != 0 {
+                return Err(io::Error::other("it refused the user name or the password"));
+            }
+        }
+        ([SOCKS_VERSION, _], None) => return Err(io::Error::other("it requires a login")),
+        ([SOCKS_VERSION, _], Some(_)) => {
+            return Err(io::Error::other("it does not accept a login by password"));
+        }
+        _ => return Err(io::Error::other("it does not speak SOCKS5")),
+    }
+    let mut request = vec![SOCKS_VERSION, 1, 0];
+    match host.parse() {
+        Ok(IpAddr::V4(ip)) => request.extend([IPV4].into_iter().chain(ip.octets())),
+        Ok(IpAddr::V6(ip)) => request.extend([IPV6].into_iter().chain(ip.octets())),
+        Err(_) => {
+            request.push(HOST_NAME);
+            push_text(&mut request, host, "host name")?;
+        }
+    }
+    request.extend(port.to_be_bytes());
+    let bound_address = match exchange::<4>(stream, &request).await? {
+        [SOCKS_VERSION, 0, _, IPV4] => 4,
+        [SOCKS_VERSION, 0, _, IPV6] => 16,
+        [SOCKS_VERSION, 0, _, HOST_NAME] => usize::from(stream.read_u8().await?),
+        [SOCKS_VERSION, code @ 1..=8, ..] => {
+            return Err(io::Error::other(format!(
+                "could not connect: {}",
+                SOCKS_FAILURES[usize::from(code) - 1]
+            )));
+        }
+        _ => return Err(io::Error::other("its reply is not valid SOCKS5")),
+    };
+    stream.read_exact(&mut vec![0; bound_address + size_of::<u16>()]).await.map(drop)
+}
+
+async fn http_connect(stream: &mut BoxedStream, target: &str, user: User<'_>) -> io::Result<()> {
+    split(target)?;
+    let login = user.map_or(String::new(), |(name, password)| {
+        format!("Proxy-Authorization: Basic {}\r\n", STANDARD.encode(format!("{name}:{}", password.expose())))
+    });
+    stream
+        .write_all(format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n{login}\r\n").as_bytes())
+        .await?;
+    // Byte by byte, because everything after the head belongs to the tunnel.
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") && !head.ends_with(b"\n\n") {
+        if head.len() == LONGEST_HTTP_HEAD {
+            return Err(io::Error::other(format!("its response is longer than {LONGEST_HTTP_HEAD} bytes")));
+        }
+        head.push(stream.read_u8().await?);
+    }
+    let head = String::from_utf8_lossy(&head);
+    let status =
+        head.strip_prefix("HTTP/1.").and_then(|rest| rest.split_whitespace().nth(1)?.parse::<u16>().ok());
+    Err(io::Error::other(match status {
+        Some(200..=299) => return Ok(()),
+        Some(407) if user.is_some() => "it refused the user name or the password (HTTP 407)".to_owned(),
+        Some(407) => "it requires a login (HTTP 407)".to_owned(),
+        Some(status) => format!("it answered CONNECT with HTTP {status}"),
+        None => "it does not speak HTTP".to_owned(),
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs a handshake against prepared replies. Returns what was sent, or the error.
+    async fn handshake(
+        protocol: Protocol,
+        target: &str,
+        has_user: bool,
+        replies: &[u8],
+    ) -> Result<Vec<u8>, String> {
+        let (near, mut far) = tokio::io::duplex(1 << 16);
+        far.write_all(&[replies, b"!"].concat()).await.expect("written");
+        far.shutdown().await.expect("closed");
+        let (mut stream, password): (BoxedStream, _) = (Box::new(near), Secret::new("pw".to_owned()));
+        let user = has_user.then_some(("me", &password));
+        let outcome = match protocol {
+            Protocol::Socks5 => socks5(&mut stream, target, user).await,
+            Protocol::Http => http_connect(&mut stream, target, user).await,
+        };
+        outcome.map_err(|error| error.to_string())?;
+        assert_eq!(stream.read_u8().await.expect("the first byte of the tunnel"), b'!');
+        drop(stream);
+        let mut sent = Vec::new();
+        far.read_to_end(&mut sent).await.expect("read");
+        Ok(sent)
+    }
+
+    #[tokio::test]
+    async fn socks5_sends_the_name_and_reads_the_whole_reply() {
+        for bound in [&b"\x01\0\0\0\0\0\0"[..], b"\x03\x02ab\0\0", b"\x04aaaabbbbccccdddd\0\0"] {
+            let sent =
+                handshake(Protocol::Socks5, "kafka:9092", false, &[b"\x05\0\x05\0\0", bound].concat()).await;
+            assert_eq!(sent.expect("a tunnel"), b"\x05\x01\0\x05\x01\0\x03\x05kafka\x23\x84");
+        }
+        let sent =
+            handshake(Protocol::Socks5, "10.0.0.1:1", true, b"\x05\x02\x01\0\x05\0\0\x01\0\0\0\0\0\0").await;
+        assert_eq!(
+            sent.expect("a tunnel"),
+            b"\x05\x02\0\x02\x01\x02me\x02pw\x05\x01\0\x01\x0a\0\0\x01\0\x01"
+        );
+    }
+
+    #[tokio::test]
+    async fn http_connect_reads_no_further_than_the_head() {
+        let sent = handshake(Protocol::Http, "kafka:9092", true, b"HTTP/1.1 200 OK\r\nVia: x\r\n\r\n").await;
+        let expected =
+            "CONNECT kafka:9092 HTTP/1.1\r\nHost: kafka:9092\r\nProxy-Authorization: Basic bWU6cHc=\r\n\r\n";
+        assert_eq!(sent.expect("a tunnel"), expected.as_bytes());
+    }
+
+    #[tokio::test]
+    async fn failures_say_what_the_proxy_answered() {
+        let endless = [b'x'; LONGEST_HTTP_HEAD];
+        for (protocol, target, has_user, replies, part) in [
+            (Protocol::Socks5, "k:1", false, &b"\x05\xff"[..], "requires a login"),
+            (Protocol::Socks5, "k:1", true, b"\x05\x02\x01\x01", "refused the user name"),
+            (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x04\0\x01", "host unreachable"),
+            (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x63\0\x01", "not valid SOCKS5"),
+            (Protocol::Socks5, "k:1", false, b"HTTP/1.1 400", "does not speak SOCKS5"),
+            (Protocol::Http, "k:1", false, b"HTTP/1.1 407 X\r\n\r\n", "requires a login"),
+            (Protocol::Http, "k:1", false, b"HTTP/1.0 502 X\r\n\r\n", "HTTP 502"),
+            (Protocol::Http, "k:1", false, &endless, "is longer than"),
+            (Protocol::Http, "k\r\nX: y:1", false, b"", "is not host:port"),
+        ] {
+            let error = handshake(protocol, target, has_user, replies).await.expect_err(part);
+            assert!(error.contains(part), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_url_has_a_protocol_a_host_and_a_port_only() {
+        for (url, is_valid) in [
+            ("socks5://proxy:1080", true),
+            ("http://[::1]:3128/", true),
+            ("socks5://me:pw@proxy:1080", false),
+            ("https://proxy:3128", false),
+            ("http://proxy", false),
+            ("proxy:1080", false),
+        ] {
+            assert_eq!(Proxy::is_valid_url(url), is_valid, "{url}");
+        }
+    }
+}
