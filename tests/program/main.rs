@@ -10,6 +10,7 @@ mod documentation;
 mod documented_commands;
 mod import;
 mod layering;
+mod logins;
 mod rest_input;
 mod support;
 mod wording;

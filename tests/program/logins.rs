@@ -1,0 +1,135 @@
+//! A command logs in with a token from an endpoint, at a broker whose advertised name does not resolve. tests/logins/run
+//! tries every login against Apache Kafka.
+
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Command, Output, Stdio};
+
+use serde_json::Value;
+use strait_replicator::current::configuration::{Cluster, USABLE};
+use tempfile::TempDir;
+
+use crate::support::server::serve;
+
+const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+/// An unsigned JWT with the claims `{"sub":"strait","exp":4102444800}`.
+const TOKEN: &str = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJzdHJhaXQiLCJleHAiOjQxMDI0NDQ4MDB9.";
+
+/// A broker that accepts unsigned tokens and advertises `kafka.invalid:9092`.
+struct Broker {
+    process: Child,
+    address: String,
+    folder: TempDir,
+}
+
+impl Broker {
+    fn start() -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
+        let settings = format!(
+            "listeners=SASL_PLAINTEXT://127.0.0.1:0\nadvertised.listeners=SASL_PLAINTEXT://kafka.invalid:9092\n\
+             inter.broker.listener.name=SASL_PLAINTEXT\n\
+             sasl.enabled.mechanisms=OAUTHBEARER\nsasl.mechanism.inter.broker.protocol=OAUTHBEARER\n\
+             listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config={MODULE} unsecuredLoginStringClaim_sub=\"broker\";\n"
+        );
+        std::fs::write(folder.path().join("server.properties"), settings).expect("written");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
+        command.args(["broker", "--data", "data", "--config", "server.properties", "--for", "120s"]);
+        let process =
+            command.current_dir(folder.path()).stderr(Stdio::piped()).spawn().expect("the broker starts");
+        let mut broker = Self { process, address: String::new(), folder };
+        let mut lines =
+            BufReader::new(broker.process.stderr.take().expect("its log")).lines().map_while(Result::ok);
+        let port = |line: String| {
+            let (_, rest) = line.split_once("127.0.0.1:")?;
+            rest.split(|letter: char| !letter.is_ascii_digit())
+                .next()?
+                .parse::<u16>()
+                .ok()
+                .filter(|port| *port > 0)
+        };
+        broker.address = format!("127.0.0.1:{}", lines.find_map(port).expect("its address in the log"));
+        std::thread::spawn(move || lines.count());
+        broker
+    }
+
+    fn create_topic(&self, endpoint: &str) -> Output {
+        let settings = format!(
+            "bootstrap.servers=kafka.invalid:9092\naddress.map=kafka.invalid:9092={}\nsecurity.protocol=SASL_PLAINTEXT\n\
+             sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=http://{endpoint}/token\n\
+             sasl.jaas.config={MODULE} clientId=\"app\" clientSecret=\"canary\";\n",
+            self.address
+        );
+        std::fs::write(self.folder.path().join("client.properties"), settings).expect("written");
+        let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
+        command.args([
+            "--log-level",
+            "trace",
+            "topic",
+            "create",
+            "orders",
+            "--command-config",
+            "client.properties",
+        ]);
+        command.current_dir(self.folder.path()).output().expect("the program runs")
+    }
+}
+
+impl Drop for Broker {
+    fn drop(&mut self) {
+        assert!(self.process.kill().is_ok() && self.process.wait().is_ok());
+    }
+}
+
+/// The log, which must have neither the secret, nor the Basic header, nor the token, nor the HTTP client's dump of them.
+#[track_caller]
+fn log_of(output: &Output) -> String {
+    let log = String::from_utf8_lossy(&output.stderr).into_owned();
+    for secret in ["canary", "YXBwOmNhbmFyeQ", &TOKEN[20..40], "ureq"] {
+        assert!(!log.contains(secret), "{secret}: {log}");
+    }
+    log
+}
+
+#[test]
+fn a_command_fetches_one_token_and_shows_no_secret() {
+    let broker = Broker::start();
+    let refusal = r#"{"error":"invalid_client","error_description":"canary is wrong"}"#;
+    let (endpoint, _requests) = serve(move |_| ("401 Unauthorized".to_owned(), refusal.to_owned()));
+    let output = broker.create_topic(&endpoint);
+    let expected =
+        format!("the token endpoint http://{endpoint}/token refused the request (HTTP 401): invalid_client");
+    assert!(!output.status.success() && log_of(&output).contains(&expected), "{}", log_of(&output));
+
+    let (sender, issued) = std::sync::mpsc::channel();
+    let (endpoint, _requests) = serve(move |_| {
+        sender.send(()).expect("the test runs");
+        ("200 OK".to_owned(), format!(r#"{{"access_token":"{TOKEN}","expires_in":3600}}"#))
+    });
+    let output = broker.create_topic(&endpoint);
+    let log = log_of(&output);
+    assert!(output.status.success(), "{log}");
+    assert_eq!(issued.try_iter().count(), 1);
+}
+
+#[test]
+fn the_examples_of_the_manual_are_valid() {
+    let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs");
+    let services = std::fs::read_dir(docs.join("services"))
+        .expect("the folder")
+        .map(|entry| entry.expect("a page").path());
+    for page in services.chain(["logins.md", "networks.md"].map(|name| docs.join(name))) {
+        let text = std::fs::read_to_string(&page).expect("the page");
+        assert!(text.contains("```toml\n"), "{} has no example", page.display());
+        for example in text.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next()) {
+            let mut cluster = toml::from_str::<Value>(example).expect(example)["clusters"]["east"].take();
+            cluster["bootstrap"] = "kafka:9092".into();
+            let mut problems = Vec::new();
+            serde_json::from_value::<Cluster>(cluster).expect(example).validate_access("east", &mut problems);
+            // The files and variables that an example names do not exist here.
+            assert!(
+                problems.iter().all(|problem| problem.allowed.starts_with(USABLE)),
+                "{example}: {problems:?}"
+            );
+        }
+    }
+}
