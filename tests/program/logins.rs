@@ -12,10 +12,12 @@ use tempfile::TempDir;
 use crate::support::server::serve;
 
 const MODULE: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
-/// An unsigned JWT with the claims `{"sub":"strait","exp":4102444800}`.
-const TOKEN: &str = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJzdHJhaXQiLCJleHAiOjQxMDI0NDQ4MDB9.";
+/// A JWT for the user `strait` that expires in 2100, and the public key that verifies it.
+const TOKEN: &str = "eyJhbGciOiJFUzI1NiIsImtpZCI6IjEifQ.eyJzdWIiOiJzdHJhaXQiLCJpYXQiOjE3NjcyMjU2MDAsImV4cCI6NDE\
+                     wMjQ0NDgwMH0.WyYNmB-pkmOmeQLTXebENXjSEocUDxsKvZ0quqcYxIJWafA5Ek5w7z76lPL_ikzmuaR-zed4NXfUqG8SmtcvhA";
+const KEYS: &str = r#"{"keys":[{"kty":"EC","x":"uOlnUCC88qclcYA8EnsISbxC6afql_AIUx3u7LAQox8","y":"IJHNVBp5LDoH2Wvx0AqUk739LxMsKQKabrEfVc2_B9k","crv":"P-256","kid":"1"}]}"#;
 
-/// A broker that accepts unsigned tokens and advertises `kafka.invalid:9092`.
+/// A broker that accepts this token and advertises the host `kafka.invalid`.
 struct Broker {
     process: Child,
     address: String,
@@ -25,36 +27,30 @@ struct Broker {
 impl Broker {
     fn start() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
+        let keys = folder.path().join("keys.json");
+        std::fs::write(&keys, KEYS).expect("written");
         let settings = format!(
-            "listeners=SASL_PLAINTEXT://127.0.0.1:0\nadvertised.listeners=SASL_PLAINTEXT://kafka.invalid:9092\n\
-             inter.broker.listener.name=SASL_PLAINTEXT\n\
-             sasl.enabled.mechanisms=OAUTHBEARER\nsasl.mechanism.inter.broker.protocol=OAUTHBEARER\n\
-             listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config={MODULE} unsecuredLoginStringClaim_sub=\"broker\";\n"
+            "listeners=SASL_PLAINTEXT://127.0.0.1:0\nadvertised.listeners=SASL_PLAINTEXT://kafka.invalid:0\n\
+             sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file://{}\n",
+            keys.display()
         );
         std::fs::write(folder.path().join("server.properties"), settings).expect("written");
         let mut command = Command::new(env!("CARGO_BIN_EXE_strait"));
         command.args(["broker", "--data", "data", "--config", "server.properties", "--for", "120s"]);
         let process =
-            command.current_dir(folder.path()).stderr(Stdio::piped()).spawn().expect("the broker starts");
-        let mut broker = Self { process, address: String::new(), folder };
-        let mut lines =
-            BufReader::new(broker.process.stderr.take().expect("its log")).lines().map_while(Result::ok);
-        let port = |line: String| {
-            let (_, rest) = line.split_once("127.0.0.1:")?;
-            rest.split(|letter: char| !letter.is_ascii_digit())
-                .next()?
-                .parse::<u16>()
-                .ok()
-                .filter(|port| *port > 0)
-        };
-        broker.address = format!("127.0.0.1:{}", lines.find_map(port).expect("its address in the log"));
-        std::thread::spawn(move || lines.count());
+            command.current_dir(folder.path()).stdout(Stdio::piped()).spawn().expect("the broker starts");
+        let (mut broker, mut line) = (Self { process, address: String::new(), folder }, String::new());
+        BufReader::new(broker.process.stdout.as_mut().expect("its output"))
+            .read_line(&mut line)
+            .expect("a line");
+        broker.address =
+            line.strip_prefix("broker at ").and_then(|rest| rest.split(',').next()).expect(&line).to_owned();
         broker
     }
 
     fn create_topic(&self, endpoint: &str) -> Output {
         let settings = format!(
-            "bootstrap.servers=kafka.invalid:9092\naddress.map=kafka.invalid:9092={}\nsecurity.protocol=SASL_PLAINTEXT\n\
+            "bootstrap.servers={}\naddress.map=kafka.invalid=127.0.0.1\nsecurity.protocol=SASL_PLAINTEXT\n\
              sasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=http://{endpoint}/token\n\
              sasl.jaas.config={MODULE} clientId=\"app\" clientSecret=\"canary\";\n",
             self.address

@@ -23,6 +23,9 @@ pub(super) fn rename(reader: &mut Reader<'_>, draft: &mut Draft) {
             RENAME_FORMAT,
             "a transformation renames the topics too; write one rule with `rename = \"regex\"`",
         );
+    } else if reader.raw("predicates").is_some() {
+        reader
+            .refuse(RENAME_FORMAT, "predicates would see the renamed topics; write them as `topic_settings`");
     } else if format.contains(TOPIC) {
         draft.set(reader, "rename", RENAME_FORMAT, "template");
         draft.set(reader, "rename_template", RENAME_FORMAT, format.replace(TOPIC, "{topic}"));
