@@ -18,8 +18,8 @@ use crate::transport::BoxedStream;
 /// Requests without a response yet, oldest first, by correlation id.
 type Waiters = Mutex<VecDeque<(i32, oneshot::Sender<Bytes>)>>;
 
-/// Segments in one vectored write.
-const SLICES: usize = 64;
+/// Segments in one vectored write, which is Linux's `IOV_MAX`. A produce request has three for each partition.
+const SLICES: usize = 1_024;
 
 /// Starts the task; it ends when the connection is closed, dropped or broken.
 pub(super) fn spawn(

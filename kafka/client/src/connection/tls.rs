@@ -5,11 +5,17 @@ use std::sync::Arc;
 
 use rustls::AlertDescription;
 use rustls::pki_types::{CertificateDer, ServerName};
+use tokio::io::BufReader;
 use tokio_rustls::TlsConnector;
 
 use crate::error::ConnectionError;
 use crate::security::{InlinePem, SecurityError, TlsConfig};
 use crate::transport::BoxedStream;
+
+/// Without a buffer below it, rustls makes a system call for every 4 KiB that it reads.
+const READ_BUFFER: usize = 64 << 10;
+/// Encrypted bytes that one system call may write. They take memory only while they wait.
+const WRITE_BUFFER: usize = 256 << 10;
 
 /// A stream to a broker.
 pub(super) struct Opened {
@@ -31,8 +37,10 @@ pub(super) async fn connect(
         .await
         .map_err(|error| io_failure(address, io::Error::other(error)))?
         .map_err(own)?;
+    let stream = BufReader::with_capacity(READ_BUFFER, stream);
     match TlsConnector::from(Arc::new(config)).connect(name, stream).await {
-        Ok(stream) => {
+        Ok(mut stream) => {
+            stream.get_mut().1.set_buffer_limit(Some(WRITE_BUFFER));
             let presented = stream.get_ref().1.peer_certificates().unwrap_or_default();
             let certificates = presented.iter().map(|certificate| certificate.clone().into_owned()).collect();
             Ok(Opened { stream: Box::new(stream), certificates })
