@@ -97,7 +97,7 @@ use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
 use brokers::{Brokers, Connected};
 use connect_offsets::{HandOver, Handed};
-use fetch::{RangeFetch, SessionFetch, SourceSide};
+use fetch::{RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads};
 use loss_records::SetAside;
 use losses::{SourceRange, TargetRecordRead};
 use map_chunks::{MapChunks, Stored};
@@ -245,6 +245,8 @@ pub(super) struct CopyTask {
     usage: Usage,
     /// Counts requests for ranges.
     range_requests: u64,
+    received_ranges: ReceivedRanges,
+    threads: Threads,
     /// Fetches must name topics.
     has_topic_without_id: bool,
     rate_limit: TokenBucket,
@@ -297,6 +299,8 @@ impl CopyTask {
             requests_in_write: BTreeMap::new(),
             usage: Usage::default(),
             range_requests: 0,
+            received_ranges: ReceivedRanges::new(),
+            threads: Threads::default(),
             has_topic_without_id: false,
             rate_limit: TokenBucket::default(),
             topic_rate_limits: Vec::new(),
@@ -399,6 +403,7 @@ impl CopyTask {
 
     /// Starts everything that can start now.
     fn advance(&mut self) {
+        self.take_in_received_ranges();
         let now_ms = self.now_ms();
         if self.owns_flow() {
             self.poll_loss_rules();
@@ -501,6 +506,9 @@ impl CopyTask {
             std::mem::replace(&mut copied.counted_range_bytes, range_bytes.unwrap_or(0));
         self.usage.out_of_order += copied.counted_range_bytes;
         let wanted = copied.wanted();
+        if wanted.is_none() {
+            source.absent.insert(index);
+        }
         let wanted_before = source.wanted(index);
         if wanted_before != wanted {
             if wanted_before.is_some() != wanted.is_some() {

@@ -297,11 +297,12 @@ fn build_request(batches: Vec<(&Assignment, StampedBatch)>, version: i16, timeou
             }
         });
         let index = assignment.name.partition;
-        assert!(
-            topic.partition_data.iter().all(|present| present.index != index),
-            "a partition stands once in a produce request"
-        );
         topic.partition_data.push(PartitionProduceData { index, records: Some(batch.into()) });
+    }
+    for topic in topics.values_mut() {
+        topic.partition_data.sort_unstable_by_key(|partition| partition.index);
+        let is_each_once = topic.partition_data.is_sorted_by(|one, next| one.index < next.index);
+        assert!(is_each_once, "a partition stands once in a produce request");
     }
     ProduceRequest { acks: -1, timeout_ms, topic_data: topics.into_values().collect(), ..Default::default() }
 }

@@ -1,7 +1,7 @@
 //! Partitions that are behind or busy at a far source leave their fetch session, where they would delay all others.
 //! They are fetched in ranges on extra connections. After any error they return to the session, which handles it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use strait_client::{Connection, ConnectionError};
 use strait_replicator_core::copy::FetchPosition;
@@ -9,6 +9,7 @@ use strait_replicator_core::distance::{Extent, FetchKind, Range, ReadAhead, Sent
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
 
+use super::intake::Arrival;
 use super::request::{Asked, Fetch};
 use crate::flow::copy::partition::{CopiedPartition, record_bytes};
 use crate::flow::copy::{CopyTask, Event};
@@ -17,6 +18,9 @@ use crate::flow::copy::{CopyTask, Event};
 const BUSY_BYTES: usize = 32 << 10;
 /// Connections that are opened before they are needed, for each one in use.
 const SPARE_CONNECTIONS: usize = 3;
+
+/// Partitions that got a range in this turn of the copy task, and whether it was large enough to call them busy.
+pub(in crate::flow::copy) type ReceivedRanges = BTreeMap<usize, bool>;
 
 /// A request for ranges in flight.
 pub(in crate::flow::copy) struct RangeFetch {
@@ -200,7 +204,19 @@ impl CopyTask {
             let received = extent_of(offset, &data).map(|extent| (extent, data));
             copied.ranges().map(|ahead| ahead.on_response(number, received))
         });
-        self.take_in_ranges(index);
+        self.received_ranges.insert(index, is_busy);
+    }
+
+    /// The ranges of several responses are taken in together, so that threads can share the work.
+    pub(in crate::flow::copy) fn take_in_received_ranges(&mut self) {
+        let received = std::mem::take(&mut self.received_ranges);
+        self.take_in_ranges(received.keys().copied().collect());
+        for (index, is_busy) in received {
+            self.return_if_level_or_stalled(index, is_busy);
+        }
+    }
+
+    fn return_if_level_or_stalled(&mut self, index: usize, is_busy: bool) {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let next = copied.replicator.next_offset();
         let is_level = !is_busy && next >= Some(copied.source.end);
@@ -213,19 +229,33 @@ impl CopyTask {
         }
     }
 
-    /// Takes in the responses that are in order now.
-    pub(super) fn take_in_ranges(&mut self, index: usize) {
-        let mut before = None;
-        while let Some(copied) = self.copied[index].as_mut().filter(|copied| !copied.is_asking)
-            && let Some(offset) = copied.replicator.next_offset()
-            && let Some(data) = copied.ranges().and_then(|ahead| ahead.response_at(offset)).cloned()
-        {
-            if before.replace(offset) == Some(offset) {
-                return self.return_to_session(index);
+    /// Takes in the responses that are in order now, one of each partition at a time.
+    pub(super) fn take_in_ranges(&mut self, indexes: Vec<usize>) {
+        let mut waiting: Vec<(usize, Option<i64>)> = indexes.into_iter().map(|index| (index, None)).collect();
+        while !waiting.is_empty() {
+            let mut responses = Vec::new();
+            for (index, before) in waiting {
+                match self.range_in_order(index) {
+                    Some((offset, _)) if before == Some(offset) => self.return_to_session(index),
+                    Some((offset, data)) => responses.push((index, offset, data)),
+                    None => self.touch(index),
+                }
             }
-            self.take_in(index, offset, &data);
+            let arrivals = responses.iter().map(|(index, offset, data)| Arrival {
+                index: *index,
+                offset: *offset,
+                data,
+            });
+            self.take_in(arrivals.collect());
+            waiting = responses.into_iter().map(|(index, offset, _)| (index, Some(offset))).collect();
         }
-        self.touch(index);
+    }
+
+    /// The offset at which a partition continues, if it has the response for it.
+    fn range_in_order(&mut self, index: usize) -> Option<(i64, PartitionData)> {
+        let copied = self.copied[index].as_mut().filter(|copied| !copied.is_asking)?;
+        let offset = copied.replicator.next_offset()?;
+        Some((offset, copied.ranges()?.response_at(offset)?.clone()))
     }
 
     pub(super) fn return_to_session(&mut self, index: usize) {

@@ -4,7 +4,7 @@
 //! with little traffic gets several sessions for the same partitions, spread evenly over a round trip. Records
 //! that come again are dropped by their offsets.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError};
@@ -15,6 +15,7 @@ use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
 use tracing::debug;
 
+use super::intake::Arrival;
 use super::request::Fetch;
 use crate::flow::copy::partition::record_bytes;
 use crate::flow::copy::{CopyTask, Event};
@@ -35,6 +36,8 @@ pub(in crate::flow::copy) struct SourceSide {
     others: Vec<Session>,
     /// Partitions that may have a range to fetch, in turn.
     pub(in crate::flow::copy) behind: VecDeque<usize>,
+    /// Partitions that were not asked for when they changed last. Some may have returned, stopped or left since.
+    pub(in crate::flow::copy) absent: BTreeSet<usize>,
     /// When a fetch was answered last.
     pub(in crate::flow::copy) answered_at_ms: u64,
     /// When an answer last told anything new.
@@ -79,6 +82,14 @@ impl SourceSide {
 
     pub(in crate::flow::copy) fn is_fetching(&self) -> bool {
         self.fetching().any(|is_fetching| is_fetching)
+    }
+
+    /// Whether no partition is missing from the session that `is_awaited` back.
+    fn asks_for_all(&mut self, is_awaited: impl Fn(usize) -> bool) -> bool {
+        while self.absent.first().is_some_and(|index| self.wanted(*index).is_some() || !is_awaited(*index)) {
+            self.absent.pop_first();
+        }
+        self.absent.is_empty()
     }
 
     fn fetching(&self) -> impl Iterator<Item = bool> {
@@ -164,10 +175,13 @@ impl CopyTask {
         let number = side.next_free();
         let connection = if number > 0 { broker.pool.take() } else { broker.connection.clone() };
         let Some(connection) = connection else { return broker.pool.want(1) };
-        let led = self.copied.iter().flatten().filter(|copied| {
-            copied.assignment.source.leader == id && !copied.replicator.state().is_stopped()
-        });
-        let max_wait_ms = match side.first.state.wanted_count() == led.count() {
+        let is_awaited = |index: usize| {
+            let copied = self.copied[index].as_ref();
+            copied.is_some_and(|copied| {
+                copied.assignment.source.leader == id && !copied.replicator.state().is_stopped()
+            })
+        };
+        let max_wait_ms = match side.asks_for_all(is_awaited) {
             true if side.is_quiet(now_ms) => QUIET_WAIT_MS,
             true => MAX_WAIT_MS.0,
             false => MAX_WAIT_MS.1,
@@ -230,41 +244,47 @@ impl CopyTask {
         if !parts.is_empty() {
             side.news_at_ms = now_ms;
         }
-        let mut refusals = Refusals::new();
-        for (index, data) in parts {
+        let (mut refusals, mut arrivals) = (Refusals::new(), Vec::with_capacity(parts.len()));
+        let (uses_ranges, mut may_be_behind) = (self.uses_ranges(id), Vec::new());
+        for (index, data) in &parts {
+            let index = *index;
             if let Some(copied) = self.copied[index].as_mut() {
                 copied.on_answered(answered_before_ms);
             }
-            if let Some(asked) = self.sources.get(id).1.session(number).state.sent(index)
-                && let Err(code) = self.on_partition(index, asked, &data, now_ms)
-            {
-                refusals.entry(code.0).or_default().push(index);
+            let Some(asked) = self.sources.get(id).1.session(number).state.sent(index) else { continue };
+            match self.on_partition(index, asked, data, now_ms) {
+                Ok(Some(offset)) => {
+                    arrivals.push(Arrival { index, offset, data });
+                    may_be_behind.extend(uses_ranges.then_some((index, asked.fetch_offset, data)));
+                }
+                Ok(None) => {}
+                Err(code) => refusals.entry(code.0).or_default().push(index),
             }
+        }
+        self.take_in(arrivals);
+        for (index, offset, data) in may_be_behind {
+            self.leave_session_if_behind(index, offset, data);
         }
         self.report_refusals(&refusals);
     }
 
-    /// One partition's part of an answer; an error code that asks for another try.
+    /// One partition's part of an answer: the offset from which its records are taken in, or an error code that asks for another try.
     fn on_partition(
         &mut self,
         index: usize,
         asked: FetchPosition,
         data: &PartitionData,
         now_ms: u64,
-    ) -> Result<(), ErrorCode> {
-        let Some(copied) = self.copied[index].as_mut() else { return Ok(()) };
+    ) -> Result<Option<i64>, ErrorCode> {
+        let Some(copied) = self.copied[index].as_mut() else { return Ok(None) };
         let source = &copied.assignment.source;
         if source.leader_epoch != asked.current_leader_epoch {
-            return Ok(());
+            return Ok(None);
         }
-        let leader = source.leader;
         match FetchAnswer::of(data, asked.fetch_offset, copied.session_offset()) {
             FetchAnswer::Records { offset, is_current } => {
                 copied.on_source_ends(data, is_current, now_ms);
-                self.take_in(index, offset, data);
-                if self.uses_ranges(leader) {
-                    self.leave_session_if_behind(index, asked.fetch_offset, data);
-                }
+                return Ok(Some(offset));
             }
             FetchAnswer::Outdated => {}
             FetchAnswer::Rejected(epoch_end) => self.ask_source_range(index, epoch_end),
@@ -273,7 +293,7 @@ impl CopyTask {
                 return Err(code);
             }
         }
-        Ok(())
+        Ok(None)
     }
 
     fn on_partition_refused(&mut self, index: usize, code: ErrorCode) {

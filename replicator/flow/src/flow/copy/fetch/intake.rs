@@ -1,0 +1,150 @@
+//! Fetched records on their way into their partitions, on several threads if that is heavy work.
+
+use strait_replicator_core::copy::{BatchProducer, Intake, IntakeError, PartitionState};
+use strait_replicator_core::rewrite::Poison;
+use strait_wire::message::fetch::PartitionData;
+use tracing::{error, warn};
+
+use crate::clock::unix_ms;
+use crate::flow::copy::partition::{CopiedPartition, record_bytes};
+use crate::flow::copy::produce::largest_batch;
+use crate::flow::copy::{CopyTask, Event};
+use crate::flow::provenance::Classified;
+use crate::state_topic::StateError;
+
+/// A partition's part of a response, which is taken in from `offset` on.
+pub(super) struct Arrival<'a> {
+    pub(super) index: usize,
+    pub(super) offset: i64,
+    pub(super) data: &'a PartitionData,
+}
+
+/// All that a thread needs for one arrival.
+struct Job<'a> {
+    arrival: &'a Arrival<'a>,
+    intake: Intake<'a>,
+    copied: &'a mut CopiedPartition,
+    held_before: usize,
+    repeated_before: u64,
+    result: Result<(), Box<IntakeError>>,
+}
+
+impl Job<'_> {
+    fn run(&mut self) {
+        let CopiedPartition { rewriter, replicator, .. } = self.copied;
+        self.result = self
+            .intake
+            .take_in(self.arrival.data, self.arrival.offset, rewriter, replicator)
+            .map_err(Box::new);
+    }
+}
+
+impl CopyTask {
+    /// Of a partition that a broker names twice, only the first part counts.
+    pub(super) fn take_in(&mut self, mut arrivals: Vec<Arrival<'_>>) {
+        arrivals.sort_by_key(|arrival| arrival.index);
+        arrivals.dedup_by_key(|arrival| arrival.index);
+        let mut failures = self.run_intakes(&arrivals).into_iter().peekable();
+        for Arrival { index, .. } in arrivals {
+            self.touch(index);
+            self.count_filtered(index);
+            match failures.next_if(|(failed, ..)| *failed == index) {
+                Some((_, error, unknown)) => self.on_intake_failed(index, error, unknown),
+                None => self.say_stopped(index, "the records that were fetched can't be copied"),
+            }
+        }
+    }
+
+    /// The arrivals must be in ascending order of their indexes. Returns those that failed, with their unknown producers.
+    fn run_intakes(&mut self, arrivals: &[Arrival<'_>]) -> Vec<(usize, IntakeError, Vec<BatchProducer>)> {
+        let (now_ms, old_before_ms) = (self.now_ms(), unix_ms() - self.context.old_after_ms);
+        let (mut slots, mut passed) = (self.copied.iter_mut(), 0);
+        let mut jobs = Vec::with_capacity(arrivals.len());
+        for arrival in arrivals {
+            let slot = slots.nth(arrival.index - std::mem::replace(&mut passed, arrival.index + 1));
+            let Some(Some(copied)) = slot else { continue };
+            copied.rewriter.editor().set_schema_ids(self.context.schema_ids.ids.borrow().clone());
+            let target = &copied.assignment.target;
+            let request_limit = self.targets.get(target.leader).1.request_limit.reported();
+            let intake = Intake {
+                verdicts: &self.verdicts,
+                old_before_ms,
+                source_end: copied.source.end,
+                largest_batch: request_limit.map(|bytes| largest_batch(bytes, &target.topic)),
+                refills_until: copied.assignment.refills_until,
+            };
+            let (held_before, repeated_before) =
+                (copied.replicator.held_bytes(), copied.replicator.repeated());
+            jobs.push(Job { arrival, intake, copied, held_before, repeated_before, result: Ok(()) });
+        }
+        let bytes = arrivals.iter().map(|arrival| record_bytes(arrival.data)).sum();
+        self.threads.run(&mut jobs, bytes, Job::run);
+        let mut failures = Vec::new();
+        for Job { arrival, intake, copied, held_before, repeated_before, result } in jobs {
+            self.usage.held = (self.usage.held + copied.replicator.held_bytes()).saturating_sub(held_before);
+            copied.note_progress(now_ms);
+            let (name, repeated) = (&copied.assignment.name, copied.replicator.repeated() - repeated_before);
+            if repeated > 0 {
+                warn!(
+                    flow = %self.context.shard, topic = %name.topic, partition = name.partition, repeated,
+                    "compaction at the source hides which records were already copied: at most this many are written twice"
+                );
+            }
+            if let Err(error) = result {
+                let unknown = match *error {
+                    IntakeError::UnknownProducers => copied.unknown_producers(arrival.data, intake),
+                    _ => Vec::new(),
+                };
+                failures.push((arrival.index, *error, unknown));
+            }
+        }
+        failures
+    }
+
+    fn on_intake_failed(&mut self, index: usize, error: IntakeError, unknown: Vec<BatchProducer>) {
+        match error {
+            IntakeError::UnknownProducers => self.classify(index, unknown),
+            IntakeError::Poison(Poison::UnknownSchema { offset, id }) => self.await_schema(index, offset, id),
+            IntakeError::Poison(poison) => self.on_poison(index, &poison),
+            IntakeError::Batch(error) => {
+                let state = PartitionState::Poisoned { detail: error.to_string() };
+                self.with_partition(index, |copied| copied.replicator.stop(state));
+                self.say_stopped(index, "the source's answer can't be read");
+            }
+        }
+    }
+
+    /// Asks who some producers are; ranges wait meanwhile, and a session fetches the partition again.
+    fn classify(&mut self, index: usize, unknown: Vec<BatchProducer>) {
+        self.with_partition(index, |copied| copied.is_asking = true);
+        let provenance = self.context.provenance.clone();
+        self.events.push(Box::pin(async move {
+            let result = provenance.lock().await.classify(&unknown).await;
+            Event::Classified(index, result)
+        }));
+    }
+
+    pub(in crate::flow::copy) fn on_classified(
+        &mut self,
+        index: usize,
+        result: Result<Classified, StateError>,
+    ) {
+        match result {
+            Ok(classified) => {
+                self.verdicts.learn(classified.verdicts);
+                self.context.origins = classified.origins;
+                self.context.identities.extend(&classified.identities);
+            }
+            Err(error) => {
+                error!(
+                    flow = %self.context.flow.id(), %error,
+                    "the source's state topic can't be read, so that flows' own records can't be distinguished"
+                );
+                self.report(format!("source: {error}"));
+                self.return_to_session(index);
+            }
+        }
+        self.with_partition(index, |copied| copied.is_asking = false);
+        self.take_in_ranges(vec![index]);
+    }
+}
