@@ -8,6 +8,8 @@ mod distance;
 mod groups;
 // The offset map.
 mod offset_map;
+// Live traffic as production has it.
+mod production;
 // Catch-up.
 mod replicate;
 // Latency, idle cost and start-up.
@@ -15,6 +17,7 @@ mod steady;
 // Options that all of them share.
 mod options;
 
+use std::path::PathBuf;
 use std::pin::Pin;
 
 use clap::{Subcommand, ValueEnum};
@@ -32,6 +35,8 @@ pub(crate) struct Arguments {
 enum Action {
     /// Catch-up of a full backlog: rate, CPU and memory.
     Replicate(replicate::Arguments),
+    /// Small batches in thousands of partitions, with TLS, a far source and a slow target: sustained rate, latency, CPU and memory.
+    Production(production::Arguments),
     /// Catch-up and latency with one cluster behind a delay line.
     Distance(distance::Arguments),
     /// Added latency and CPU at a fixed rate.
@@ -63,6 +68,10 @@ struct FloorArguments {
     remote_topic: String,
     #[arg(long)]
     partitions: i32,
+    #[arg(long)]
+    topics: Option<usize>,
+    #[arg(long)]
+    ca_file: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -74,6 +83,7 @@ enum Output {
 pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.action {
         Action::Replicate(arguments) => replicate::run(&arguments),
+        Action::Production(arguments) => production::run(&arguments),
         Action::Distance(arguments) => distance::run(&arguments),
         Action::Latency(arguments) => steady::latency(&arguments),
         Action::Idle(arguments) => steady::idle(&arguments),
@@ -87,6 +97,8 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
             topic: arguments.topic,
             remote_topic: arguments.remote_topic,
             partitions: arguments.partitions,
+            topics: arguments.topics,
+            ca_file: arguments.ca_file,
         })),
     }
 }

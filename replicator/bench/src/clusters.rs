@@ -1,18 +1,21 @@
 //! Source and target of a benchmark.
 
+use std::path::Path;
 use std::time::Duration;
 
 use serde::Serialize;
-use strait_client::{BrokerError, ClientConfig, Cluster};
+use strait_client::{BrokerError, ClientConfig, Cluster, Security, TlsConfig, Trust};
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 use strait_wire::message::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 
+use crate::certificate::Certificate;
 use crate::delay_line::DelayLine;
 use crate::error::BenchError;
 use crate::peers::{Peer, Peers, Site};
 use crate::process;
+use crate::slow_acknowledgements::SlowAcknowledgements;
 
 const DELETE_TIMEOUT_MS: i32 = 30_000;
 /// Records are deleted before the page cache fills up.
@@ -40,53 +43,115 @@ impl FarSide {
     }
 }
 
+/// What lies between the copiers and the clusters. The benchmark's own clients connect directly.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Network {
+    pub tls: bool,
+    /// The round-trip time to the source, and the bytes that a connection carries in it.
+    pub source_line: Option<(Duration, usize)>,
+    /// The least time that the target takes for a produce request.
+    pub acknowledgement: Option<Duration>,
+}
+
 /// One side: how to reach it, and its process when it is ours.
 pub(crate) struct Side<'a> {
     pub(crate) address: String,
     pub(crate) cluster: Cluster,
     peer: Option<Peer<'a>>,
     line: Option<DelayLine>,
+    /// The port of all copiers, if it is not that of `address`.
+    copier_port: Option<u16>,
 }
 
 pub(crate) struct Clusters<'a> {
     pub(crate) source: Side<'a>,
     pub(crate) target: Side<'a>,
+    certificate: Option<Certificate>,
+    _acknowledgements: Option<SlowAcknowledgements>,
 }
 
 impl<'a> Clusters<'a> {
     pub(crate) async fn open(peers: &'a Peers, site: &Site) -> Result<Self, BenchError> {
         if let Some((source, target)) = &site.running {
             let (source, target) = (source.clone(), target.clone());
-            return Ok(Self {
-                source: Side::open(source, None).await?,
-                target: Side::open(target, None).await?,
-            });
+            return Ok(Self::of(Side::open(source, None).await?, Side::open(target, None).await?));
         }
         tracing::info!("starting two Kafka clusters");
         let (source, source_address) = peers.start_broker("source")?;
         let (target, target_address) = peers.start_broker("target")?;
-        Ok(Self {
-            source: Side::open(source_address, Some(source)).await?,
-            target: Side::open(target_address, Some(target)).await?,
-        })
+        Ok(Self::of(
+            Side::open(source_address, Some(source)).await?,
+            Side::open(target_address, Some(target)).await?,
+        ))
+    }
+
+    fn of(source: Side<'a>, target: Side<'a>) -> Self {
+        Self { source, target, certificate: None, _acknowledgements: None }
+    }
+
+    /// Two clusters that copiers reach through `network`.
+    pub(crate) async fn behind(peers: &'a Peers, site: &Site, network: Network) -> Result<Self, BenchError> {
+        if network == Network::default() {
+            return Self::open(peers, site).await;
+        }
+        if site.running.is_some() {
+            return Err(BenchError::NeedsOwnBrokers);
+        }
+        tracing::info!("starting two Kafka clusters");
+        let certificate = network.tls.then(|| Certificate::make(peers.folder())).transpose()?;
+        let properties: Vec<String> = certificate.iter().flat_map(Certificate::broker_properties).collect();
+        let protocol = if network.tls { "SSL" } else { "PLAINTEXT" };
+        let (peer, address, port, line) =
+            peers.start_with_listener("source", protocol, properties.clone(), |port| {
+                let Some((round_trip, window)) = network.source_line else { return Ok((port, None)) };
+                let line = DelayLine::start(port, window).map_err(BenchError::DelayLine)?;
+                line.set_round_trip(round_trip);
+                Ok((line.port(), Some(line)))
+            })?;
+        let source = Side { line, copier_port: Some(port), ..Side::open(address, Some(peer)).await? };
+        let protocol = if network.acknowledgement.is_some() { "PLAINTEXT" } else { protocol };
+        let (peer, address, port, proxy) =
+            peers.start_with_listener("target", protocol, properties, |port| {
+                let Some(wait) = network.acknowledgement else { return Ok((port, None)) };
+                let tls = certificate.as_ref().map(Certificate::acceptor).transpose()?;
+                let proxy =
+                    SlowAcknowledgements::start(port, wait, tls).map_err(BenchError::SlowAcknowledgements)?;
+                Ok((proxy.port, Some(proxy)))
+            })?;
+        let target = Side { copier_port: Some(port), ..Side::open(address, Some(peer)).await? };
+        Ok(Self { source, target, certificate, _acknowledgements: proxy })
+    }
+
+    /// The certificate that copiers must trust, if they connect with TLS.
+    pub(crate) fn ca_file(&self) -> Option<&Path> {
+        self.certificate.as_ref().map(|certificate| certificate.pem_file.as_path())
+    }
+
+    /// CPU time of both brokers so far, when they are ours.
+    pub(crate) fn cpu_seconds(&self) -> Result<Option<f64>, BenchError> {
+        Ok(self.source.cpu_seconds()?.zip(self.target.cpu_seconds()?).map(|(source, target)| source + target))
     }
 
     /// Two new clusters that can also be reached through delay lines.
     pub(crate) async fn with_lines(peers: &'a Peers, window: usize) -> Result<Self, BenchError> {
         let start = async |name, properties: &[&str]| {
-            let (peer, address, line) = peers.start_with_line(name, window, properties)?;
+            let properties = properties.iter().map(|property| (*property).to_owned()).collect();
+            let (peer, address, _, line) =
+                peers.start_with_listener(name, "PLAINTEXT", properties, |port| {
+                    DelayLine::start(port, window)
+                        .map(|line| (line.port(), line))
+                        .map_err(BenchError::DelayLine)
+                })?;
             Side::open(address, Some(peer)).await.map(|side| Side { line: Some(line), ..side })
         };
-        Ok(Self { source: start("source", &[]).await?, target: start("target", &SHORT_LOGS).await? })
+        Ok(Self::of(start("source", &[]).await?, start("target", &SHORT_LOGS).await?))
     }
 
     /// Of source and target, for a copier.
     pub(crate) fn addresses(&self, far: Option<FarSide>) -> [String; 2] {
         [(&self.source, FarSide::Source), (&self.target, FarSide::Target)].map(|(side, name)| {
-            match &side.line {
-                Some(line) if far == Some(name) => format!("127.0.0.1:{}", line.port()),
-                _ => side.address.clone(),
-            }
+            let line = side.line.as_ref().filter(|_| far == Some(name)).map(DelayLine::port);
+            line.or(side.copier_port).map_or_else(|| side.address.clone(), |port| format!("127.0.0.1:{port}"))
         })
     }
 
@@ -112,7 +177,7 @@ impl<'a> Clusters<'a> {
 impl<'a> Side<'a> {
     async fn open(address: String, peer: Option<Peer<'a>>) -> Result<Self, BenchError> {
         let cluster = connect(&address, Duration::from_secs(60)).await?;
-        Ok(Self { address, cluster, peer, line: None })
+        Ok(Self { address, cluster, peer, line: None, copier_port: None })
     }
 
     /// CPU time of the broker's process so far, when it is ours.
@@ -122,7 +187,19 @@ impl<'a> Side<'a> {
 }
 
 pub(crate) async fn connect(address: &str, operation_timeout: Duration) -> Result<Cluster, BenchError> {
+    connect_trusting(address, operation_timeout, None).await
+}
+
+/// With TLS if there is a certificate to trust.
+pub(crate) async fn connect_trusting(
+    address: &str,
+    operation_timeout: Duration,
+    ca_file: Option<&Path>,
+) -> Result<Cluster, BenchError> {
+    let tls =
+        ca_file.map(|file| TlsConfig { trust: Trust::Files(vec![file.to_owned()]), ..TlsConfig::default() });
     let config = ClientConfig {
+        security: Security { tls, ..Security::default() },
         bootstrap: vec![address.to_owned()],
         client_id: "strait-bench".to_owned(),
         operation_timeout,

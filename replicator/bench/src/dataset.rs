@@ -142,9 +142,13 @@ impl DataSet {
 
 /// One record of this moment as a batch of its own.
 pub(crate) fn single(key: Option<&Bytes>, value: &Bytes) -> Result<RecordData, BenchError> {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let now = i64::try_from(since.as_millis()).unwrap_or(i64::MAX);
+    let now = unix_ms();
     let mut builder = BatchBuilder::new(Compression::None, now);
     builder.push(now, key, Some(value), &[]);
     Ok(RecordData::single(builder.finish(Stamp::NONE, 0)?.bytes().clone()))
+}
+
+pub(crate) fn unix_ms() -> i64 {
+    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }

@@ -10,7 +10,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use socket2::SockRef;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -39,19 +39,10 @@ impl DelayLine {
     /// Leads from a free port to port `to`, without a delay at first. Each connection carries at most `window` bytes in
     /// a round trip in each direction.
     pub fn start(to: u16, window: usize) -> io::Result<Self> {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let socket = unpaced_socket()?;
-        socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-        let listener = {
-            let _entered = runtime.enter();
-            socket.listen(1_024)?
-        };
-        let port = listener.local_addr()?.port();
         let shared =
             Arc::new(Shared { to, window, round_trip_us: AtomicU64::new(0), bytes: AtomicU64::new(0) });
-        let (stop, stopped) = oneshot::channel();
-        runtime.spawn(accept(listener, shared.clone()));
-        std::thread::spawn(move || runtime.block_on(stopped));
+        let of_clients = shared.clone();
+        let (port, stop) = listen(move |client| connect(client, of_clients.clone()))?;
         Ok(Self { port, shared, _stop: stop })
     }
 
@@ -77,7 +68,7 @@ impl Shared {
 }
 
 /// The system's congestion control may pace packets, which is slow on loopback.
-fn unpaced_socket() -> io::Result<TcpSocket> {
+pub(crate) fn unpaced_socket() -> io::Result<TcpSocket> {
     let socket = TcpSocket::new_v4()?;
     socket.set_nodelay(true)?;
     #[cfg(target_os = "linux")]
@@ -85,10 +76,26 @@ fn unpaced_socket() -> io::Result<TcpSocket> {
     Ok(socket)
 }
 
-async fn accept(listener: TcpListener, shared: Arc<Shared>) {
-    while let Ok((client, _)) = listener.accept().await {
-        tokio::spawn(connect(client, shared.clone()));
-    }
+/// Serves the clients of a free port on a new thread, until the sender that it returns with the port is dropped.
+pub(crate) fn listen<F: Future<Output = io::Result<()>> + Send + 'static>(
+    serve: impl Fn(TcpStream) -> F + Send + 'static,
+) -> io::Result<(u16, oneshot::Sender<()>)> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let socket = unpaced_socket()?;
+    socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+    let listener = {
+        let _entered = runtime.enter();
+        socket.listen(1_024)?
+    };
+    let port = listener.local_addr()?.port();
+    let (stop, stopped) = oneshot::channel();
+    runtime.spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            tokio::spawn(serve(client));
+        }
+    });
+    std::thread::spawn(move || runtime.block_on(stopped));
+    Ok((port, stop))
 }
 
 async fn connect(client: TcpStream, shared: Arc<Shared>) -> io::Result<()> {

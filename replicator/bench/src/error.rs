@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use strait_client::{BrokerError, ClientError, ConnectionError};
+use strait_client::{BrokerError, ClientError, ConnectionError, SecurityError};
 use strait_replicator_core::offset_map::{ChunkError, RunOrderError};
 use strait_wire::api_key::ApiKey;
 use strait_wire::batch::BatchError;
@@ -35,6 +35,17 @@ pub enum BenchError {
     RawConnection { address: String, source: io::Error },
     #[error("the delay line can't be started: {0}")]
     DelayLine(io::Error),
+    #[error("the proxy that delays acknowledgements cannot be started: {0}")]
+    SlowAcknowledgements(io::Error),
+    #[error(transparent)]
+    Security(#[from] SecurityError),
+    #[error("TLS: {0}")]
+    Tls(#[from] rustls::Error),
+    #[error(
+        "--source and --target allow only plain text without delays, because TLS, --rtt and --acknowledgement need \
+         brokers that the benchmark starts itself"
+    )]
+    NeedsOwnBrokers,
     #[error("a driver ended early")]
     DriverEnded,
     #[error("{api} of {topic}: {error}")]

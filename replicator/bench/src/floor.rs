@@ -1,18 +1,19 @@
 //! The floor: fetched batches are produced as they are. Nothing is checked, remembered or repeated.
 
 use std::collections::VecDeque;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
 use strait_client::Pending;
-use strait_wire::batch::{Entry, closed_batches};
+use strait_wire::batch::{Entry, Stamp, closed_batches};
 use strait_wire::message::fetch::{FetchRequest, PartitionData};
 use strait_wire::message::produce::ProduceRequest;
 use strait_wire::record_data::RecordData;
 
 use crate::clusters;
 use crate::error::BenchError;
-use crate::topic::{FetchLimits, Topic, answered};
+use crate::topic::{FetchLimits, Topic, answered, numbered};
 
 const REQUESTS_IN_FLIGHT: usize = 5;
 const REQUEST_BYTES: usize = 4 << 20;
@@ -33,12 +34,16 @@ pub struct FloorOptions {
     /// An existing topic of the target.
     pub remote_topic: String,
     pub partitions: i32,
+    /// There are so many topics, whose names end with their numbers.
+    pub topics: Option<usize>,
+    /// The certificate to trust, for TLS.
+    pub ca_file: Option<PathBuf>,
 }
 
 #[derive(Default)]
 struct Queue {
     next_offset: i64,
-    batches: VecDeque<Bytes>,
+    batches: VecDeque<[Bytes; 2]>,
 }
 
 struct Floor {
@@ -53,16 +58,15 @@ struct Floor {
 /// Copies until it is killed.
 pub async fn copy(options: &FloorOptions) -> Result<(), BenchError> {
     let limit = Duration::from_secs(60);
-    let source = clusters::connect(&options.source, limit).await?;
-    let target = clusters::connect(&options.target, limit).await?;
-    let queues = (0..options.partitions).map(|_| Queue::default()).collect();
-    let floor = Floor {
-        source: Topic::open(&source, &options.topic, options.partitions).await?,
-        target: Topic::open(&target, &options.remote_topic, options.partitions).await?,
-        queues,
-        first: 0,
-        held_bytes: 0,
+    let open = async |address, name| {
+        let cluster = clusters::connect_trusting(address, limit, options.ca_file.as_deref()).await?;
+        let topic = Topic::open_all(&cluster, &numbered(name, options.topics), options.partitions).await?;
+        Ok::<_, BenchError>(topic)
     };
+    let source = open(&options.source, &options.topic).await?;
+    let target = open(&options.target, &options.remote_topic).await?;
+    let queues = (0..source.partitions).map(|_| Queue::default()).collect();
+    let floor = Floor { source, target, queues, first: 0, held_bytes: 0 };
     floor.run().await
 }
 
@@ -108,8 +112,16 @@ impl Floor {
         for entry in closed_batches(answer.records.unwrap_or_default().into_bytes()) {
             if let Entry::Closed(batch) = entry? {
                 queue.next_offset = batch.header().next_offset();
+                if batch.header().attributes.is_control() {
+                    continue;
+                }
                 self.held_bytes += batch.size();
-                queue.batches.push_back(batch.bytes().slice(OFFSET_BYTES..));
+                queue.batches.push_back(if batch.header().attributes.is_transactional() {
+                    let stamped = batch.restamp(Stamp::NONE);
+                    [stamped.head, stamped.payload]
+                } else {
+                    [ZERO_OFFSET, batch.bytes().slice(OFFSET_BYTES..)]
+                });
                 self.first = (index + 1) % count;
             }
         }
@@ -122,9 +134,10 @@ impl Floor {
         let mut bytes = 0;
         for index in self.order() {
             let Some(batch) = self.queues[index].batches.pop_front() else { continue };
-            bytes += batch.len();
-            self.held_bytes -= OFFSET_BYTES + batch.len();
-            taken.push((index as i32, vec![ZERO_OFFSET, batch].into()));
+            let size = batch[0].len() + batch[1].len();
+            bytes += size;
+            self.held_bytes -= size;
+            taken.push((index as i32, Vec::from(batch).into()));
             if bytes >= REQUEST_BYTES {
                 break;
             }

@@ -6,9 +6,11 @@ mod error;
 mod peers;
 mod ports;
 // The two clusters of a run.
+mod certificate;
 mod clusters;
 mod delay_line;
-// One topic on one broker: made, read, written, deleted.
+mod slow_acknowledgements;
+// Topics on one broker: made, read, written, deleted.
 mod topic;
 // What goes into the source.
 mod corpus;
@@ -33,6 +35,7 @@ mod groups;
 mod idle;
 mod latency;
 mod offset_map;
+mod production;
 mod replicate;
 mod start;
 
@@ -40,7 +43,7 @@ pub use broker::{
     BrokerKind, BrokerMedians, BrokerOptions, BrokerReport, BrokerRun, BrokerStart, Driver, Figures, Line,
     Task, Work, measure as measure_broker,
 };
-pub use clusters::FarSide;
+pub use clusters::{FarSide, Network};
 pub use copier::CopierKind;
 pub use dataset::DataSet;
 pub use delay_line::{DelayLine, LARGE_WINDOW};
@@ -56,6 +59,10 @@ pub use offset_map::{
     DiskBar, MapFigures, OffsetMapOptions, OffsetMapReport, Unit, Workload, measure as measure_offset_map,
 };
 pub use peers::Site;
+pub use production::{
+    ProductionOptions, ProductionReport, ProductionRun, Step, StepOutcome, Traffic,
+    measure as measure_production,
+};
 pub use replicate::{
     CopierMedians, Ratio, ReplicateOptions, ReplicateReport, Run, measure as measure_replicate,
 };

@@ -5,7 +5,6 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::delay_line::DelayLine;
 use crate::error::BenchError;
 use crate::ports;
 
@@ -61,22 +60,22 @@ impl Peers {
         self.start_at(name, ports::free()?, &[])
     }
 
-    /// The same with a second listener, whose clients go through a delay line.
-    pub(crate) fn start_with_line(
+    /// The same with a second listener for copiers, which speaks `protocol`. `front` gets the port of that listener, and
+    /// returns the port that the broker advertises for it, with the proxy that listens there, if any.
+    pub(crate) fn start_with_listener<P>(
         &self,
         name: &str,
-        window: usize,
-        more: &[&str],
-    ) -> Result<(Peer<'_>, String, DelayLine), BenchError> {
-        let [port, side_port, far_port] = ports::free()?;
-        let line = DelayLine::start(far_port, window).map_err(BenchError::DelayLine)?;
-        let mut properties = vec![
-            format!("secure.listeners=FAR:PLAINTEXT:{far_port}"),
-            format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port},FAR://127.0.0.1:{}", line.port()),
-        ];
-        properties.extend(more.iter().map(|property| (*property).to_owned()));
+        protocol: &str,
+        mut properties: Vec<String>,
+        front: impl FnOnce(u16) -> Result<(u16, P), BenchError>,
+    ) -> Result<(Peer<'_>, String, u16, P), BenchError> {
+        let [port, side_port, second_port] = ports::free()?;
+        let (advertised, proxy) = front(second_port)?;
+        properties.push(format!("secure.listeners=FAR:{protocol}:{second_port}"));
+        properties
+            .push(format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port},FAR://127.0.0.1:{advertised}"));
         let (peer, address) = self.start_at(name, [port, side_port], &properties)?;
-        Ok((peer, address, line))
+        Ok((peer, address, advertised, proxy))
     }
 
     fn start_at(

@@ -85,6 +85,27 @@ fn read(pid: u32, name: &str) -> Result<String, BenchError> {
     fs::read_to_string(&path).map_err(|source| BenchError::File { path, source })
 }
 
+/// The machine and this process when a measurement began.
+pub(crate) struct Others {
+    busy: f64,
+    given: f64,
+    own: f64,
+}
+
+impl Others {
+    pub(crate) fn begin() -> Result<Self, BenchError> {
+        let (busy, given) = machine_seconds()?;
+        Ok(Self { busy, given, own: cpu_seconds(std::process::id())? })
+    }
+
+    /// What neither this process nor the `known` CPU seconds of copier and brokers used.
+    pub(crate) fn percent(&self, known: f64) -> Result<f64, BenchError> {
+        let now = Self::begin()?;
+        let other = (now.busy - self.busy) - (now.own - self.own) - known;
+        Ok((other * 100.0 / (now.given - self.given)).clamp(0.0, 100.0))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

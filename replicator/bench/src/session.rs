@@ -20,6 +20,8 @@ pub struct Setup {
     pub limit: Duration,
     /// The executable of Strait.
     pub program: PathBuf,
+    /// The executable of the copier `baseline`.
+    pub baseline: PathBuf,
 }
 
 pub(crate) struct Session<'a> {
@@ -45,9 +47,11 @@ impl<'a> Session<'a> {
             kind,
             alias: format!("{name}-{kind}-{}", std::process::id()),
             topic,
+            topics: None,
             partitions,
+            live_tasks: None,
             codec: "none",
-            program: &self.setup.program,
+            program: if kind == CopierKind::Baseline { &self.setup.baseline } else { &self.setup.program },
             groups: None,
             far: None,
             second_topic: None,

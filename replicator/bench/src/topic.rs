@@ -1,10 +1,12 @@
-//! One topic whose partitions one broker leads, over a connection of its own.
+//! One topic whose partitions one broker leads, over a connection of its own. Several topics of one size can act as one,
+//! with their partitions numbered through.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::{
     BrokerError, Cluster, Connection, ConnectionError, IsolationLevel, ListOffsetsAt, NewTopic, Pending,
+    TRANSACTIONAL_PRODUCE_VERSION,
 };
 use strait_wire::codec::Request;
 use strait_wire::error_code::ErrorCode;
@@ -23,6 +25,8 @@ use crate::error::BenchError;
 const TOPIC_ID_VERSION: i16 = 13;
 const TIMEOUT_MS: i32 = 30_000;
 const LEADERS_LIMIT: Duration = Duration::from_secs(60);
+/// Kafka's controller refuses a request that creates too many partitions.
+const PARTITIONS_AT_ONCE: usize = 1_000;
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
 /// Bounds of a fetch.
@@ -35,36 +39,96 @@ pub(crate) struct FetchLimits {
 
 #[derive(Clone, Debug)]
 pub(crate) struct Topic {
+    /// Of the first topic.
     pub(crate) name: String,
+    /// Of all topics.
     pub(crate) partitions: i32,
-    id: Uuid,
+    members: Vec<(String, Uuid)>,
+    partitions_of_each: i32,
     connection: Connection,
 }
 
 impl Topic {
     /// Makes a topic that keeps its records, and opens it.
     pub(crate) async fn create(cluster: &Cluster, name: &str, partitions: i32) -> Result<Self, BenchError> {
-        let configs = BTreeMap::from([("retention.ms".to_owned(), "-1".to_owned())]);
-        let topic = NewTopic { name: name.to_owned(), partitions, replication_factor: -1, configs };
-        for (topic, result) in cluster.create_topics(vec![topic], false).await? {
-            result.map_err(|error| BenchError::Broker { api: CreateTopicsRequest::KEY, topic, error })?;
+        Self::create_all(cluster, &[name.to_owned()], partitions, 0).await
+    }
+
+    /// The same for several topics, of which the first `compacted` are compacted.
+    pub(crate) async fn create_all(
+        cluster: &Cluster,
+        names: &[String],
+        partitions: i32,
+        compacted: usize,
+    ) -> Result<Self, BenchError> {
+        let topics = names.iter().enumerate().map(|(number, name)| {
+            let mut configs = BTreeMap::from([("retention.ms".to_owned(), "-1".to_owned())]);
+            configs.extend((number < compacted).then(|| ("cleanup.policy".to_owned(), "compact".to_owned())));
+            NewTopic { name: name.clone(), partitions, replication_factor: -1, configs }
+        });
+        for topics in topics.collect::<Vec<_>>().chunks(PARTITIONS_AT_ONCE.div_ceil(partitions as usize)) {
+            for (topic, result) in cluster.create_topics(topics.to_vec(), false).await? {
+                result.map_err(|error| BenchError::Broker { api: CreateTopicsRequest::KEY, topic, error })?;
+            }
         }
-        Self::open(cluster, name, partitions).await
+        Self::open_all(cluster, names, partitions).await
     }
 
     /// Waits until every partition has its leader and answers.
     pub(crate) async fn open(cluster: &Cluster, name: &str, partitions: i32) -> Result<Self, BenchError> {
-        let (leader, id) = find_leader(cluster, name, partitions).await?;
-        let all: Vec<_> = (0..partitions).map(|partition| (name.to_owned(), partition)).collect();
+        Self::open_all(cluster, &[name.to_owned()], partitions).await
+    }
+
+    pub(crate) async fn open_all(
+        cluster: &Cluster,
+        names: &[String],
+        partitions: i32,
+    ) -> Result<Self, BenchError> {
+        let (leader, members) = find_leader(cluster, names, partitions).await?;
+        let all = names.iter().flat_map(|name| (0..partitions).map(|partition| (name.clone(), partition)));
+        let all: Vec<_> = all.collect();
         cluster.list_offsets(&all, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await?;
-        let connection = cluster.dedicated(leader).await?;
-        Ok(Self { name: name.to_owned(), partitions, id, connection })
+        Ok(Self {
+            name: names.first().cloned().unwrap_or_default(),
+            partitions: all.len() as i32,
+            members,
+            partitions_of_each: partitions,
+            connection: cluster.dedicated(leader).await?,
+        })
+    }
+
+    /// The topic and the index of a partition.
+    pub(crate) fn partition(&self, number: i32) -> (String, i32) {
+        (
+            self.members[(number / self.partitions_of_each) as usize].0.clone(),
+            number % self.partitions_of_each,
+        )
+    }
+
+    /// Groups what belongs to partitions by topic. `make` gets each partition's index in its topic.
+    fn by_topic<T, P>(
+        &self,
+        items: impl IntoIterator<Item = (i32, T)>,
+        make: impl Fn(i32, T) -> P,
+    ) -> impl Iterator<Item = (String, Uuid, Vec<P>)> {
+        let mut topics: BTreeMap<usize, Vec<P>> = BTreeMap::new();
+        for (number, item) in items {
+            let made = make(number % self.partitions_of_each, item);
+            topics.entry((number / self.partitions_of_each) as usize).or_default().push(made);
+        }
+        topics
+            .into_iter()
+            .map(|(at, partitions)| (self.members[at].0.clone(), self.members[at].1, partitions))
     }
 
     /// The highest version for this topic: by name where it has no id.
     fn version_of<R: Request<Response: 'static>>(&self) -> Result<i16, ConnectionError> {
         let highest = self.connection.version_of::<R>()?;
-        Ok(if self.id.is_zero() { highest.min(TOPIC_ID_VERSION - 1) } else { highest })
+        Ok(if self.members.iter().any(|(_, id)| id.is_zero()) {
+            highest.min(TOPIC_ID_VERSION - 1)
+        } else {
+            highest
+        })
     }
 
     /// Asks for each partition from its offset on.
@@ -73,20 +137,20 @@ impl Topic {
         from: impl Iterator<Item = (i32, i64)>,
         limits: FetchLimits,
     ) -> Result<Pending<FetchRequest>, ConnectionError> {
-        let partitions = from.map(|(partition, fetch_offset)| FetchPartition {
+        let topics = self.by_topic(from, |partition, fetch_offset| FetchPartition {
             partition,
             fetch_offset,
             partition_max_bytes: limits.partition_max_bytes,
             ..FetchPartition::default()
         });
-        let partitions = partitions.collect();
-        let topic = FetchTopic { topic: self.name.clone(), topic_id: self.id, partitions };
         let request = FetchRequest {
             max_wait_ms: limits.max_wait_ms,
             min_bytes: 1,
             max_bytes: limits.max_bytes,
             isolation_level: 1,
-            topics: vec![topic],
+            topics: topics
+                .map(|(topic, topic_id, partitions)| FetchTopic { topic, topic_id, partitions })
+                .collect(),
             ..FetchRequest::default()
         };
         self.connection.submit(&request, self.version_of::<FetchRequest>()?)
@@ -95,9 +159,17 @@ impl Topic {
     /// The answers to each partition of a fetch.
     pub(crate) fn fetched(&self, response: FetchResponse) -> Result<Vec<PartitionData>, BenchError> {
         self.check::<FetchRequest>(response.error_code, None)?;
-        let answers: Vec<_> = response.responses.into_iter().flat_map(|topic| topic.partitions).collect();
-        for answer in &answers {
-            self.check::<FetchRequest>(answer.error_code, None)?;
+        let mut answers = Vec::new();
+        for topic in response.responses {
+            let is_named = |(name, id): &(String, Uuid)| {
+                if topic.topic_id.is_zero() { *name == topic.topic } else { *id == topic.topic_id }
+            };
+            let Some(at) = self.members.iter().position(is_named) else { continue };
+            for mut answer in topic.partitions {
+                self.check::<FetchRequest>(answer.error_code, None)?;
+                answer.partition_index += at as i32 * self.partitions_of_each;
+                answers.push(answer);
+            }
         }
         Ok(answers)
     }
@@ -107,18 +179,27 @@ impl Topic {
         &self,
         batches: Vec<(i32, RecordData)>,
     ) -> Result<Pending<ProduceRequest>, ConnectionError> {
-        let partition_data = batches
-            .into_iter()
-            .map(|(index, records)| PartitionProduceData { index, records: Some(records) })
-            .collect();
-        let topic = TopicProduceData { name: self.name.clone(), topic_id: self.id, partition_data };
+        self.produce_in(None, batches)
+    }
+
+    /// The same, in the open transaction of a transactional id if there is one.
+    pub(crate) fn produce_in(
+        &self,
+        transactional_id: Option<&str>,
+        batches: Vec<(i32, RecordData)>,
+    ) -> Result<Pending<ProduceRequest>, ConnectionError> {
+        let topics =
+            self.by_topic(batches, |index, records| PartitionProduceData { index, records: Some(records) });
         let request = ProduceRequest {
             acks: -1,
             timeout_ms: TIMEOUT_MS,
-            topic_data: vec![topic],
-            ..ProduceRequest::default()
+            transactional_id: transactional_id.map(str::to_owned),
+            topic_data: topics
+                .map(|(name, topic_id, partition_data)| TopicProduceData { name, topic_id, partition_data })
+                .collect(),
         };
-        self.connection.submit(&request, self.version_of::<ProduceRequest>()?)
+        let highest = transactional_id.map_or(i16::MAX, |_| TRANSACTIONAL_PRODUCE_VERSION);
+        self.connection.submit(&request, self.version_of::<ProduceRequest>()?.min(highest))
     }
 
     /// Fails when the broker refused any batch.
@@ -143,25 +224,31 @@ impl Topic {
     }
 }
 
-async fn find_leader(cluster: &Cluster, name: &str, partitions: i32) -> Result<(i32, Uuid), BenchError> {
+/// The leader of all partitions, and the topics with their ids.
+async fn find_leader(
+    cluster: &Cluster,
+    names: &[String],
+    partitions: i32,
+) -> Result<(i32, Vec<(String, Uuid)>), BenchError> {
     let begun = Instant::now();
     loop {
-        let metadata = cluster.refresh(Some(&[name.to_owned()])).await?;
-        let mut leaders = BTreeSet::new();
-        if let Some(topic) = metadata.topics.get(name) {
-            leaders = topic.partitions.values().map(|partition| partition.leader).collect();
-            let led = topic.partitions.len() == partitions as usize && !leaders.contains(&-1);
-            match leaders.iter().next() {
-                Some(leader) if led && leaders.len() == 1 => return Ok((*leader, topic.id)),
-                Some(_) if led => {
-                    let leaders = leaders.into_iter().collect();
-                    return Err(BenchError::SeveralLeaders { topic: name.to_owned(), leaders });
-                }
-                _ => {}
+        let metadata = cluster.refresh(Some(names)).await?;
+        let found = || names.iter().filter_map(|name| Some((name, metadata.topics.get(name)?)));
+        let all = || found().flat_map(|(_, topic)| topic.partitions.values());
+        let leaders: BTreeSet<i32> = all().map(|partition| partition.leader).collect();
+        let led = all().count() == names.len() * partitions as usize && !leaders.contains(&-1);
+        match leaders.first() {
+            Some(leader) if led && leaders.len() == 1 => {
+                return Ok((*leader, found().map(|(name, topic)| (name.clone(), topic.id)).collect()));
             }
+            Some(_) if led => {
+                let leaders = leaders.into_iter().collect();
+                return Err(BenchError::SeveralLeaders { topic: names.join(", "), leaders });
+            }
+            _ => {}
         }
         if begun.elapsed() > LEADERS_LIMIT {
-            let what = format!("{name} with {partitions} partitions");
+            let what = format!("{} with {partitions} partitions", names.join(", "));
             return Err(BenchError::Deadline {
                 what,
                 after: LEADERS_LIMIT,
@@ -180,4 +267,12 @@ pub(crate) async fn answered<R: Request<Response: 'static>>(
         Some(pending) => pending.await,
         None => std::future::pending().await,
     }
+}
+
+/// The names of so many topics that begin with `name`, or without a count only `name` itself.
+pub(crate) fn numbered(name: &str, count: Option<usize>) -> Vec<String> {
+    count.map_or_else(
+        || vec![name.to_owned()],
+        |count| (0..count).map(|number| format!("{name}-{number}")).collect(),
+    )
 }

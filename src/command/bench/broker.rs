@@ -19,9 +19,6 @@ pub(super) struct Arguments {
     setup: SetupArguments,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,kafka")]
     brokers: Vec<Broker>,
-    /// Another build of Strait, for `--brokers strait,baseline`.
-    #[arg(long, value_name = "PROGRAM", default_value = "strait")]
-    baseline: PathBuf,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "encoded,java")]
     drivers: Vec<Driver>,
     /// librdkafka's program rdkafka_performance, for `--drivers librdkafka`.
@@ -101,7 +98,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let options = BrokerOptions {
         setup: setup.setup(&[])?,
         brokers: brokers.collect(),
-        baseline: arguments.baseline.clone(),
+        baseline: setup.baseline.clone(),
         drivers: drivers.collect(),
         rdkafka_performance: arguments.rdkafka_performance.clone(),
         record_sizes: arguments.record_size.clone(),

@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use bytesize::ByteSize;
 use clap::ValueEnum;
 use comfy_table::Table;
-use strait_bench::{
-    DataSet, DistanceCase, DistanceOptions, DistanceReport, FarSide, LARGE_WINDOW, measure_distance,
-};
+use strait_bench::{DataSet, DistanceCase, DistanceOptions, DistanceReport, FarSide, measure_distance};
 
-use super::options::{Codec, Copier, SetupArguments};
+use super::options::{Codec, Copier, SetupArguments, window};
 use super::replicate::milliseconds_before_now;
 use super::{complete, mebibytes, print};
 use crate::Failure;
@@ -75,13 +72,6 @@ const COLUMNS: [&str; 9] = [
 fn round_trip(text: &str) -> Result<Duration, &'static str> {
     let parsed = humantime::parse_duration(text).ok();
     parsed.filter(|time| *time <= Duration::from_secs(2)).ok_or("expected a time from 0ms to 2s")
-}
-
-fn window(text: &str) -> Result<usize, &'static str> {
-    let bytes = text.parse::<ByteSize>().ok().and_then(|size| usize::try_from(size.as_u64()).ok());
-    bytes
-        .filter(|bytes| (16 << 10..=LARGE_WINDOW).contains(bytes))
-        .ok_or("expected a size from 16KiB to 64MiB")
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {

@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bytesize::ByteSize;
 use clap::ValueEnum;
-use strait_bench::{Compression, CopierKind, Setup, Site};
+use strait_bench::{Compression, CopierKind, LARGE_WINDOW, Setup, Site};
 
 use super::Output;
 use crate::Failure;
@@ -20,6 +21,9 @@ pub(super) struct SetupArguments {
     /// Address of a running target cluster with one broker.
     #[arg(long, requires = "source")]
     target: Option<String>,
+    /// Another build of Strait, which runs as the copier or broker `baseline`.
+    #[arg(long, value_name = "PROGRAM", default_value = "strait")]
+    pub(super) baseline: PathBuf,
     /// Time limit of one copy.
     #[arg(long, default_value = "10m", value_parser = humantime::parse_duration)]
     timeout: Duration,
@@ -44,6 +48,7 @@ impl SetupArguments {
         Ok(Setup {
             site: Site { script: self.peers.clone(), running },
             copiers: copiers.iter().map(|copier| (*copier).into()).collect(),
+            baseline: self.baseline.clone(),
             limit: self.timeout,
             program: std::env::current_exe().map_err(|error| Failure::Failed(error.into()))?,
         })
@@ -79,6 +84,7 @@ impl From<Codec> for Compression {
 #[derive(Clone, Copy, ValueEnum)]
 pub(super) enum Copier {
     Strait,
+    Baseline,
     Floor,
     Mm2,
     Mm2Tuned,
@@ -89,10 +95,18 @@ impl From<Copier> for CopierKind {
     fn from(copier: Copier) -> Self {
         match copier {
             Copier::Strait => Self::Strait,
+            Copier::Baseline => Self::Baseline,
             Copier::Floor => Self::Floor,
             Copier::Mm2 => Self::Mm2,
             Copier::Mm2Tuned => Self::Mm2Tuned,
             Copier::Mm2Eos => Self::Mm2Eos,
         }
     }
+}
+
+pub(super) fn window(text: &str) -> Result<usize, &'static str> {
+    let bytes = text.parse::<ByteSize>().ok().and_then(|size| usize::try_from(size.as_u64()).ok());
+    bytes
+        .filter(|bytes| (16 << 10..=LARGE_WINDOW).contains(bytes))
+        .ok_or("expected a size from 16KiB to 64MiB")
 }

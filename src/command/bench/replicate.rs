@@ -41,12 +41,18 @@ pub(super) struct Arguments {
     age: humantime::Duration,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
+    /// Connect the copiers to both clusters with TLS.
+    #[arg(long)]
+    tls: bool,
+    /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
+    #[arg(long = "set", value_name = "KEY=VALUE")]
+    settings: Vec<String>,
     /// Copies by each copier; 5, with --quick 2.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
 }
 
-const COLUMNS: [&str; 10] = [
+const COLUMNS: [&str; 11] = [
     "copier",
     "records/s",
     "records/s, whole",
@@ -57,6 +63,7 @@ const COLUMNS: [&str; 10] = [
     "others' CPU %",
     "rate, CPU against mm2-tuned",
     "rate, CPU against floor",
+    "rate, CPU against baseline",
 ];
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -75,6 +82,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             newest_timestamp: milliseconds_before_now(arguments.age.into()),
         },
         rounds: setup.choose(arguments.rounds, 5, 2),
+        tls: arguments.tls,
+        flow_settings: arguments.settings.join("\n"),
     };
     let report = complete(measure_replicate(&options))?;
     output::tell(&source_line(&report));
@@ -120,6 +129,7 @@ fn row(report: &ReplicateReport, medians: &CopierMedians) -> Vec<String> {
         medians.other_cpu_percent.map_or_else(String::new, |percent| format!("{percent:.0}")),
         ratio(report, medians.copier, CopierKind::Mm2Tuned),
         ratio(report, medians.copier, CopierKind::Floor),
+        ratio(report, medians.copier, CopierKind::Baseline),
     ]
 }
 

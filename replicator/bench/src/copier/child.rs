@@ -65,5 +65,11 @@ pub(super) fn start_floor(
     command.args(["bench", "floor", "--source", &source]);
     command.args(["--target", &target, "--topic", job.topic]);
     command.args(["--remote-topic", &job.remote_topic(), "--partitions", &job.partitions.to_string()]);
+    if let Some(topics) = job.topics {
+        command.args(["--topics", &topics.to_string()]);
+    }
+    if let Some(file) = clusters.ca_file() {
+        command.arg("--ca-file").arg(file);
+    }
     Child::start(command, peers, &job.alias)
 }

@@ -14,7 +14,7 @@ use crate::clusters::{Clusters, FarSide};
 use crate::error::BenchError;
 use crate::peers::{Peer, Peers};
 use crate::process;
-use crate::topic::Topic;
+use crate::topic::{Topic, numbered};
 use child::Child;
 
 /// A program that copies topics, and how it is tuned.
@@ -23,6 +23,8 @@ use child::Child;
 pub enum CopierKind {
     /// `strait replicate`.
     Strait,
+    /// `strait replicate` of another executable.
+    Baseline,
     /// Raw fetch and raw produce of the same batches.
     Floor,
     /// MirrorMaker 2 as it comes.
@@ -37,6 +39,7 @@ impl CopierKind {
     pub fn name(self) -> &'static str {
         match self {
             Self::Strait => "strait",
+            Self::Baseline => "baseline",
             Self::Floor => "floor",
             Self::Mm2 => "mm2",
             Self::Mm2Tuned => "mm2-tuned",
@@ -58,7 +61,11 @@ pub(crate) struct Job<'a> {
     /// Different for each copy, so that each begins from nothing.
     pub(crate) alias: String,
     pub(crate) topic: &'a str,
+    /// There are so many topics, whose names are `topic` and their numbers.
+    pub(crate) topics: Option<usize>,
     pub(crate) partitions: i32,
+    /// MirrorMaker 2 is tuned for live traffic and not for a backlog, with so many tasks.
+    pub(crate) live_tasks: Option<u32>,
     /// Kafka's name of the codec that the source's batches have.
     pub(crate) codec: &'static str,
     /// The executable of Strait.
@@ -72,6 +79,10 @@ pub(crate) struct Job<'a> {
 }
 
 impl Job<'_> {
+    pub(crate) fn topic_names(&self) -> Vec<String> {
+        numbered(self.topic, self.topics)
+    }
+
     /// The topic's name at the target.
     pub(crate) fn remote_topic(&self) -> String {
         format!("{}.{}", self.alias, self.topic)
@@ -92,7 +103,9 @@ impl Job<'_> {
         clusters: &Clusters<'_>,
     ) -> Result<Running<'p>, BenchError> {
         let process = match self.kind {
-            CopierKind::Strait => Process::Child(strait::start(self, peers, clusters)?),
+            CopierKind::Strait | CopierKind::Baseline => {
+                Process::Child(strait::start(self, peers, clusters)?)
+            }
             CopierKind::Floor => Process::Child(child::start_floor(self, peers, clusters)?),
             CopierKind::Mm2 | CopierKind::Mm2Tuned | CopierKind::Mm2Eos => {
                 Process::Peer(mirror_maker::start(self, peers, clusters)?)

@@ -21,7 +21,9 @@ pub(super) fn start(job: &Job<'_>, peers: &Peers, clusters: &Clusters<'_>) -> Re
 /// Everything that is not named keeps its default.
 fn configuration(job: &Job<'_>, clusters: &Clusters<'_>) -> String {
     let (alias, settings) = (&job.alias, job.flow_settings);
-    let topics: Vec<&str> = [job.topic].into_iter().chain(job.second_topic).collect();
+    let mut topics = job.topic_names();
+    topics.extend(job.second_topic.map(str::to_owned));
+    let tls = clusters.ca_file().map(|file| format!("tls = {{ ca_file = {file:?} }}")).unwrap_or_default();
     let [source, target] = clusters.addresses(job.far);
     let groups = job.groups.map(|groups| format!("groups = [\"{groups}\"]\ngroup_interval_ms = 100\n"));
     let groups = groups.unwrap_or_default();
@@ -30,8 +32,10 @@ fn configuration(job: &Job<'_>, clusters: &Clusters<'_>) -> String {
 listen = "127.0.0.1:0"
 [clusters.{alias}]
 bootstrap = ["{source}"]
+{tls}
 [clusters.target]
 bootstrap = ["{target}"]
+{tls}
 [[flows]]
 source = "{alias}"
 target = "target"

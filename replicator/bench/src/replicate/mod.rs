@@ -7,6 +7,7 @@ mod report;
 
 use tracing::{info, warn};
 
+use crate::clusters::{Clusters, Network};
 use crate::copier::{CopierKind, Job};
 use crate::dataset::{DataSet, Stored};
 use crate::error::BenchError;
@@ -25,6 +26,10 @@ pub struct ReplicateOptions {
     pub setup: Setup,
     pub data: DataSet,
     pub rounds: u32,
+    /// The copiers connect to both clusters with TLS.
+    pub tls: bool,
+    /// Lines of TOML for Strait's flow.
+    pub flow_settings: String,
 }
 
 /// A data set at the source, ready to be copied.
@@ -38,7 +43,9 @@ struct Bench<'a> {
 /// Starts clusters, fills the source, and runs every copier once a round, in the other order every other round.
 pub async fn measure(options: &ReplicateOptions) -> Result<ReplicateReport, BenchError> {
     let peers = Peers::new(&options.setup.site.script)?;
-    let session = Session::open(&options.setup, &peers).await?;
+    let network = Network { tls: options.tls, ..Network::default() };
+    let clusters = Clusters::behind(&peers, &options.setup.site, network).await?;
+    let session = Session { setup: &options.setup, peers: &peers, clusters };
     let topic = format!("bench-{}", std::process::id());
     let source = Topic::create(&session.clusters.source.cluster, &topic, options.data.partitions).await?;
     info!(topic, records = options.data.records, "filling the source");
@@ -78,7 +85,7 @@ impl Bench<'_> {
     async fn copy(&self, prefix: &str, round: u32, kind: CopierKind) -> Result<Run, BenchError> {
         let codec = self.options.data.compression.name();
         let job = self.session.job(prefix, kind, &self.topic, self.options.data.partitions);
-        let job = Job { codec, ..job };
+        let job = Job { codec, flow_settings: &self.options.flow_settings, ..job };
         let run = run::copy(self, &job, round).await;
         self.session.clusters.clean(&job.alias).await?;
         run

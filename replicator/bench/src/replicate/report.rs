@@ -10,7 +10,7 @@ use crate::dataset::{DataSet, Stored};
 use crate::statistics::median;
 
 /// What everything is compared with.
-const REFERENCES: [CopierKind; 2] = [CopierKind::Mm2Tuned, CopierKind::Floor];
+const REFERENCES: [CopierKind; 3] = [CopierKind::Mm2Tuned, CopierKind::Floor, CopierKind::Baseline];
 
 /// All figures of one benchmark.
 #[derive(Clone, Debug, Serialize)]

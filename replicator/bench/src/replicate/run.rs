@@ -7,7 +7,7 @@ use crate::copier::{CopierKind, Job};
 use crate::curve::Curve;
 use crate::dataset::Stored;
 use crate::error::BenchError;
-use crate::process;
+use crate::process::Others;
 use crate::topic::Topic;
 use crate::watch;
 
@@ -80,25 +80,4 @@ pub(super) async fn copy(bench: &Bench<'_>, job: &Job<'_>, round: u32) -> Result
 
 fn difference(after: Option<f64>, before: Option<f64>) -> Option<f64> {
     Some(after? - before?)
-}
-
-/// The machine and this process when a copy began.
-struct Others {
-    busy: f64,
-    given: f64,
-    own: f64,
-}
-
-impl Others {
-    fn begin() -> Result<Self, BenchError> {
-        let (busy, given) = process::machine_seconds()?;
-        Ok(Self { busy, given, own: process::cpu_seconds(std::process::id())? })
-    }
-
-    /// What neither this process nor the `known` CPU seconds of copier and brokers used.
-    fn percent(&self, known: f64) -> Result<f64, BenchError> {
-        let now = Self::begin()?;
-        let other = (now.busy - self.busy) - (now.own - self.own) - known;
-        Ok((other * 100.0 / (now.given - self.given)).clamp(0.0, 100.0))
-    }
 }

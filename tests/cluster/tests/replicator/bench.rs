@@ -1,4 +1,4 @@
-//! `strait bench replicate` on real brokers gives sane figures as JSON.
+//! `strait bench replicate` and `production` on real brokers give sane figures as JSON.
 
 use std::process::Command;
 
@@ -8,18 +8,22 @@ use strait_cluster_tests::world;
 
 const RECORDS: u64 = 20_000;
 
-#[test]
-fn copiers_are_measured() {
+fn bench(benchmark: &str, options: &str) -> Value {
     let output = Command::new(binary::path())
-        .args(["bench", "replicate", "--copiers", "strait,floor", "--rounds", "1", "--output", "json"])
-        .args(["--partitions", "3", "--records", &RECORDS.to_string()])
+        .args(["bench", benchmark, "--copiers", "strait,floor", "--output", "json"])
+        .args(options.split(' '))
         .arg("--peers")
         .arg(world::repository().join("tests/peers/kafka"))
         .output()
         .expect("strait runs");
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{said}");
-    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
+
+#[test]
+fn copiers_are_measured() {
+    let report = bench("replicate", &format!("--rounds 1 --partitions 3 --records {RECORDS}"));
     assert_eq!(report["source"]["records"], RECORDS, "{report:#}");
     let runs = report["runs"].as_array().expect("runs");
     let copiers: Vec<_> = runs.iter().map(|run| &run["copier"]).collect();
@@ -33,4 +37,21 @@ fn copiers_are_measured() {
     }
     assert_eq!(report["medians"].as_array().map(Vec::len), Some(2));
     assert_eq!(report["ratios"][0]["reference"], "floor");
+}
+
+/// Whether a copier keeps up depends on the machine, so only what is measured is checked.
+#[test]
+fn live_traffic_is_measured_through_tls_and_both_proxies() {
+    let options = "--topics 10 --partitions 2 --rates 200 --warm-up 1s --for 2s";
+    let report = bench("production", options);
+    let runs = report["copiers"].as_array().expect("copiers");
+    assert_eq!(runs.iter().map(|run| &run["copier"]).collect::<Vec<_>>(), ["strait", "floor"]);
+    for run in runs {
+        let step = &run["steps"][0];
+        assert_eq!(step["rate"], 200, "{run:#}");
+        assert!(step["peak_resident_bytes"].as_u64().is_some_and(|bytes| bytes > 0), "{run:#}");
+        // No record can be faster than the way from the source.
+        assert!(step["p50"].as_f64().is_none_or(|milliseconds| milliseconds >= 30.0), "{run:#}");
+        assert_eq!(run["sustained_rate"] == 200, step["outcome"] == "kept_up", "{run:#}");
+    }
 }
