@@ -53,7 +53,7 @@ READING = [
     Call("get_configuration"),
     Call("get_flow_configuration"),
     Call("list_topics", until=has_rows("topics")),
-    Call("list_partitions", query={"limit": 2}, until=has_rows("next_page_token")),
+    Call("list_partitions", query={"limit": 1}, until=has_rows("next_page_token")),
     Call("list_groups", until=has_rows("groups")),
     Call("get_group", until=has_rows("partitions")),
     Call("list_checkpoints", until=has_rows("checkpoints")),
@@ -89,6 +89,8 @@ CHECKING = [
 ]
 
 MOVING = [
+    # Otherwise the reverse flow would copy it back.
+    Call("prune_topic", names={"topic": "retired"}),
     Call("failover", {}, {"reason": "test"}),
     Call("abort"),
     Call("get_failover_operation", until=has_state("aborted")),
@@ -113,7 +115,6 @@ CHANGING = [
     Call("skip_records", {"partition": 0, "first_offset": 0, "last_offset": 0}, DRY),
     Call("reset_topic", {"to": "earliest"}, DRY),
     Call("recopy_topic", query=DRY),
-    Call("prune_topic", names={"topic": "retired"}),
     Call("remove_topic"),
     Call("add_topic"),
     Call("list_ledger"),
