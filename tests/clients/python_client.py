@@ -13,13 +13,12 @@ import httpx
 PACKAGE = "strait_client"
 
 
-def keep_first_event(response: httpx.Response) -> None:
-    """The generated functions read a whole response, but the stream of events never ends."""
-    if response.headers.get("content-type", "").startswith("text/event-stream"):
-        stream = response.stream
-        assert isinstance(stream, httpx.SyncByteStream)
-        response.stream = httpx.ByteStream(next(iter(stream)))
-        stream.close()
+def first_event(client: httpx.Client, request: dict[str, Any]) -> tuple[int, Any]:
+    """The generator has no support for server-sent events: its function would wait for the end of the stream."""
+    with client.stream(**request) as response:
+        data = next(line for line in response.iter_lines() if line.startswith("data:")).removeprefix("data:")
+    event = importlib.import_module(f"{PACKAGE}.models").FlowEvent.from_dict(json.loads(data))
+    return response.status_code, event.to_dict()
 
 
 class PythonClient:
@@ -32,7 +31,8 @@ class PythonClient:
         }
 
     def call(self, _index: int, call: Any, names: dict[str, str], address: str, token: str) -> tuple[int, Any]:
-        function = importlib.import_module(self.modules[call.operation]).sync_detailed
+        module = importlib.import_module(self.modules[call.operation])
+        function = module.sync_detailed
         parameters = inspect.signature(function).parameters
         required = (name for name, parameter in parameters.items() if parameter.kind != parameter.KEYWORD_ONLY)
         arguments = {name: names[name] for name in required} | call.query
@@ -44,9 +44,11 @@ class PythonClient:
             token=token,
             timeout=httpx.Timeout(60),
             raise_on_unexpected_status=True,
-            httpx_args={"event_hooks": {"response": [keep_first_event]}, "trust_env": False},
+            httpx_args={"trust_env": False},
         )
         with client:
+            if call.operation == "follow_events":
+                return first_event(client.get_httpx_client(), module._get_kwargs())
             response = function(client=client, **arguments)
         # What the scenario sees has passed through the generated models.
         if hasattr(response.parsed, "to_dict"):

@@ -11,7 +11,8 @@ function ofPlan(plan) {
   // The heading has the estimate.
   lines.push(...plan.warnings.filter((warning) => !warning.startsWith('estimate')).map((warning) => `Warning: ${plain(warning)}`));
   for (const group of plan.split_groups) lines.push(`The group ${group} would have to run at both sides.`);
-  for (const { source, target } of plan.topics) if (source !== target) lines.push(`${source} is ${target} at the target`);
+  const renamed = plan.topics.filter(({ source, target }) => source !== target && !source.startsWith('__strait_canary.'));
+  for (const { source, target } of renamed) lines.push(`${source} is ${target} at the target`);
   return lines;
 }
 

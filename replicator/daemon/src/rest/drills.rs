@@ -21,7 +21,7 @@ use utoipa_axum::routes;
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, not_allowed, unchanged};
 use super::failover::{ReportQuery, begin_asked};
-use super::operations::Operations;
+use super::operations::{Operation, Operations};
 
 /// By default: twice the default RPO target.
 const ISOLATION: Duration = Duration::from_secs(120);
@@ -42,7 +42,7 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
     security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The report, as that of any drill; with `dry_run` an empty object.", body = Object),
-        (status = 202, description = "It takes longer; `Location` tells where to ask."),
+        (status = 202, description = "It takes longer; `Location` tells where to ask.", body = Operation),
         (status = 409, description = "A drill of the flow runs."),
         (status = 502, description = "The target can't store the report."),
     )
@@ -77,7 +77,7 @@ struct DrillRequest {
     request_body = DrillRequest,
     responses(
         (status = 200, description = "The report, or what a dry run found.", body = Object),
-        (status = 202, description = "It has begun; `Location` tells where to ask."),
+        (status = 202, description = "It has begun; `Location` tells where to ask.", body = Object),
         (status = 409, description = "A drill or an operation runs, or the flow is not ready."),
         (status = 502, description = "The target can't keep the drill."),
     )
