@@ -58,7 +58,9 @@ pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
 pub use ledger::{Loss, PartitionLedger, StoredLoss};
 pub use losses::{EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch};
-pub use partition::{Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRecord, filler_batch};
+pub use partition::{
+    Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRecord, filler_batch, marker_epoch,
+};
 pub use partition::{
     BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,
     Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, Wants, WriteRules, old_after_ms,

@@ -178,7 +178,7 @@ impl Cluster {
         &mut self,
         place: TopicPartition,
         round: &Round,
-        markers: Identity,
+        (markers, coordinator_epoch): (Identity, i32),
         reply: Reply<Produced>,
     ) {
         if let Some(Err(code)) = round.batch.as_ref().map(|sent| self.append(&place, &sent.batch, None)) {
@@ -190,14 +190,15 @@ impl Cluster {
             producer_id,
             producer_epoch,
             kind,
-            coordinator_epoch: 0,
+            coordinator_epoch,
             offset: 0,
             timestamp,
             transaction_version: 0,
         };
         let partition = self.partitions.get_mut(&place).expect("a remote partition");
-        (0..round.markers)
-            .for_each(|_| partition.append_marker(marker).expect("a marker without a transaction"));
+        if let Err(error) = (0..round.markers).try_for_each(|_| partition.append_marker(marker)) {
+            return reply.send(Err(error.code()));
+        }
         if let Some(offset) = round.delete_below {
             if offset > partition.high_watermark {
                 return reply.send(Err(ErrorCode::OFFSET_OUT_OF_RANGE));

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use strait_replicator_core::copy::{RequestRoom, RoundOutcome, RoundRoom};
+use strait_replicator_core::copy::{RequestRoom, RoundOutcome, RoundRoom, marker_epoch};
 use strait_wire::error_code::ErrorCode;
 
 use super::copy::Copy;
@@ -17,6 +17,7 @@ impl Copy {
         let Some(markers) = self.identities.borrow().of_markers() else { return };
         let request = RequestRoom { bytes: usize::MAX, is_target_slow: false };
         let room = RoundRoom { request, offsets: OFFSETS, unix_ms: self.context.executor.unix_ms() };
+        let markers = (markers, marker_epoch(room.unix_ms));
         for index in self.indexes() {
             let round =
                 self.partitions.borrow_mut()[index].replicator.take_round(&self.identities.borrow(), room);

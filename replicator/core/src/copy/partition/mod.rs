@@ -47,7 +47,9 @@ pub use recovery::EndEffect;
 use routing::Stretch;
 pub use routing::{DEFAULT_PRODUCER_EXPIRATION_MS, old_after_ms};
 use same_offsets::SameOffsets;
-pub use same_offsets::{Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch};
+pub use same_offsets::{
+    Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch, marker_epoch,
+};
 use source_history::SourceHistory;
 pub use source_history::TargetRecord;
 pub(super) use source_history::{Truncation, TruncationKind};

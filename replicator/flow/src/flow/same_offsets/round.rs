@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use strait_client::{Connection, ConnectionError, TopicPartition};
-use strait_replicator_core::copy::{BatchOutcome, Identity, Round, RoundOutcome};
+use strait_replicator_core::copy::{BatchOutcome, Identity, Round, RoundOutcome, marker_epoch};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
@@ -15,6 +15,8 @@ use strait_wire::message::write_txn_markers::{
 };
 
 const TIMEOUT_MS: i32 = 30_000;
+/// DeleteRecords waits even for replicas that are out of sync. The leader has moved its log start before that, so a timeout is no failure.
+const DELETE_TIMEOUT_MS: i32 = 3_000;
 /// The last version that names topics, as the other requests of a round do.
 const PRODUCE_VERSION: i16 = 12;
 /// With transaction version 2, a broker logs a line for each marker that ends no transaction.
@@ -34,14 +36,15 @@ pub fn send_round(
     parts: &[RoundPart],
 ) -> Result<impl Future<Output = Result<Vec<RoundOutcome>, ConnectionError>> + use<>, ConnectionError> {
     let version = connection.version_of::<ProduceRequest>()?.min(PRODUCE_VERSION);
-    let acknowledged =
-        produce_request(parts, -1).map(|request| connection.submit(&request, version)).transpose()?;
     if let Some(request) = produce_request(parts, 0) {
         connection.submit_without_response(&request, version)?;
     }
     let marked = markers_request(parts, markers)
         .map(|request| connection.submit(&request, MARKERS_VERSION))
         .transpose()?;
+    // These come behind the markers, which would otherwise wait for the replicas of other partitions.
+    let acknowledged =
+        produce_request(parts, -1).map(|request| connection.submit(&request, version)).transpose()?;
     let deleted = delete_request(parts)
         .map(|request| connection.submit(&request, connection.version_of::<DeleteRecordsRequest>()?))
         .transpose()?;
@@ -70,7 +73,9 @@ pub fn send_round(
             }
         }
         for topic in if let Some(pending) = deleted { pending.await?.topics } else { Vec::new() } {
-            for one in topic.partitions.iter().filter(|one| one.error_code != 0) {
+            for one in topic.partitions.iter().filter(|one| {
+                ![ErrorCode::NONE, ErrorCode::REQUEST_TIMED_OUT].contains(&ErrorCode(one.error_code))
+            }) {
                 fail(&topic.name, one.partition_index, RoundOutcome::Refused(ErrorCode(one.error_code)));
             }
         }
@@ -137,7 +142,7 @@ fn markers_request(
     Identity { producer_id, producer_epoch }: Identity,
 ) -> Option<WriteTxnMarkersRequest> {
     let mut wanting: Vec<&RoundPart> = parts.iter().collect();
-    let mut markers = Vec::new();
+    let (mut markers, coordinator_epoch) = (Vec::new(), marker_epoch(crate::clock::unix_ms()));
     for written in 0.. {
         wanting.retain(|(_, round)| round.markers > written);
         if wanting.is_empty() {
@@ -151,7 +156,7 @@ fn markers_request(
             topics: topics
                 .map(|(name, partition_indexes)| WritableTxnMarkerTopic { name, partition_indexes })
                 .collect(),
-            coordinator_epoch: 0,
+            coordinator_epoch,
             transaction_version: 0,
         });
     }
@@ -164,7 +169,7 @@ fn delete_request(parts: &[RoundPart]) -> Option<DeleteRecordsRequest> {
     });
     let topics: Vec<_> =
         by_topic(offsets).map(|(name, partitions)| DeleteRecordsTopic { name, partitions }).collect();
-    (!topics.is_empty()).then_some(DeleteRecordsRequest { topics, timeout_ms: TIMEOUT_MS })
+    (!topics.is_empty()).then_some(DeleteRecordsRequest { topics, timeout_ms: DELETE_TIMEOUT_MS })
 }
 
 fn by_topic<'a, T>(

@@ -57,6 +57,20 @@ impl Steps {
         });
         let refused: Offsets =
             futures_util::future::try_join_all(extended).await?.into_iter().flatten().collect();
+        let topics =
+            Vec::from_iter(goals.iter().map(|((topic, _), _)| topic.clone()).collect::<BTreeSet<_>>());
+        let replicated = ends_at(&target, &flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
+        let missing = goals
+            .iter()
+            .map(|(place, goal)| (place.clone(), goal - replicated.get(place).copied().unwrap_or(0)));
+        let missing: Offsets =
+            missing.filter(|(place, offsets)| *offsets > 0 && !refused.contains_key(place)).collect();
+        if !missing.is_empty() {
+            return Err(NotDone::not_yet(format!(
+                "the markers of the jump are not replicated yet: {}",
+                named(&missing)
+            )));
+        }
         if !refused.is_empty() {
             findings.note_gap(format!(
                 "{} refuses the markers of the jump, so an application whose stored offset was never copied may skip new records: {}",

@@ -43,8 +43,9 @@ impl PartitionReplicator {
         }
         self.push_back(item);
         self.pass_filled();
-        if let Some(same) = &mut self.same {
-            same.must_store |= std::mem::take(&mut same.needs_anchor);
+        if let Some(same) = self.same.as_mut().filter(|same| same.needs_anchor) {
+            (same.needs_anchor, same.must_store) = (false, true);
+            self.position.target_offset = self.position.target_offset.max(same.target_end);
         }
         Ok(())
     }

@@ -29,7 +29,7 @@ use super::{PartitionReplicator, Run};
 use crate::copy::alignment::{Alignment, LateRange};
 pub use padding::filler_batch;
 use recovery::{Counting, Doubt};
-pub use rounds::{Round, RoundOutcome, RoundRoom};
+pub use rounds::{Round, RoundOutcome, RoundRoom, marker_epoch};
 
 /// What a target has shown that it can do. Each error says why it cannot.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +78,12 @@ pub(super) struct SameOffsets {
     sends_alone: bool,
     /// The newest record that was written is late.
     is_shifted: bool,
+    /// A round found more offsets at the target than it wrote, so the markers there are not all where they belong.
+    has_seen_excess: bool,
+    /// The timestamp of the first record behind the padding. A later one would hide that record's segment from lookups by time.
+    filler_timestamp: Option<i64>,
+    /// The most fillers in a batch. It shrinks if the target refuses their size, which it measures in its own codec.
+    most_fillers: i64,
     round: Option<rounds::RoundInFlight>,
     doubt: Option<Doubt>,
     counting: Option<Counting>,
@@ -99,6 +105,9 @@ impl PartitionReplicator {
                     needs_anchor: false,
                     sends_alone: false,
                     is_shifted: self.position.target_offset > self.position.source_offset,
+                    has_seen_excess: false,
+                    filler_timestamp: None,
+                    most_fillers: padding::MOST_BATCH_RECORDS,
                     round: None,
                     doubt: Some(Doubt::default()),
                     counting: None,

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use strait_wire::batch::{BatchBuilder, BatchError, ClosedBatch, Compression, Stamp};
 
 use super::super::intake::IntakeError;
-use super::super::{PartitionReplicator, Phase, Sequence, Sequences};
-use super::recovery::STAND_STILL_MS;
+use super::super::{PartitionReplicator, Phase, Sequence, Sequences, data_of};
+use super::recovery::{LATE_REQUEST_MS, STAND_STILL_MS};
 use super::rounds::{Round, RoundRoom};
 use crate::copy::identity::{Identities, Origin};
 use crate::copy::state::PartitionState;
@@ -59,10 +59,7 @@ impl PartitionReplicator {
     ) -> Result<(), IntakeError> {
         let has_gaps = !self.rules.source_is_compacted && fetched.iter().any(|item| item.records() == 0);
         if has_gaps
-            || fetched
-                .iter()
-                .filter_map(super::super::data_of)
-                .any(|batch| batch.header().attributes.is_transactional())
+            || fetched.iter().filter_map(data_of).any(|batch| batch.header().attributes.is_transactional())
         {
             self.require_markers()?;
         }
@@ -75,8 +72,13 @@ impl PartitionReplicator {
                 "`offsets = \"same\"` needs fillers and DeleteRecords to begin at offset {offset}, but {reason}"
             )));
         }
+        let first = fetched.iter().find(|item| item.records() > 0);
+        if first.is_some_and(|first| self.is_old(first)) {
+            self.require_quiet(LATE_REQUEST_MS)?;
+        }
         if let Some(same) = &mut self.same {
             same.has_fetched = true;
+            same.filler_timestamp = first.and_then(data_of).map(|batch| batch.header().base_timestamp);
         }
         self.finish_padding_if_done();
         Ok(())
@@ -107,9 +109,10 @@ impl PartitionReplicator {
         }
         let (codec, most_bytes) =
             (self.same.as_ref()?.rules.codec, room.request.bytes.min(self.rules.coalesce.max_batch_bytes));
-        let mut count = (goal - end).min(MOST_BATCH_RECORDS).min(room.offsets).max(1);
+        let timestamp = self.same.as_ref()?.filler_timestamp.unwrap_or(room.unix_ms);
+        let mut count = (goal - end).min(self.same.as_ref()?.most_fillers).min(room.offsets).max(1);
         let batch = loop {
-            match filler_batch(count, room.unix_ms, codec) {
+            match filler_batch(count, timestamp, codec) {
                 Ok(batch) if batch.size() <= most_bytes || count == 1 => break batch,
                 Ok(_) => count /= 2,
                 Err(error) => {

@@ -139,6 +139,7 @@ impl PartitionReplicator {
         let Some(same) = self.same.as_mut().filter(|_| self.rules.source_is_compacted) else { return };
         let (source_offset, target_offset, end) =
             (self.position.source_offset, self.position.target_offset, tail.log_end);
+        let has_seen_excess = std::mem::take(&mut same.has_seen_excess);
         same.needs_anchor = written.is_empty() && end > target_offset;
         if written.is_empty() {
             return;
@@ -147,7 +148,7 @@ impl PartitionReplicator {
         let records =
             written.iter().find(|(origin, _)| *origin == Origin::SOURCE).map_or(0, |(_, records)| *records);
         let markers = tail.extent.and_then(|extent| extent.own_markers).unwrap_or(0);
-        let is_all_ours = end - target_offset <= all + markers;
+        let is_all_ours = !has_seen_excess && end - target_offset <= all + markers;
         let is_exact = is_all_ours && target_offset == source_offset;
         // Markers are only written while the offsets are equal. Otherwise each sequence stands for at least one source offset.
         let offsets = if is_exact || is_all_ours && markers > 0 { end - source_offset } else { records };

@@ -26,6 +26,12 @@ pub struct Round {
     pub delete_below: Option<i64>,
 }
 
+/// The coordinator epoch of markers that are sent at this time: the seconds since November 2023. A broker refuses a marker with a lower
+/// epoch than its producer's last one, so a delayed request is harmless once a later one has been written.
+pub fn marker_epoch(unix_ms: i64) -> i32 {
+    i32::try_from(unix_ms / 1_000 - 1_700_000_000).unwrap_or(i32::MAX).max(0)
+}
+
 /// What is left of the limits of a round.
 #[derive(Clone, Copy, Debug)]
 pub struct RoundRoom {
@@ -137,6 +143,15 @@ impl PartitionReplicator {
         let is_done = outcome == RoundOutcome::Ended { log_end: expected_end };
         let (base_offset, is_running) = (same.target_end, matches!(self.phase, Phase::Running));
         same.sends_alone |= !is_done;
+        same.has_seen_excess |= matches!(outcome, RoundOutcome::Ended { log_end } if log_end > expected_end);
+        if is_padding
+            && matches!(
+                outcome,
+                RoundOutcome::BatchRefused(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
+            )
+        {
+            same.most_fillers = (same.most_fillers / 4).max(1);
+        }
         let has_records = !is_padding && self.in_flight.front().is_some_and(|sent| sent.records > 0);
         let progress = match outcome {
             _ if is_done && has_records => self.on_outcome(BatchOutcome::Acked { base_offset }, now_ms),

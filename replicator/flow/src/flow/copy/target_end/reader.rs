@@ -220,7 +220,11 @@ impl EndReader {
             topics: vec![fetched],
             ..FetchRequest::default()
         };
-        let response = self.connection.call_at(&request, version).await?;
+        let mut response = self.connection.call_at(&request, version).await?;
+        // A broker answers without partitions while a quota is exceeded. The connection waits that out, and the caller has a deadline.
+        while response.responses.is_empty() && response.throttle_time_ms > 0 {
+            response = self.connection.call_at(&request, version).await?;
+        }
         let answer = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
         let answer = answer.ok_or_else(|| EndError::Missing { topic: topic.clone(), partition })?;
         let code = ErrorCode(answer.error_code);
