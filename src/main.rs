@@ -94,7 +94,7 @@ enum Command {
     Metadata(command::metadata::Arguments),
     /// Run a bootstrap address that sends clients to the active cluster.
     Bootstrap(command::bootstrap::Arguments),
-    /// Show, create, change and delete the flows of a running replicator.
+    /// Show, create, change, verify and fail over the flows of a running replicator.
     Flow(command::flow::Arguments),
     /// Translate offsets between the source and the target of a flow.
     Offsets(command::offsets::Arguments),
@@ -108,23 +108,23 @@ enum Command {
     Group(command::group::Arguments),
     /// List and drain the workers that share flows.
     Worker(command::worker::Arguments),
-    /// Check that a replicator or a broker works, as a container's health check.
+    /// Check that a replicator or a broker is healthy, for example in a container's health check.
     Health(command::health::Arguments),
-    /// Check, import and explain configuration files; show and reload that of a running replicator.
+    /// Validate, import and explain configuration files, or show and reload the configuration of a running replicator.
     Config(command::config::Arguments),
     /// Show the audit log of a running replicator.
     Audit(command::audit::Arguments),
-    /// Print what happens on a running replicator, until Ctrl-C.
+    /// Print the events of a running replicator as they happen, until Ctrl-C.
     Events(command::events::Arguments),
     /// Show the log level of a running replicator, or change it for a while.
     LogLevel(command::log_level::Arguments),
     /// Collect the state, settings, metrics and log of a running replicator in one file, without secrets.
     SupportBundle(command::support_bundle::Arguments),
-    /// Name replicators, so that commands need no address.
+    /// Save the addresses of replicators under names, so that commands need no --address.
     Context(command::context::Arguments),
     /// Preview a migration from MirrorMaker 2 (dry run).
     Migrate(command::migrate::Arguments),
-    /// Benchmark Strait beside MirrorMaker 2, Apache Kafka and a raw copier.
+    /// Benchmark Strait against MirrorMaker 2, Apache Kafka and a baseline copier.
     Bench(command::bench::Arguments),
     /// Print completions for a shell.
     Completions(command::shell::CompletionsArguments),

@@ -11,13 +11,13 @@ pub(crate) struct Arguments {
     /// Show only the last COUNT entries.
     #[arg(long, value_name = "COUNT")]
     last: Option<usize>,
-    /// Only calls about this flow.
+    /// Show only calls that concern this flow.
     #[arg(long, value_parser = flow)]
     flow: Option<String>,
-    /// Only calls by this token or certificate name.
+    /// Show only calls that were made with the token or certificate of this name.
     #[arg(long, value_name = "NAME")]
     caller: Option<String>,
-    /// Only calls from this time on, such as 2026-01-31T08:00:00Z.
+    /// Show only calls from this time on, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<i64>,
     /// Leave out dry runs, plans and refused calls.

@@ -33,25 +33,26 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Catch-up of a full backlog: rate, CPU and memory.
+    /// Measure the rate, CPU time and memory of copying a backlog.
     Replicate(replicate::Arguments),
-    /// Small batches in thousands of partitions, with TLS, a far source and a slow target: sustained rate, latency, CPU and memory.
+    /// Measure the sustained rate, latency, CPU time and memory with small batches in thousands of partitions, TLS, a distant
+    /// source and a slow target.
     Production(production::Arguments),
-    /// Catch-up and latency with one cluster behind a delay line.
+    /// Measure the copy rate and latency with a simulated network delay to one cluster.
     Distance(distance::Arguments),
-    /// Added latency and CPU at a fixed rate.
+    /// Measure the latency that replication adds, and its CPU time, at a fixed rate of records.
     Latency(steady::LatencyArguments),
-    /// CPU and memory with nothing to copy.
+    /// Measure CPU time and memory while there is nothing to copy.
     Idle(steady::IdleArguments),
-    /// The broker: records, CPU and memory.
+    /// Measure the throughput, CPU time and memory of the broker.
     Broker(broker::Arguments),
-    /// Until all groups that moved at the source have moved at the target.
+    /// Measure how long offsets that groups commit at the source take to reach the target.
     Groups(groups::Arguments),
-    /// The offset map of many records: disk, memory, and the time of a lookup; needs no cluster.
+    /// Measure the disk space, memory and lookup time of a large offset map. This needs no cluster.
     OffsetMap(offset_map::Arguments),
-    /// From the start of a stopped copier to its next record.
+    /// Measure how long a restarted replicator takes to copy its first record.
     Start(steady::StartArguments),
-    /// Fetch and produce the same batches until killed; `replicate` starts it.
+    /// Run the baseline copier, which forwards batches unchanged until it is killed. `strait bench replicate` starts it for you.
     #[command(hide = true)]
     Floor(FloorArguments),
 }

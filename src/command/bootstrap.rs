@@ -23,21 +23,21 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(clap::Args)]
 #[command(group(clap::ArgGroup::new("from").required(true).args(["flow", "active", "active_file"])))]
 pub(crate) struct Arguments {
-    /// Address that clients have as `bootstrap.servers`.
+    /// Address to listen on. Clients use it as their `bootstrap.servers`.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9092")]
     listen: String,
-    /// Brokers of a cluster as clients reach them, such as `west=w1:9092,w2:9092`; for each cluster. Default with --flow: the
-    /// addresses that the replicator has.
+    /// A cluster's name and the broker addresses that clients use, such as `west=w1:9092,w2:9092`. Repeat it for each cluster.
+    /// With --flow, the default is the addresses in the replicator's configuration.
     #[arg(long = "cluster", value_name = "NAME=HOST:PORT,..", value_parser = cluster)]
     clusters: Vec<(String, Vec<String>)>,
-    /// Send clients to the active side of this flow, which a replicator is asked for. While it does not answer the last
-    /// answer counts.
+    /// Send clients to the active side of this flow, as the replicator reports it. While the replicator is unreachable, its last
+    /// answer applies.
     #[arg(long, value_name = "FLOW", value_parser = flow)]
     flow: Option<String>,
     /// Send clients to this cluster.
     #[arg(long, value_name = "NAME")]
     active: Option<String>,
-    /// Send clients to the cluster whose name is in this file, or to none where it is empty. It is read again on SIGHUP.
+    /// Send clients to the cluster that this file names. If the file is empty, no client is served. SIGHUP rereads the file.
     #[arg(long, value_name = "FILE")]
     active_file: Option<PathBuf>,
     /// Maximum number of concurrent clients.

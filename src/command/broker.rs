@@ -32,14 +32,14 @@ pub(crate) struct Arguments {
     /// 127.0.0.1:9092.
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
-    /// Address that clients connect to, if it differs (`advertised.listeners`).
+    /// Address that the broker tells clients to connect to, if it differs from the listener's (`advertised.listeners`).
     #[arg(long, value_name = "HOST:PORT")]
     advertise: Option<String>,
     /// Experimental: join the Apache Kafka 4.x cluster that has a broker at this address, instead of running alone. Several
     /// addresses are separated by commas.
     #[arg(long, value_name = "HOST:PORT")]
     join: Option<String>,
-    /// The id of this broker (`node.id`); with --join one that no other node of the cluster has.
+    /// The id of this broker (`node.id`). With --join, it must be unique in the cluster.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     node_id: Option<i32>,
     /// Default number of partitions of a new topic (`num.partitions`).

@@ -24,10 +24,11 @@ pub(crate) struct Arguments {
     /// MirrorMaker 2's properties file, instead of FILE.
     #[arg(long, value_name = "FILE", conflicts_with = "file")]
     mm2: Option<PathBuf>,
-    /// Leave out the permissions that only a failover needs.
+    /// Do not check the permissions that only a failover needs.
     #[arg(long)]
     no_failover: bool,
-    /// Strait's principal on a cluster, for the printed commands, such as west=User:CN=strait; can be repeated. Default: the SASL user.
+    /// Strait's principal on a cluster, such as west=User:CN=strait, to use in the printed ACL commands; can be repeated.
+    /// Default: the SASL user.
     #[arg(long, value_name = "ALIAS=PRINCIPAL", value_parser = principal)]
     principal: Vec<(String, String)>,
     /// `wide` lists all topics, `jsonl` prints one JSON object per finding.

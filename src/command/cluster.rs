@@ -21,7 +21,7 @@ pub(crate) struct Arguments {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Say what would keep `strait broker --join` with the same options from working, and what helps. Changes nothing.
+    /// Check whether `strait broker --join` would work with these options, and print the fix for each problem. Changes nothing.
     #[command(
         mut_arg("join", |join| join.required(true).help("Address of a broker of the cluster; several are separated by commas")),
         mut_arg("data", |data| data.help("The broker's data folder; it need not exist")),
@@ -34,7 +34,8 @@ enum Command {
         #[arg(short, long, value_enum, default_value_t = Output::Table)]
         output: Output,
     },
-    /// Write the metadata of a stopped single node as a backup for `strait metadata restore`. Afterwards it starts only with --join.
+    /// Export the metadata of a stopped standalone broker as a backup for `strait metadata restore`. Afterwards that broker
+    /// starts only with --join.
     #[command(
         mut_arg("data", |data| data.help("The node's data folder")),
         mut_arg("join", |unused| unused.hide(true)),

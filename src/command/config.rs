@@ -30,8 +30,8 @@ enum Action {
     Template,
     /// List all errors of a file without connecting to its clusters. The exit code is 2 if there are any.
     Validate { file: PathBuf },
-    /// Convert a MirrorMaker 2 configuration: a properties file, Connect's JSON or Strimzi's YAML. Connectors in separate
-    /// files are given together.
+    /// Convert a MirrorMaker 2 configuration: a properties file, Connect's JSON or Strimzi's YAML. If the connectors are in
+    /// separate files, name all of the files.
     Import {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
@@ -41,17 +41,17 @@ enum Action {
     },
     /// Explain a key or a table: type, default, allowed values and an example. Without a key, list all keys in Markdown.
     Explain { key: Option<String> },
-    /// Show the configuration of a running replicator and where each value is from; secrets are hidden.
+    /// Show the configuration of a running replicator and the origin of each value. Secrets are hidden.
     Show(ShowArguments),
     /// Show what a reload would change, and which values of the file are overridden by REST.
     Plan(PlanArguments),
     /// Make a running replicator read its configuration file again and apply the differences.
     Reload(ReloadArguments),
-    /// List the changes by REST or by command that override the configuration file.
+    /// List the settings that were changed by REST or by command and now override the configuration file.
     Drift(drift::DriftArguments),
     /// Print the running flows as TOML, or a configuration file with the overrides written into it.
     Export(export::ExportArguments),
-    /// Remove the overrides, so that the flows are what the configuration file says.
+    /// Discard the changes that were made by REST or by command, so that the configuration file applies again.
     Reset(drift::ResetArguments),
 }
 

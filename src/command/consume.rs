@@ -30,20 +30,20 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionArguments,
     topic: String,
-    /// beginning, end, an offset, -N for the last N offsets, or a time such as 2026-01-31T08:00:00Z; in a group only
-    /// for partitions without a committed offset. Without it auto.offset.reset of --command-config counts
-    /// [default: end]
+    /// Where to start: beginning, end, an offset, -N for the last N offsets, or a time such as 2026-01-31T08:00:00Z. With
+    /// --group, it applies only to partitions without a committed offset. If you omit it, auto.offset.reset in --command-config
+    /// applies [default: end]
     #[arg(long, value_parser = from::parse, allow_hyphen_values = true)]
     from: Option<From>,
-    /// Only this partition.
+    /// Read only this partition.
     #[arg(long, conflicts_with = "group")]
     partition: Option<i32>,
-    /// Join this consumer group; offsets of printed records are committed.
+    /// Join this consumer group, and commit the offsets of the printed records.
     #[arg(long)]
     group: Option<String>,
     #[arg(long, value_name = "COUNT")]
     max_messages: Option<u64>,
-    /// Exit at the end offsets that the partitions had at the start.
+    /// Exit after reading the records that existed when the command started.
     #[arg(long, conflicts_with = "group")]
     to_end: bool,
     /// Exit after this time without a record.
@@ -51,7 +51,8 @@ pub(crate) struct Arguments {
     timeout_ms: Option<u64>,
     #[arg(short, long, value_enum, default_value_t = Output::Text)]
     output: Output,
-    /// %t topic, %p partition, %o offset, %T time in milliseconds, %k key, %v value, %h headers, %% and \n \t.
+    /// Output format: %t topic, %p partition, %o offset, %T time in milliseconds, %k key, %v value, %h headers. %% is a percent
+    /// sign, \n a line break and \t a tab.
     #[arg(long, default_value = "%v\\n", value_parser = format::parse)]
     format: Format,
     /// A setting of Kafka's consumer, such as isolation.level=read_committed; can be repeated.

@@ -18,31 +18,31 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Add a replicator under a name.
+    /// Save a replicator's address and credentials under a name.
     Add {
         #[arg(value_parser = name)]
         name: String,
         /// Address of the replicator's HTTP server.
         #[arg(long)]
         address: String,
-        /// File with the token that it asks for.
+        /// File with a token for the replicator's HTTP server.
         #[arg(long, value_name = "FILE")]
         token_file: Option<PathBuf>,
-        /// File with certificates of the authorities that its certificate may be from.
+        /// PEM file with the CA certificates to trust for the replicator's HTTP server.
         #[arg(long, value_name = "FILE")]
         ca_file: Option<PathBuf>,
         /// Replace the context if there is one with this name.
         #[arg(long)]
         replace: bool,
-        /// Make it the current context.
+        /// Make the new context the current one.
         #[arg(long = "use")]
         is_used: bool,
     },
-    /// Make a context the current one, which all commands use without --address and --context.
+    /// Choose the current context. Commands use it unless you give --address or --context.
     Use {
         #[arg(required_unless_present = "none")]
         name: Option<String>,
-        /// Use no context.
+        /// Unset the current context.
         #[arg(long, conflicts_with = "name")]
         none: bool,
     },

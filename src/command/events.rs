@@ -16,7 +16,7 @@ pub(crate) struct Arguments {
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Output {
-    /// A line for each event: its kind and what it says.
+    /// One line for each event, with its kind and its content.
     Text,
     /// A JSON object for each event.
     Json,

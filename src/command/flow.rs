@@ -57,13 +57,14 @@ enum Action {
     Change(change::Action),
     #[command(flatten)]
     Failover(failover::Action),
-    /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exit code 3: it can't.
+    /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exits with 3 if the flow is not
+    /// ready.
     Readiness(readiness::Arguments),
     /// Add, remove, pause, resume, reset, recopy and prune single topics, and skip records.
     Topic(topic::Arguments),
-    /// Compare both sides of a flow record by record, while it runs.
+    /// Compare the source and the target of a running flow record by record.
     Verify(verify::VerifyArguments),
-    /// Wait until a flow has copied what its source has now, and show the progress and the time left.
+    /// Wait until a flow has copied all records that are now at the source, and show the progress and the time left.
     Wait(wait::Arguments),
 }
 

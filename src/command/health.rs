@@ -7,8 +7,8 @@ use crate::{Failure, output};
 pub(crate) struct Arguments {
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// Also require that every flow reaches its clusters (`/readyz` instead of `/livez`). Not for checks that restart the
-    /// container: a restart does not bring a cluster back.
+    /// Also require that every flow reaches its clusters (`/readyz` instead of `/livez`). Do not use it in a check that restarts
+    /// the container, because a restart does not repair a cluster.
     #[arg(long)]
     ready: bool,
 }

@@ -16,11 +16,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(clap::Args)]
 pub(super) struct HookArguments {
-    /// Run this program when an operation closes or opens a cluster for writes, or moves the groups. Its arguments are the event,
-    /// the flow and the cluster, and STRAIT_EVENT has all of the event as JSON. Can be repeated.
+    /// Run this program when a failover operation closes or opens a cluster for writes, or moves the groups. Its arguments are
+    /// the event, the flow and the cluster, and STRAIT_EVENT holds the whole event as JSON. Can be repeated.
     #[arg(long, value_name = "FILE")]
     hook_command: Vec<PathBuf>,
-    /// Send the same events as JSON to this URL by POST. Can be repeated.
+    /// POST each event that --hook-command describes to this URL, as JSON. Can be repeated.
     #[arg(long, value_name = "URL")]
     hook_url: Vec<String>,
 }

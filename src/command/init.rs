@@ -32,10 +32,10 @@ pub(crate) struct Arguments {
     /// A topic to copy, by name or pattern; can be repeated. Default: all.
     #[arg(long = "topic", value_name = "PATTERN")]
     topics: Vec<String>,
-    /// Give remote topics the names of their source topics, without the source's alias before them.
+    /// Give remote topics the same names as their source topics, without the source's alias as a prefix.
     #[arg(long)]
     keep_names: bool,
-    /// Leave out the permissions that only a failover needs.
+    /// Do not check the permissions that only a failover needs.
     #[arg(long)]
     no_failover: bool,
 }

@@ -10,12 +10,12 @@ use crate::Failure;
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// A level such as debug, or filters such as info,strait_client=debug. Without it, show the present level.
+    /// A level such as debug, or filters such as info,strait_client=debug. If you omit it, the command shows the current level.
     filter: Option<String>,
-    /// Return to the level of the start after this time, of at most 7 days. Default: 15m.
+    /// Return to the startup log level after this time, which can be at most 7 days. Default: 15m.
     #[arg(long = "for", value_name = "DURATION", requires = "filter", value_parser = humantime::parse_duration)]
     duration: Option<Duration>,
-    /// Return to the level of the start now.
+    /// Return to the startup log level now.
     #[arg(long, conflicts_with = "filter")]
     reset: bool,
     #[command(flatten)]

@@ -24,7 +24,7 @@ const VERDICTS: Columns = Columns {
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// File with the passphrase by which the backup is encrypted.
+    /// File with the passphrase that encrypts the backup.
     #[arg(long, global = true, value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     #[command(subcommand)]
@@ -35,11 +35,12 @@ pub(crate) struct Arguments {
 enum Command {
     /// Copy the controllers' metadata into a folder, once or continuously. Only reads from the cluster.
     Backup(BackupArguments),
-    /// Validate a backup: files, records, image; with --bootstrap against the cluster, with --kafka by a test restore.
+    /// Check the files, records and metadata image of a backup. --bootstrap also compares it with the cluster, and --kafka runs a
+    /// test restore.
     Verify(VerifyArguments),
     /// Print the metadata of a backup or of a running cluster.
     Show(ShowArguments),
-    /// Write a backup into the empty folder of one of Kafka's controllers.
+    /// Restore a backup into the empty metadata folder of an Apache Kafka controller.
     Restore(RestoreArguments),
 }
 
@@ -47,7 +48,7 @@ enum Command {
 struct ClusterArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// The cluster's id. Needed where --bootstrap names controllers and the user lacks the permission Alter.
+    /// The cluster's id. Required if --bootstrap names controllers and the user lacks the Alter permission.
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     cluster_id: Option<String>,
 }
@@ -84,13 +85,13 @@ struct BackupArguments {
     /// Read the metadata.log.dir of a stopped broker or controller instead of a running cluster.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["follow", "cluster_id", "keep"])]
     log_dir: Option<PathBuf>,
-    /// How many generations are kept.
+    /// How many generations of the backup to keep.
     #[arg(long, value_name = "COUNT", default_value_t = 24, value_parser = clap::value_parser!(u16).range(1..))]
     keep: u16,
-    /// Keep running, and append every change.
+    /// Keep running, and append every metadata change to the backup.
     #[arg(long)]
     follow: bool,
-    /// How often changes are flushed.
+    /// How often changes are flushed to disk.
     #[arg(long, value_name = "TIME", requires = "follow", default_value = "1s", value_parser = humantime::parse_duration)]
     interval: Duration,
     /// How often a new generation begins with a snapshot.
@@ -111,7 +112,7 @@ struct VerifyArguments {
     from: PathBuf,
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// An installation of Apache Kafka, which is started from the backup on loopback. Needs `java`.
+    /// Folder of an Apache Kafka installation. Strait starts it from the backup, on loopback, as a test. Needs `java`.
     #[arg(long, value_name = "DIR")]
     kafka: Option<PathBuf>,
     /// `wide` shows all columns, `jsonl` one JSON object per line.
@@ -124,7 +125,7 @@ struct ShowArguments {
     /// What to print.
     #[arg(default_value = "summary", value_parser = PossibleValuesParser::new(Section::NAMES).try_map(|name| name.parse::<Section>()))]
     section: Section,
-    /// The backup folder, or one generation in it. Without it the cluster at --bootstrap is read.
+    /// The backup folder, or one generation in it. If you omit it, the command reads the cluster at --bootstrap.
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     #[command(flatten)]
@@ -143,16 +144,18 @@ struct RestoreArguments {
     from: PathBuf,
     #[command(flatten)]
     until: UntilArguments,
-    /// The controller's metadata.log.dir: missing, empty, or only formatted.
+    /// The controller's metadata.log.dir. It must be missing, empty, or formatted but unused.
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     /// The controller's node.id.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     node_id: i32,
-    /// Raise leader epochs by this, and producer ids and the offset by 100,000 times as much.
+    /// Raise leader epochs by this number, and producer ids and the metadata offset by 100,000 times as much, so that none is
+    /// used twice.
     #[arg(long, value_name = "EPOCHS", default_value_t = Restore::DEFAULT_MARGIN, value_parser = clap::value_parser!(i32).range(1..=10_000_000))]
     margin: i32,
-    /// Restore although nodes still listen, the metadata is inconsistent, or a dynamic quorum becomes static.
+    /// Restore even if nodes of the cluster are still listening, the metadata is inconsistent, or a dynamic quorum would become
+    /// static.
     #[arg(long)]
     force: bool,
 }

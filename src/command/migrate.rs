@@ -23,15 +23,15 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Show where each partition would resume, by MirrorMaker 2's properties file (`strait replicate --mm2 FILE` then does
-    /// it), Connect's JSON, Strimzi's YAML, or a configuration in TOML.
+    /// Show where each partition would resume after a migration. Takes MirrorMaker 2's properties file, Connect's JSON, Strimzi's
+    /// YAML or Strait's TOML. To migrate, run `strait replicate`.
     Mm2 {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
-        /// Only flows whose target is one of these aliases.
+        /// Show only flows whose target is one of these aliases.
         #[arg(long, value_name = "ALIAS", value_delimiter = ',', num_args = 1..)]
         clusters: Vec<String>,
-        /// Only show what would be done; the only mode of this command.
+        /// Only show what would be done. This command has no other mode.
         #[arg(long, required = true)]
         dry_run: bool,
     },

@@ -31,10 +31,11 @@ struct TranslateArguments {
     flow: String,
     #[command(flatten)]
     what: What,
-    /// With --time: only these topics. Default: all that are copied.
+    /// With --time: translate only these topics. Default: all copied topics.
     #[arg(long, value_name = "TOPIC", requires = "time")]
     topic: Vec<String>,
-    /// Translate from the target to the source: groups, topics and offsets are the target's; also --reverse.
+    /// Translate from the target to the source; also --reverse. The groups, topics and offsets that you name are then the
+    /// target's.
     #[arg(long, alias = "reverse")]
     back: bool,
 }
@@ -42,16 +43,16 @@ struct TranslateArguments {
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
 struct What {
-    /// Committed offsets of a group; can be repeated.
+    /// Translate the committed offsets of this group; can be repeated.
     #[arg(long, value_name = "GROUP")]
     group: Vec<String>,
-    /// Committed offsets of all groups of the flow.
+    /// Translate the committed offsets of all groups of the flow.
     #[arg(long)]
     all_groups: bool,
-    /// The offset that a consumer would read next; can be repeated.
+    /// Translate this offset, which is the next one that a consumer would read; can be repeated.
     #[arg(long, value_name = "TOPIC:PARTITION:OFFSET", value_parser = position)]
     position: Vec<Position>,
-    /// The first records at or after a time, such as 2026-01-31T08:00:00Z.
+    /// Translate the offset of each partition's first record at or after this time, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = time)]
     time: Option<i64>,
 }

@@ -18,19 +18,19 @@ pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionArguments,
     topic: String,
-    /// Separator between key and value; a line without it is a value.
+    /// Separator between key and value. A line without it becomes a record without a key.
     #[arg(long, value_name = "TEXT")]
     key_separator: Option<String>,
-    /// Key of all records.
+    /// Give every record this key.
     #[arg(long, conflicts_with = "key_separator")]
     key: Option<String>,
-    /// Header of all records; can be repeated.
+    /// Add this header to every record; can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     header: Vec<(String, String)>,
-    /// Default: by key, or in turn for records without one.
+    /// Partition to write to. Default: chosen by the key, or each partition in turn for records without a key.
     #[arg(long)]
     partition: Option<i32>,
-    /// This value means null, a tombstone.
+    /// Send a value that equals this text as null, which makes the record a tombstone.
     #[arg(long, value_name = "TEXT")]
     null: Option<String>,
     /// A setting of Kafka's producer, such as linger.ms=100; can be repeated.

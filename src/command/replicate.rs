@@ -24,10 +24,11 @@ pub(crate) struct Arguments {
     /// MirrorMaker 2's properties file, instead of `--config`.
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     mm2: Option<PathBuf>,
-    /// With `--mm2`: only flows whose target is one of these aliases.
+    /// With `--mm2`: run only flows whose target is one of these aliases.
     #[arg(long, value_name = "ALIAS", value_delimiter = ',', num_args = 1.., requires = "mm2")]
     clusters: Vec<String>,
-    /// Let the file take precedence: refuse changes of flows by REST, and ignore stored ones. Failovers still work.
+    /// Let the configuration file take precedence: refuse changes to flows by REST, and ignore such changes that were stored
+    /// earlier. Failovers still work.
     #[arg(long)]
     file_wins: bool,
     /// Stop after this time, such as `30s`; also --duration.

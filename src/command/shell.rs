@@ -22,7 +22,7 @@ enum ShellName {
 
 #[derive(clap::Args)]
 pub(crate) struct ManArguments {
-    /// Folder for a page of each command. Default: the page of `strait` to standard output.
+    /// Folder in which to write a manual page for each command. Default: print the page of `strait` to standard output.
     #[arg(value_name = "DIR")]
     folder: Option<PathBuf>,
 }

@@ -8,7 +8,7 @@ use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// End with exit code 3 if anything needs attention.
+    /// Exit with code 3 if anything needs attention.
     #[arg(long, conflicts_with = "watch")]
     check: bool,
     #[command(flatten)]

@@ -20,9 +20,9 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// List all workers of the group and what they run.
+    /// List all workers and the shards that each one runs.
     List,
-    /// Move a worker's shards to the others before it is stopped. After a restart it takes shards again.
+    /// Move a worker's shards to the other workers, so that you can stop it. After a restart, the worker takes shards again.
     Drain {
         /// The worker's `instance_id`.
         worker: String,
@@ -32,7 +32,7 @@ enum Action {
         /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
-        /// Only show what the worker runs.
+        /// Only show which shards the worker runs.
         #[arg(long)]
         dry_run: bool,
     },

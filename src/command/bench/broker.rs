@@ -24,32 +24,32 @@ pub(super) struct Arguments {
     /// librdkafka's program rdkafka_performance, for `--drivers librdkafka`.
     #[arg(long, value_name = "PROGRAM", default_value = "rdkafka_performance")]
     rdkafka_performance: PathBuf,
-    /// Bytes of a record's value.
+    /// Size of each record's value, in bytes.
     #[arg(long, value_delimiter = ',', default_value = "100,1024,102400")]
     record_size: Vec<usize>,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "none,lz4,zstd")]
     codec: Vec<Codec>,
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// Bytes of an encoded batch before compression.
+    /// Size of each batch before compression, in bytes, for the driver `encoded`.
     #[arg(long, default_value_t = 16_384)]
     batch_bytes: usize,
-    /// Connections by which the driver `encoded` sends.
+    /// Number of connections on which the driver `encoded` produces.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..))]
     senders: u16,
-    /// Connections by which it reads.
+    /// Number of connections on which the driver `encoded` fetches.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
     readers: u16,
-    /// MiB of batches that a task of the driver `encoded` produces; 1024, with --quick 128.
+    /// MiB of batches that the driver `encoded` produces in each task. Default: 1024, or 128 with --quick.
     #[arg(long)]
     mebibytes: Option<u64>,
-    /// MiB of values that a task of another driver produces; 256, with --quick 32.
+    /// MiB of record values that the other drivers produce in each task. Default: 256, or 32 with --quick.
     #[arg(long)]
     tool_mebibytes: Option<u64>,
-    /// Runs of each task on each broker; 6, with --quick 2.
+    /// How many times each task runs on each broker. Default: 6, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
-    /// Starts of each broker on an empty folder; 5, with --quick 1.
+    /// How many times each broker is started on an empty folder. Default: 5, or 1 with --quick.
     #[arg(long)]
     starts: Option<u32>,
 }

@@ -15,25 +15,26 @@ use crate::Failure;
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Round trip of the delay line, up to 2s.
+    /// Simulated round-trip time to the distant cluster, at most 2s.
     #[arg(long, default_value = "100ms", value_parser = round_trip)]
     rtt: Duration,
-    /// Bytes that one connection carries in a round trip; about 100KiB with Kafka's default socket buffers.
+    /// Maximum bytes that one connection carries in a round trip. Kafka's default socket buffers allow about 100KiB.
     #[arg(long, default_value = "64MiB", value_parser = window)]
     window: usize,
-    /// Which cluster is behind the line.
+    /// Which cluster gets the simulated delay.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "source,target")]
     far: Vec<Far>,
-    /// Partitions of each backlog. With 1, the latency of 99 small partitions beside it is measured too.
+    /// Number of partitions in each backlog. With 1, the benchmark also measures the latency of 99 small partitions during the
+    /// copy.
     #[arg(long, value_delimiter = ',', default_value = "6,30,1", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Vec<i32>,
-    /// Records of each backlog; 400000, with --quick 40000.
+    /// Number of records in each backlog. Default: 400000, or 40000 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     records: Option<u64>,
-    /// Bytes of a record's value.
+    /// Size of each record's value, in bytes.
     #[arg(long, default_value_t = 10_240)]
     record_size: usize,
-    /// Bytes of a source batch before compression.
+    /// Size of each source batch before compression, in bytes.
     #[arg(long, default_value_t = 131_072)]
     batch_bytes: usize,
     #[arg(long, value_enum, default_value_t = Codec::None)]
@@ -41,12 +42,12 @@ pub(super) struct Arguments {
     /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     settings: Vec<String>,
-    /// A copy is ended this long after its first record.
+    /// End each copy this long after its first record.
     #[arg(long = "for", default_value = "10s", value_parser = humantime::parse_duration)]
     duration: Duration,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
-    /// Copies by Strait with and without the delay; 3, with --quick 1.
+    /// How many times Strait copies the backlog, with and without the delay. Default: 3, or 1 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
 }

@@ -13,16 +13,16 @@ use crate::Failure;
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Groups; 2,000, with --quick 200.
+    /// Number of consumer groups. Default: 2000, or 200 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     groups: Option<u32>,
-    /// Partitions that each of them reads.
+    /// Number of partitions that each group reads.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// How often all groups move; 5, with --quick 2.
+    /// How many times all groups commit new offsets. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
-    /// Measured time while nothing moves; 30s, with --quick 5s.
+    /// How long to measure while no group commits. Default: 30s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     idle: Option<Duration>,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]

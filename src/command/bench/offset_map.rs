@@ -13,7 +13,7 @@ const LOOKUP_BAR_US: f64 = 2.0;
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
-    /// Copied records.
+    /// Number of copied records that the offset map covers.
     #[arg(long, default_value_t = 1_000_000_000, value_parser = clap::value_parser!(i64).range(1..))]
     records: i64,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "ordinary,transactional,compacted")]
@@ -27,7 +27,7 @@ enum Topic {
     Ordinary,
     /// One transaction marker in 100 offsets.
     Transactional,
-    /// 10 % of the records survived.
+    /// Compaction has left 10 % of the records.
     Compacted,
 }
 

@@ -21,13 +21,13 @@ pub(super) struct SetupArguments {
     /// Address of a running target cluster with one broker.
     #[arg(long, requires = "source")]
     target: Option<String>,
-    /// Another build of Strait, which runs as the copier or broker `baseline`.
+    /// Path of another build of Strait to compare with. It appears as the copier or broker `baseline`.
     #[arg(long, value_name = "PROGRAM", default_value = "strait")]
     pub(super) baseline: PathBuf,
-    /// Time limit of one copy.
+    /// Time limit for each copy.
     #[arg(long, default_value = "10m", value_parser = humantime::parse_duration)]
     timeout: Duration,
-    /// Fewer and shorter rounds, for a rough figure.
+    /// Run fewer and shorter rounds, for a rough figure.
     #[arg(long)]
     pub(super) quick: bool,
     #[arg(long, value_enum, default_value_t = Output::Table)]

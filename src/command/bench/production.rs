@@ -14,19 +14,19 @@ use crate::Failure;
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Records per second; each copier gets one rate after the other until it falls behind.
+    /// Rates to try, in records per second. Each copier runs at one rate after the other until it falls behind.
     #[arg(long, value_delimiter = ',', default_value = "2000,5000,10000,20000,40000,80000", value_parser = value_parser!(u32).range(1..))]
     rates: Vec<u32>,
-    /// Measured time of each rate; 30s, with --quick 5s.
+    /// How long to measure at each rate. Default: 30s, or 5s with --quick.
     #[arg(long = "for", value_parser = humantime::parse_duration)]
     duration: Option<Duration>,
-    /// Load before the first measured time; 30s, with --quick 5s.
+    /// How long to produce before the first measurement. Default: 30s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     warm_up: Option<Duration>,
     /// Number of topics.
     #[arg(long, default_value_t = 100, value_parser = value_parser!(u16).range(1..=10_000))]
     topics: u16,
-    /// Partitions of each topic.
+    /// Number of partitions in each topic.
     #[arg(long, default_value_t = 20, value_parser = value_parser!(i32).range(1..=10_000))]
     partitions: i32,
     /// How many of the topics are compacted; by default a tenth.
@@ -35,10 +35,10 @@ pub(super) struct Arguments {
     /// How many of the topics are written in transactions; by default a tenth.
     #[arg(long)]
     transactional_topics: Option<u16>,
-    /// A source batch has between one record and this many.
+    /// Maximum number of records in a source batch; the minimum is one.
     #[arg(long, default_value_t = 5, value_parser = value_parser!(u64).range(1..=1_000))]
     batch_records: u64,
-    /// Bytes of a record's value.
+    /// Size of each record's value, in bytes.
     #[arg(long, default_value_t = 245)]
     record_size: usize,
     /// Time that the target takes for each produce request, as if it waited for its followers.

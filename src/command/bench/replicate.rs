@@ -15,28 +15,28 @@ use crate::{Failure, output};
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Records at the source; 4000000, with --quick 400000.
+    /// Number of records in the backlog. Default: 4000000, or 400000 with --quick.
     #[arg(long)]
     records: Option<u64>,
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
     #[arg(long, value_enum, default_value_t = Codec::Lz4)]
     codec: Codec,
-    /// Bytes of a record's value.
+    /// Size of each record's value, in bytes.
     #[arg(long, default_value_t = 245)]
     record_size: usize,
-    /// Bytes of a source batch before compression.
+    /// Size of each source batch before compression, in bytes.
     #[arg(long, default_value_t = 131_072)]
     batch_bytes: usize,
-    /// Maximum number of records of a source batch.
+    /// Maximum number of records in a source batch.
     #[arg(long)]
     batch_records: Option<usize>,
-    /// Records have keys.
+    /// Give each record a key.
     #[arg(long)]
     keys: bool,
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Age of the newest record; Strait writes what is older than 12 hours in transactions.
+    /// Age of the newest record. Strait uses transactions for records that are older than 12 hours.
     #[arg(long, default_value = "0s")]
     age: humantime::Duration,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
@@ -47,7 +47,7 @@ pub(super) struct Arguments {
     /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     settings: Vec<String>,
-    /// Copies by each copier; 5, with --quick 2.
+    /// How many times each copier copies the backlog. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
 }

@@ -16,13 +16,13 @@ use crate::Failure;
 pub(super) struct LatencyArguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Records per second.
+    /// Records to produce per second.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     rate: u32,
-    /// Measured time; 60s, with --quick 10s.
+    /// How long to measure. Default: 60s, or 10s with --quick.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     duration: Option<Duration>,
-    /// Load before the measured time; 15s, with --quick 5s.
+    /// How long to produce before the measurement. Default: 15s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     warm_up: Option<Duration>,
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
@@ -81,10 +81,10 @@ pub(super) struct IdleArguments {
     setup: SetupArguments,
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// Measured time; 60s, with --quick 10s.
+    /// How long to measure. Default: 60s, or 10s with --quick.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     duration: Option<Duration>,
-    /// Between the last record and the measured time; 20s, with --quick 5s.
+    /// How long to wait between the last record and the measurement. Default: 20s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     settle: Option<Duration>,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
@@ -132,7 +132,7 @@ pub(super) struct StartArguments {
     setup: SetupArguments,
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// Starts of each copier; 5, with --quick 2.
+    /// How many times each copier is started. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]

@@ -16,10 +16,10 @@ pub(super) struct OtlpArguments {
     #[arg(long, value_name = "MS", requires = "otlp_endpoint", default_value_t = Metrics::default().otlp_interval_ms)]
     #[arg(value_parser = clap::value_parser!(u64).range(100..=3_600_000))]
     otlp_interval_ms: u64,
-    /// File with HTTP headers for the receiver, a line `Name: value` for each.
+    /// File with HTTP headers to send to the receiver, one `Name: value` per line.
     #[arg(long, value_name = "FILE", requires = "otlp_endpoint")]
     otlp_headers_file: Option<PathBuf>,
-    /// Trusted certificates (PEM) for an https receiver. Default: those of the system.
+    /// PEM file with the CA certificates to trust for an https receiver. Default: the system's certificates.
     #[arg(long, value_name = "FILE", requires = "otlp_endpoint")]
     otlp_ca_file: Option<PathBuf>,
     /// Resource attributes of exports, separated by commas.

@@ -11,7 +11,7 @@ use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
 pub(super) struct DriftArguments {
-    /// End with exit code 8 if there is any override.
+    /// Exit with code 8 if any change overrides the file.
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -23,7 +23,7 @@ pub(super) struct DriftArguments {
 
 #[derive(clap::Args)]
 pub(super) struct ResetArguments {
-    /// Only this flow, such as east--west. Default: all flows.
+    /// Reset only this flow, such as east--west. Default: all flows.
     #[arg(value_parser = flow)]
     flow: Option<String>,
     /// Do not ask for confirmation.

@@ -21,10 +21,10 @@ struct Asked {
 
 #[derive(clap::Args)]
 pub(super) struct ShowArguments {
-    /// Only keys with this prefix, such as limits or flows[0].
+    /// Show only keys with this prefix, such as limits or flows[0].
     #[arg(default_value = "", hide_default_value = true)]
     key: String,
-    /// Only values that are not the default.
+    /// Show only values that differ from the default.
     #[arg(long)]
     changed: bool,
     #[command(flatten)]
@@ -33,9 +33,9 @@ pub(super) struct ShowArguments {
 
 #[derive(clap::Args)]
 pub(super) struct PlanArguments {
-    /// Configuration in TOML or YAML. Default: the replicator's own file as it is.
+    /// Configuration in TOML or YAML. Default: the current contents of the replicator's own file.
     file: Option<PathBuf>,
-    /// End with exit code 8 if anything would change, or if a change by REST overrides a value of the file.
+    /// Exit with code 8 if anything would change, or if a change by REST overrides a value of the file.
     #[arg(long)]
     check: bool,
     #[command(flatten)]

@@ -17,7 +17,7 @@ pub(super) struct Credentials {
     /// File with a token for the replicator's HTTP server.
     #[arg(long, global = true, env = "STRAIT_TOKEN_FILE", value_name = "FILE")]
     token_file: Option<PathBuf>,
-    /// Trusted certificates (PEM) for https; without it those of the system.
+    /// PEM file with the CA certificates to trust for https. Default: the system's certificates.
     #[arg(long, global = true, env = "STRAIT_CA_FILE", value_name = "FILE")]
     ca_file: Option<PathBuf>,
 }

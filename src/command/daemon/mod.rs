@@ -43,7 +43,7 @@ pub(super) struct DaemonArguments {
     /// Address of the replicator's HTTP server.
     #[arg(long, global = true, env = "STRAIT_ADDRESS", default_value = "http://127.0.0.1:8080")]
     address: String,
-    /// Name of a replicator that `strait context add` has stored, in place of its address.
+    /// Use the replicator that `strait context add` saved under this name, instead of --address.
     #[arg(long, global = true, env = "STRAIT_CONTEXT", value_name = "NAME")]
     context: Option<String>,
     #[command(flatten)]

@@ -17,7 +17,7 @@ pub(in crate::command) struct WaitArguments {
     /// Wait until the change has taken effect.
     #[arg(long, conflicts_with = "dry_run")]
     wait: bool,
-    /// With --wait: time limit, after which the exit code is 7.
+    /// With --wait: stop waiting after this time, and exit with code 7.
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = humantime::parse_duration)]
     timeout: Duration,
 }

@@ -11,7 +11,7 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 
 #[derive(clap::Args)]
 pub(in crate::command) struct WatchArguments {
-    /// Show it again at this interval, 2s by default, until Ctrl-C.
+    /// Refresh the output at this interval, 2s by default, until Ctrl-C.
     #[arg(long, value_name = "INTERVAL", num_args = 0..=1, require_equals = true, default_missing_value = "2s",
         value_parser = interval)]
     watch: Option<Duration>,

@@ -42,7 +42,7 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Kill a process of the running demo; it is restarted after some seconds.
+    /// Kill a process of the running demo. The demo restarts it after a few seconds.
     Kill {
         /// Which process: east, west or strait.
         name: String,

@@ -21,7 +21,7 @@ pub(super) enum Action {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
         flow: String,
-        /// Only settings that are not the default.
+        /// Show only settings that differ from the default.
         #[arg(long)]
         changed: bool,
     },
@@ -29,7 +29,7 @@ pub(super) enum Action {
     Create {
         #[command(flatten)]
         of: Changed,
-        /// Settings with the names and types of the configuration, such as topics=orders.*
+        /// Settings as in the configuration file, such as topics=orders.*
         #[arg(value_name = "KEY=VALUE", value_parser = setting)]
         settings: Vec<Setting>,
     },
@@ -40,19 +40,19 @@ pub(super) enum Action {
     Update {
         #[command(flatten)]
         of: Changed,
-        /// Settings with the names and types of the configuration, such as rate_limit_bytes=1048576
+        /// Settings as in the configuration file, such as rate_limit_bytes=1048576
         #[arg(value_name = "KEY=VALUE", value_parser = setting, required_unless_present = "unset")]
         settings: Vec<Setting>,
-        /// Return this setting to that of the configuration file; can be repeated.
+        /// Return this setting to its value in the configuration file; can be repeated.
         #[arg(long, value_name = "KEY", value_parser = key)]
         unset: Vec<&'static str>,
-        /// Only if nobody changed the flow since `strait flow config` showed this ETag.
+        /// Apply the change only if nobody has changed the flow since `strait flow config` showed this ETag.
         #[arg(long, value_name = "ETAG")]
         if_match: Option<String>,
     },
-    /// Limit how fast a flow reads; without a limit, show the limits.
+    /// Limit how fast a flow reads. Without a limit, show the current limits.
     Limit(LimitArguments),
-    /// Pause a flow, so that it neither reads nor writes. With an end, it resumes automatically.
+    /// Pause a flow, so that it neither reads nor writes. If you give a duration or an end time, the flow resumes automatically.
     Pause {
         #[command(flatten)]
         of: Changed,
@@ -67,7 +67,7 @@ pub(super) enum Action {
     Resume(Changed),
     /// Restart a flow, which resumes where it stopped.
     Restart(Changed),
-    /// Delete a flow; its remote topics stay.
+    /// Delete a flow. Its remote topics are kept.
     Delete {
         #[command(flatten)]
         of: Changed,

@@ -22,11 +22,12 @@ const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// Move clients to the target while the source answers; nothing is lost. Exit code 3: the result is not `passed`.
+    /// Move clients to the target without losing records, while the source is up. Exits with 3 if the result is not `passed`.
     Promote(Moved),
-    /// Move clients to the target without the source. This supersedes an operation that has not ended.
+    /// Fail over to the target when the source is down. Records that are not yet copied will be missing there. This supersedes
+    /// any running operation.
     Failover(Moved),
-    /// Copy back to a source that has returned after a failover, and refill it if it has lost records.
+    /// Replicate back to the old source after it has recovered from a failover, and refill it if it has lost records.
     Reverse(Begun),
     /// Move clients back to the source.
     Failback {
@@ -36,7 +37,7 @@ pub(super) enum Action {
         #[arg(long, value_parser = ["drop", "export", "replay"])]
         unsent: Option<String>,
     },
-    /// Show the newest operation of a flow with its steps.
+    /// Show the latest promote, failover, reverse or failback of a flow, with its steps.
     Operation {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
@@ -44,11 +45,11 @@ pub(super) enum Action {
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Approve an operation that somebody else asked for.
+    /// Approve an operation that somebody else has requested.
     Approve(Told),
-    /// Roll back an operation, while clients have not moved.
+    /// Roll back an operation. This is possible only until clients may have moved.
     Abort(Told),
-    /// Show the report of an operation: text for people, or all of it with -o json.
+    /// Show the report of an operation as text, or with all details with -o json.
     Report {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
@@ -57,9 +58,9 @@ pub(super) enum Action {
         #[arg(default_value = "latest")]
         id: String,
     },
-    /// Rehearse a failover, which no client notices, and show the report. Exit code 3: it failed.
+    /// Rehearse a failover without affecting any client, and show the report. Exits with 3 if the rehearsal fails.
     Rehearse(Told),
-    /// Run a drill and show its report. Exit code 3: it failed.
+    /// Run a failover drill and show its report. Exits with 3 if the drill fails.
     RunDrill(DrillArguments),
     /// Show the report of a drill.
     Drill {
@@ -75,7 +76,7 @@ pub(super) enum Action {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
         flow: String,
-        /// Answer for the clients of this topic, by its name at the source.
+        /// Show the cluster for the clients of this topic. Use the topic's name at the source.
         #[arg(long)]
         topic: Option<String>,
     },
@@ -105,19 +106,21 @@ pub(super) struct Begun {
     /// Start even if a readiness check has failed. With `reverse`, accept a rebuilt source that already has records.
     #[arg(long)]
     force: bool,
-    /// Do not deny writes by ACLs: somebody else stops the producers.
+    /// Do not create ACLs that deny writes on the cluster that clients leave. You must then stop the producers yourself.
     #[arg(long)]
     no_deny_writes: bool,
-    /// When `strait broker` on the side that is left tells clients to bootstrap again. `always` is not safe for Java consumers.
+    /// If the cluster that clients leave is `strait broker`: when it tells them to bootstrap again. With `always`, Java consumers
+    /// can skip records.
     #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
     send_clients_away: String,
-    /// A side is quiet after this long without a new record.
+    /// Treat the producers as stopped once no record has been written for this long.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
-    /// How long a step may take without progress. The operation is then aborted; if clients may have moved, the step is given up.
+    /// How long a step may take without progress. Strait then aborts the operation or, if clients may already have moved, gives
+    /// up the step and continues.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     step_timeout: Option<Duration>,
-    /// Return once it has begun.
+    /// Return as soon as the operation has started.
     #[arg(long)]
     no_wait: bool,
 }
@@ -127,7 +130,7 @@ pub(super) struct Begun {
 pub(super) struct Moved {
     #[command(flatten)]
     begun: Begun,
-    /// Move only the topics that match, by their names at the source, with the groups that read them. Can be repeated.
+    /// Move only the source topics that match this pattern, and the groups that read them; can be repeated.
     #[arg(long, value_name = "PATTERN")]
     topics: Vec<String>,
 }
@@ -137,13 +140,14 @@ pub(super) struct Moved {
 pub(super) struct DrillArguments {
     #[command(flatten)]
     begun: Begun,
-    /// `rehearse` checks and sends canary records; `isolate` also pauses the flow for a while. The others really move clients.
+    /// `rehearse` runs checks and sends canary records, and `isolate` also pauses the flow for a while. The other modes move real
+    /// clients.
     #[arg(value_parser = ["rehearse", "isolate", "switchover", "failover", "failback"])]
     mode: String,
     /// With `isolate`: how long the flow is paused. Default: 2m.
     #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
     isolate_for: Option<Duration>,
-    /// With `failback`: what becomes of records that the source accepted before the failover and Strait had not yet copied.
+    /// With `failback`: what to do with records that the source accepted before the failover and Strait had not yet copied.
     #[arg(long, value_parser = ["drop", "export", "replay"])]
     unsent: Option<String>,
 }

@@ -7,13 +7,13 @@ use crate::{Cause, Failure};
 
 #[derive(clap::Args)]
 pub(super) struct PartitionFilter {
-    /// Only partitions of this source topic; can be repeated.
+    /// Show only partitions of this source topic; can be repeated.
     #[arg(long)]
     topic: Vec<String>,
-    /// Only partitions in this state, such as refused; can be repeated.
+    /// Show only partitions in this state, such as refused; can be repeated.
     #[arg(long)]
     state: Vec<String>,
-    /// Only partitions with lag.
+    /// Show only partitions with lag.
     #[arg(long)]
     behind: bool,
 }

@@ -19,10 +19,11 @@ pub(super) struct LimitArguments {
     /// Bytes per second, such as 1048576, 10MiB or 10MB; none for no limit.
     #[arg(value_parser = rate)]
     limit: Option<u64>,
-    /// Limit only this topic of the source; the flow's limit applies too.
+    /// Limit only this source topic. The flow's limit still applies.
     #[arg(long, requires = "limit", conflicts_with_all = ["hours", "all_hours"])]
     topic: Option<String>,
-    /// Another limit for hours of the day in UTC; can be repeated, and replaces the previous ones.
+    /// A different limit for some hours of the day in UTC, such as 08:00-18:00=10MiB; can be repeated. Replaces all earlier
+    /// limits for hours.
     #[arg(long, value_name = "08:00-18:00=LIMIT", value_parser = hours)]
     hours: Vec<(String, u64)>,
     /// Use the same limit at all hours.

@@ -11,7 +11,7 @@ pub(super) struct Arguments {
     /// Flow id, such as east--west; east->west is the same.
     #[arg(value_parser = flow)]
     flow: String,
-    /// Look at both clusters now; without it the answer is some seconds old.
+    /// Check both clusters now, instead of showing a result that is a few seconds old.
     #[arg(long)]
     now: bool,
     #[command(flatten)]

@@ -39,7 +39,7 @@ pub(super) enum Action {
     Topics {
         #[command(flatten)]
         of: FlowArgument,
-        /// Only topics in this state, such as copied or orphaned.
+        /// Show only topics in this state, such as copied or orphaned.
         #[arg(long)]
         state: Option<String>,
     },
@@ -71,7 +71,7 @@ pub(super) enum Action {
     },
     /// Show the checkpoints in MirrorMaker 2's topic at the target.
     Checkpoints(FlowArgument),
-    /// Show the heartbeats at the target, of this flow and of flows upstream.
+    /// Show the heartbeats that have reached the target from this flow and from upstream flows.
     Heartbeats(FlowArgument),
 }
 

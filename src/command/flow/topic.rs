@@ -30,7 +30,7 @@ struct Topic {
 
 #[derive(clap::Args)]
 struct Partitions {
-    /// Only this partition; can be repeated.
+    /// Apply the command only to this partition; can be repeated.
     #[arg(long = "partition", value_name = "PARTITION", value_parser = clap::value_parser!(i32).range(0..))]
     partitions: Vec<i32>,
 }
@@ -49,7 +49,7 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Delete the remote topics of topics that the source no longer has.
+    /// Delete remote topics whose source topics no longer exist.
     Prune {
         /// Flow id, such as east--west; east->west is the same.
         #[arg(value_parser = flow)]
@@ -80,7 +80,7 @@ enum Action {
         #[command(flatten)]
         wait: WaitArguments,
     },
-    /// Continue the copy at another offset. Moving forward skips records, and moving back copies records a second time.
+    /// Continue the copy at another source offset. Moving forward skips records, and moving back copies records a second time.
     Reset {
         #[command(flatten)]
         of: Topic,
@@ -92,7 +92,7 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Skip records of a partition, which are then never copied; by default the refused record that blocks it.
+    /// Skip records of a partition, so that they are never copied. By default, skip the refused record that blocks the partition.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
     Skip {
         #[command(flatten)]
@@ -102,7 +102,7 @@ enum Action {
         /// First source offset to skip.
         #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
         first_offset: Option<i64>,
-        /// Last source offset to skip; by default the first one.
+        /// Last source offset to skip. Default: the same as --first-offset.
         #[arg(long, value_name = "OFFSET", requires = "first_offset", value_parser = clap::value_parser!(i64).range(0..))]
         last_offset: Option<i64>,
         /// Do not ask for confirmation.
@@ -123,7 +123,7 @@ struct To {
     to_latest: bool,
     #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
     to_offset: Option<i64>,
-    /// To the first records at or after a time, such as 2026-01-31T08:00:00Z.
+    /// Reset to the first record at or after this time, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = time_text)]
     to_datetime: Option<String>,
 }

@@ -26,32 +26,34 @@ pub(super) struct VerifyArguments {
     scope: ScopeArguments,
     #[command(flatten)]
     other: Other,
-    /// Wait until it is done, and show the progress. The exit code is 3 if records differ, or if less was compared than was asked for.
+    /// Wait until the verification ends, and show its progress. The exit code is 3 if records differ, or if some of the requested
+    /// records could not be compared.
     #[arg(long)]
     wait: bool,
-    /// With --wait: time limit, after which the exit code is 7. The verification continues. Default: none.
+    /// With --wait: stop waiting after this time, and exit with code 7. The verification continues. Default: no limit.
     #[arg(long, value_name = "DURATION", requires = "wait", value_parser = humantime::parse_duration)]
     timeout: Option<Duration>,
 }
 
 #[derive(clap::Args)]
 struct ScopeArguments {
-    /// Only this topic of the source, by name or pattern; can be repeated. Default: all that the flow copies.
+    /// Verify only this source topic, by name or pattern; can be repeated. Default: all topics that the flow copies.
     #[arg(long, value_name = "TOPIC")]
     topic: Vec<String>,
-    /// Only records from this time on, such as 2026-01-31T08:00:00Z.
+    /// Compare only records from this time on, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = time)]
     from: Option<i64>,
-    /// Only records before this time.
+    /// Compare only records before this time.
     #[arg(long, value_name = "TIME", value_parser = time)]
     to: Option<i64>,
     /// Compare only this share of the records, such as 1% or 0.01.
     #[arg(long, value_name = "SHARE", value_parser = share)]
     sample: Option<f64>,
-    /// With --sample: a number that chooses the same records again.
+    /// With --sample: the random seed. The same seed selects the same records.
     #[arg(long, requires = "sample")]
     seed: Option<u32>,
-    /// Read at most this many bytes per second from each side, such as 10MiB. Default: no limit, but a copy that is behind goes first.
+    /// Read at most this many bytes per second from each cluster, such as 10MiB. Default: no limit, but replication has priority
+    /// while the flow lags.
     #[arg(long, value_name = "BYTES", value_parser = rate)]
     limit: Option<u64>,
 }
@@ -69,7 +71,7 @@ struct Other {
     /// Pause a verification.
     #[arg(long, value_name = "ID", num_args = 0..=1, default_missing_value = NEWEST)]
     pause: Option<String>,
-    /// Resume a verification where it was paused or failed.
+    /// Resume a paused or failed verification where it stopped.
     #[arg(long, value_name = "ID", num_args = 0..=1, default_missing_value = NEWEST)]
     resume: Option<String>,
 }

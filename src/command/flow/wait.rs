@@ -28,7 +28,7 @@ pub(super) struct Arguments {
     /// Flow id, such as east--west; east->west is the same.
     #[arg(value_parser = flow)]
     flow: String,
-    /// Time limit, after which the exit code is 7. Default: none.
+    /// Stop waiting after this time, and exit with code 7. Default: no limit.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     timeout: Option<Duration>,
 }

@@ -34,12 +34,12 @@ enum Action {
         #[arg(long)]
         members: bool,
     },
-    /// Reset the committed offsets of a group without members.
+    /// Reset the committed offsets of a group that has no active members.
     Reset(reset::ResetArguments),
-    /// Let a running replicator commit translated offsets of a flow's groups at the target now; never backwards, never
-    /// while the group has members there.
+    /// Make a running replicator sync a flow's group offsets to the target now. It never moves an offset backwards, and skips
+    /// groups that have members at the target.
     Sync(sync::SyncArguments),
-    /// Delete groups without members, and their offsets.
+    /// Delete groups and their offsets. The groups must have no active members.
     Delete {
         #[arg(required = true)]
         groups: Vec<String>,

@@ -36,10 +36,10 @@ struct To {
     to_latest: bool,
     #[arg(long, value_name = "OFFSET")]
     to_offset: Option<i64>,
-    /// To the first records at or after a time, such as 2026-01-31T08:00:00Z.
+    /// Reset to the first record at or after this time, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = time)]
     to_datetime: Option<i64>,
-    /// Forward by this number of offsets, or back if it is negative.
+    /// Move forward by this number of offsets, or back if the number is negative.
     #[arg(long, value_name = "COUNT", allow_hyphen_values = true)]
     shift_by: Option<i64>,
 }

@@ -11,7 +11,7 @@ pub(super) struct SyncArguments {
     /// Flow id, such as east--west.
     #[arg(value_parser = flow)]
     flow: String,
-    /// Default: all groups of the flow.
+    /// Consumer groups to sync. Default: all groups of the flow.
     group: Option<String>,
     /// Only show what would be committed.
     #[arg(long)]

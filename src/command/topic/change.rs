@@ -11,10 +11,10 @@ use crate::{Failure, output};
 #[derive(clap::Args)]
 pub(super) struct CreateArguments {
     topic: String,
-    /// Default: the broker's.
+    /// Number of partitions. Default: the broker's `num.partitions`.
     #[arg(long, default_value_t = -1, hide_default_value = true)]
     partitions: i32,
-    /// Default: the broker's.
+    /// Number of replicas of each partition. Default: the broker's `default.replication.factor`.
     #[arg(long, default_value_t = -1, hide_default_value = true)]
     replication_factor: i16,
     /// A topic config; can be repeated.

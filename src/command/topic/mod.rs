@@ -31,7 +31,7 @@ enum Action {
         #[arg(long)]
         exclude_internal: bool,
     },
-    /// Show partitions with leaders and offsets; with --configs the topics' configs.
+    /// Show the partitions of topics with their leaders and offsets. With --configs, show the topic configs.
     Describe {
         #[arg(required = true)]
         topics: Vec<String>,

@@ -32,7 +32,7 @@ keys! {
     /// How to reach one Kafka cluster.
     pub struct Cluster in "clusters.ALIAS." {
         required "Connection" {
-            /// Addresses of some brokers. The others are discovered.
+            /// Addresses of one or more brokers. Strait discovers the other brokers from them.
             bootstrap: Addresses, allowed: "one or more host:port", example: "[\"kafka-1:9092\", \"kafka-2:9092\"]";
         }
 

@@ -19,17 +19,17 @@ keys! {
         "HTTP" {
             /// Address for REST, health checks and metrics.
             listen: String = "127.0.0.1:8080".to_owned(), allowed: LISTEN, example: "\"127.0.0.1:8081\"";
-            /// File with the tokens of those who may call: a line `NAME ROLE SECRET` for each. Roles are viewer, operator
-            /// and admin. Without it, nobody needs a token.
+            /// File with the tokens of the allowed callers, one `NAME ROLE SECRET` per line. Roles are viewer, operator and
+            /// admin. Without it, nobody needs a token.
             tokens_file: Option<PathBuf> = None, allowed: "a file", example: "\"/etc/strait/tokens\"";
-            /// Lets everybody read `/metrics`, also with a tokens file.
+            /// Allows reading `/metrics` without a token, even if `tokens_file` is set.
             open_metrics: bool = false, example: "true";
-            /// Host names by which the server is called, such as that of a proxy. Calls without a token by other names are
-            /// refused. Addresses and loopback names are always allowed. Without this key, a server on loopback allows
-            /// only these, any other server all names.
+            /// Host names that callers may use for this server, such as a proxy's name. A call to any other name is refused
+            /// unless it has a token. IP addresses and loopback names are always allowed. Without this key, a server on loopback
+            /// allows no further names, and any other server allows all names.
             allowed_hosts: Vec<String> = Vec::new(), allowed: HOST, example: "[\"strait.example.com\"]";
-            /// Also shows flows as connectors of MirrorMaker 2, in the REST interface of Kafka Connect. [rest.md](rest.md#kafka-connect)
-            /// says for which tools.
+            /// Also shows flows as connectors of MirrorMaker 2, in the REST interface of Kafka Connect.
+            /// [rest.md](rest.md#kafka-connect) lists the tools that can use it.
             connect_rest: bool = false, example: "true";
         }
 
@@ -44,7 +44,7 @@ keys! {
     /// HTTPS. The table enables it.
     pub struct HttpTls in "http.tls." {
         required "HTTPS" {
-            /// The server's certificate, followed by those between it and its authority.
+            /// The server's certificate, followed by any intermediate certificates.
             certificate_file: PathBuf, allowed: "a file in PEM", example: "\"/etc/strait/http.pem\"";
             /// Private key of that certificate.
             key_file: PathBuf, allowed: "a file in PEM", example: "\"/etc/strait/http.key\"";
@@ -55,11 +55,11 @@ keys! {
             key_password: Option<Secret> = None, example: "\"${env:KEY_PASSWORD}\"";
             /// File with the password of the private key.
             key_password_file: Option<PathBuf> = None, allowed: "a file", example: "\"key.password\"";
-            /// Authorities whose client certificates are accepted in place of tokens. `tokens_file` has the roles of their
-            /// subjects.
+            /// Certificate authorities whose client certificates are accepted instead of tokens. `tokens_file` assigns a role to
+            /// each certificate's subject.
             client_ca_file: Option<PathBuf> = None, allowed: "a file in PEM, with tokens_file",
                 example: "\"/etc/strait/clients.pem\"";
-            /// Whether clients must have a certificate, also for health checks.
+            /// Whether clients must present a certificate. `required` also applies to health checks.
             client_auth: ClientAuth = ClientAuth::Requested, example: "\"required\"";
         }
     }

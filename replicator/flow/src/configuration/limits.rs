@@ -8,17 +8,21 @@ keys! {
     /// Bounds of memory and requests, for each flow.
     pub struct Limits in "limits." {
         "Limits" {
-            /// Memory for batches between fetch and acknowledgement, for each flow or each of its shards. Unless it is
-            /// set, it grows with rate and round trip to a far cluster, up to 256 MiB for a flow or 48 MiB for a shard.
+            /// Memory that each flow, or each of its shards, may use for batches that are fetched but not yet acknowledged. If
+            /// you do not set it, Strait raises it as the rate and the round-trip time require, up to 256 MiB for a flow or 48
+            /// MiB for a shard.
             memory_bytes: usize = 24 << 20, range: 4 << 20..=64 << 30, example: "67108864";
-            /// Maximum size of a fetch response. Unless it is set, it grows to 8 MiB for large batches of a far source.
+            /// Maximum size of a fetch response. If you do not set it, Strait raises it up to 8 MiB for large batches from a
+            /// distant source.
             fetch_bytes: usize = 4 << 20, range: 64 << 10..=1 << 30, example: "8388608";
-            /// Maximum size of a partition in a fetch response. Unless it is set, it grows to 8 MiB for a far source.
+            /// Maximum bytes of one partition in a fetch response. If you do not set it, Strait raises it up to 8 MiB for a
+            /// distant source.
             partition_fetch_bytes: usize = 1 << 20, range: 16 << 10..=1 << 30, example: "2097152";
-            /// Maximum number of produce requests in flight on one connection. Unless it is set, it grows to 1024 for a far
-            /// target.
+            /// Maximum number of produce requests in flight on one connection. If you do not set it, Strait raises it up to 1024
+            /// for a distant target.
             requests_in_flight: usize = 5, range: 1..=5, example: "3";
-            /// Maximum number of extra connections of a flow to a far broker. Shards share them, with at least 4 each.
+            /// Maximum number of extra connections that a flow opens to a distant broker. The flow's shards share this number,
+            /// but each shard may open at least 4.
             extra_connections: usize = 64, range: 0..=1_024, example: "128";
         }
 

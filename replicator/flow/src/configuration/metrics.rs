@@ -26,20 +26,21 @@ keys! {
     /// What the daemon shows at `/metrics`.
     pub struct Metrics in "metrics." {
         "Metrics" {
-            /// Level of detail of the series. Each partition has 3: with thousands of them, `topic` makes
-            /// scrapes small, and `flow` has the same size for any number of topics.
+            /// Level of detail of the metrics. `partition` exports 3 series for each partition. If you have thousands of
+            /// partitions, `topic` keeps scrapes small. With `flow`, their size does not depend on the number of topics.
             detail: Detail = Detail::Partition, example: "\"topic\"";
-            /// Adds the metrics of MirrorMaker 2 under the names that dashboards of Strimzi expect. Each partition has 12,
-            /// whatever `detail` is.
+            /// Adds the metrics of MirrorMaker 2 under the names that dashboards of Strimzi expect. This adds 12 series for each
+            /// partition, regardless of `detail`.
             mirror_maker_names: bool = false, example: "true";
             /// Also pushes metrics to this OpenTelemetry receiver by OTLP/HTTP. `/v1/metrics` is appended unless the URL ends
             /// with it. Empty: no export.
             otlp_endpoint: String = String::new(), allowed: ENDPOINT, example: "\"http://127.0.0.1:4318\"";
             /// Interval of OTLP exports.
             otlp_interval_ms: u64 = 15_000, range: 100..=3_600_000, example: "60000";
-            /// File with HTTP headers for the receiver, such as a token: a line `Name: value` for each. It is read for each export.
+            /// File with HTTP headers for the receiver, such as a token, with one `Name: value` per line. It is read for each
+            /// export.
             otlp_headers_file: Option<PathBuf> = None, allowed: "a file", example: "\"/etc/strait/otlp-headers\"";
-            /// Trusted certificates for an https receiver. Without this key, those of the system.
+            /// Trusted certificates for an https receiver. Without this key, Strait trusts the system's certificates.
             otlp_ca_file: Option<PathBuf> = None, allowed: "a file in PEM", example: "\"/etc/strait/otlp-ca.pem\"";
             /// Resource attributes of exports. They can override `service.name` and `service.instance.id`.
             otlp_resource_attributes: Vec<String> = Vec::new(), allowed: "a list of KEY=VALUE",

@@ -64,14 +64,15 @@ keys! {
     /// Everything `strait replicate` runs on.
     pub struct Configuration in "" {
         "Process" {
-            /// Directory for a cache of the positions, which makes starts faster. It can be deleted at any time, and takes
-            /// 30 MiB of memory.
+            /// Directory in which Strait caches its positions, so that it starts faster. You can delete it at any time. The cache
+            /// uses 30 MiB of memory.
             data_dir as "cache_dir": PathBuf = PathBuf::new(), former: Some("data_dir"), allowed: "a folder, or empty",
                 example: "\"/var/cache/strait\"";
-            /// Name of this process among those with the same flows, of which one runs each flow or shard.
+            /// Name of this process, which must be unique among the processes that have the same flows. Only one of them runs
+            /// each flow or shard.
             instance as "instance_id": String = String::new(), former: Some("instance"),
                 allowed: "text; empty: the HTTP address and the host's name", example: "\"a\"";
-            /// Consumer group at the targets through which several processes divide the flows among them. Each needs its own
+            /// Consumer group at the targets that several processes join to share the flows. Each process needs its own
             /// `instance_id`. Without this key, one process runs all flows, and others with the same flows are on standby.
             worker_group: String = String::new(), allowed: "a group id, or empty", example: "\"strait\"";
         }

@@ -48,44 +48,45 @@ keys! {
         "Topics" {
             /// Topics to copy.
             topics: Vec<String> = texts([".*"]), kind: Kind::Patterns, example: "['orders.*', 'payments']", is_live: true;
-            /// Topics to exclude. Wins over `topics`, except that the default patterns do not exclude a topic that
-            /// `topics` gives by its whole name.
+            /// Topics to exclude. This key takes precedence over `topics`, but its default patterns do not exclude a topic that
+            /// `topics` lists by its full name.
             topics_exclude: Vec<String> = texts(DEFAULT_EXCLUDES), kind: Kind::Patterns, example: r"['.*\.tmp']", is_live: true;
         }
 
         "Paused topics" {
-            /// Topics and partitions that are not copied for now, by name as `orders` or `orders:3`.
+            /// Topics and partitions whose copy is paused, such as `orders` or `orders:3`.
             paused_topics: Vec<String> = Vec::new(), allowed: "names of topics, each alone or with `:` and a partition",
                 example: "[\"orders\", \"payments:3\"]", is_live: true;
         }
 
         "Remote topic names" {
-            /// How remote topics are named. `default`: source alias, separator, topic. `identity`: the same name.
-            /// `template` and `regex`: by the keys `rename_template`, or `rename_pattern` and `rename_replacement`.
+            /// How remote topics are named. `default` joins the source alias, `separator` and the topic's name. `identity` keeps
+            /// the name. `template` uses `rename_template`, and `regex` uses `rename_pattern` and `rename_replacement`.
             rename: Rename = Rename::Default, example: "\"identity\"";
             /// Separator between source alias and topic in the default remote name.
             separator: String = ".".to_owned(), allowed: NAME_CHARACTERS, example: "\"-\"";
-            /// Uses `separator` in the names of MirrorMaker 2's internal topics too. With `false` they have dots.
+            /// Uses `separator` in the names of MirrorMaker 2's internal topics too. With `false`, those names use dots.
             internal_topic_separator_enabled: bool = true, example: "false";
             /// Remote name with `rename = "template"`.
             rename_template: String = String::new(), allowed: "text with {topic} once and {source} at most once",
                 example: "\"{source}-{topic}\"";
-            /// Topics to rename with `rename = "regex"`; it must match the whole name. Other topics keep their names.
+            /// Pattern for the topics to rename with `rename = "regex"`. It must match the whole name. Other topics keep their
+            /// names.
             rename_pattern: String = String::new(), allowed: "a regular expression", example: "'(.*)-v1'";
             /// Remote name with `rename = "regex"`.
             rename_replacement: String = String::new(), allowed: "a name, with groups as ${1}",
                 example: "'${1}-v2'";
-            /// Remote names of single topics, in place of the rule in `rename`.
+            /// Remote names of individual topics, which override `rename`.
             remote_topic_names: BTreeMap<String, String> = BTreeMap::new(),
                 allowed: "names of topics, each with the name of its remote topic", example: "{ orders = \"orders-eu\" }";
         }
 
         "Settings of some topics" {
-            /// Settings of some topics, in place of those of the flow. A table has `topics` (patterns) and `initial_offset`,
-            /// `offsets`, `timestamps`, `rate_limit_bytes` (of these topics together) or keys that begin with `on_`. The first table that
-            /// matches a topic and has the setting applies. Can be written as `[[flows.topic_settings]]`.
-            /// `keep_if`, `drop_if`, `add_headers`, `drop_headers` and `translate_schema_ids` filter and change records, and a
-            /// change of them restarts the flow.
+            /// Overrides the flow's settings for some topics. Each table has `topics` (patterns) and any of `initial_offset`,
+            /// `offsets`, `timestamps`, `rate_limit_bytes` (shared by these topics) and the keys that begin with `on_`. For each
+            /// setting, the first table that matches the topic and has that setting applies. You can write the tables as
+            /// `[[flows.topic_settings]]`. The keys `keep_if`, `drop_if`, `add_headers`, `drop_headers` and
+            /// `translate_schema_ids` filter and change records; changing them restarts the flow.
             topic_settings: Vec<TopicSettings> = Vec::new(),
                 allowed: "tables with `topics` (patterns) and initial_offset, offsets, timestamps, rate_limit_bytes, \
                           on_retention_gap, on_recreated, on_truncated, on_diverged or on_refused",
@@ -101,8 +102,8 @@ keys! {
             /// Topic configs that are not copied.
             topic_configs_exclude: Vec<String> = texts(DEFAULT_CONFIG_EXCLUDES), kind: Kind::Patterns,
                 example: r"['retention\..*']", is_live: true;
-            /// Whose default applies where a source topic does not set a config. With `target`, the source's default still
-            /// applies to `cleanup.policy` and retention if the target's would remove records that the source keeps.
+            /// Which cluster's default applies if a source topic does not set a config. With `target`, the source's default still
+            /// applies to `cleanup.policy` and retention if the target's default would remove records that the source keeps.
             topic_defaults_from: DefaultsOf = DefaultsOf::Target, example: "\"source\"", is_live: true;
         }
 
@@ -116,10 +117,10 @@ keys! {
             /// Copies client quotas of users and client ids. Quotas that Strait set are removed when the source no
             /// longer has them.
             sync_client_quotas: bool = false, example: "true", is_live: true;
-            /// Creates the SCRAM users of the source that are in `scram_passwords` at the target. Users that
-            /// Strait created are deleted when the source no longer has them.
+            /// Creates the source's SCRAM users at the target, if `scram_passwords` has their passwords. Strait deletes a user
+            /// that it created when the source no longer has that user.
             sync_scram_users: bool = false, example: "true", is_live: true;
-            /// Passwords of SCRAM users, since Kafka does not reveal them.
+            /// Passwords of the SCRAM users to create. Strait needs them because Kafka does not reveal passwords.
             scram_passwords: BTreeMap<String, Secret> = BTreeMap::new(),
                 allowed: "names of users, each with the secret itself or `${env:NAME}`",
                 example: "{ alice = \"${env:ALICE_PASSWORD}\" }", is_live: true;
@@ -150,7 +151,7 @@ keys! {
         "Consumer groups" {
             /// Consumer groups whose offsets are translated.
             groups: Vec<String> = texts([".*"]), kind: Kind::Patterns, example: "['billing.*']", is_live: true;
-            /// Consumer groups to exclude. Wins over `groups`.
+            /// Consumer groups to exclude. This key takes precedence over `groups`.
             groups_exclude: Vec<String> = texts(["console-consumer-.*", "connect-.*", "__.*"]),
                 kind: Kind::Patterns, example: "['test-.*']", is_live: true;
             /// Commits translated offsets at the target. An offset is never moved back, and never changed while the group
@@ -166,27 +167,29 @@ keys! {
             checkpoints: bool = true, example: "false", is_live: true;
             /// Cluster to which MirrorMaker 2's offset syncs are written. `source` needs the WRITE permission there.
             offset_syncs: OffsetSyncs = OffsetSyncs::Target, example: "\"source\"";
-            /// Interval of heartbeats in the target's topic `heartbeats`; 0 is none.
+            /// Interval at which Strait writes heartbeats to the target's topic `heartbeats`; 0 turns them off.
             heartbeat_interval_ms: u64 = 1_000, range: INTERVAL, special: Some(0), example: "0", is_live: true;
-            /// Interval of heartbeats in the source's topic `heartbeats`; 0 is none. MirrorMaker 2 writes them where no flow runs in the
-            /// other direction. Needs the WRITE permission there.
+            /// Interval at which Strait writes heartbeats to the source's topic `heartbeats`; 0 turns them off. MirrorMaker 2
+            /// writes these heartbeats if no flow runs in the other direction. They need the WRITE permission at the source.
             source_heartbeat_interval_ms: u64 = 0, range: INTERVAL, special: Some(0), example: "1000", is_live: true;
-            /// Copies heartbeats of upstream clusters, whatever `topics` has. Only if `rename` is `default` or `identity`.
+            /// Copies the heartbeats of upstream clusters, even if `topics` does not match them. It applies only if `rename` is
+            /// `default` or `identity`.
             copy_heartbeats: bool = true, example: "false", is_live: true;
         }
 
         "Initial offsets" {
             /// Where to start a partition that has no stored position.
             start as "initial_offset": Start = Start::Earliest, former: Some("start"), example: "\"latest\"", is_live: true;
-            /// Initial offsets of single topics, by patterns that match the whole name. The first match applies.
+            /// Overrides `initial_offset` for the topics that match a pattern. A pattern must match the whole name, and the first
+            /// match applies.
             topic_starts as "topic_initial_offsets": BTreeMap<String, Start> = BTreeMap::new(),
                 former: Some("topic_starts"), example: "{ 'audit.*' = \"latest\" }", is_live: true;
-            /// Topic at the target with the source offsets of MirrorMaker 2. Strait resumes there; MirrorMaker 2 must be
-            /// stopped.
+            /// Topic at the target in which MirrorMaker 2 stored its source offsets. Strait resumes at those offsets. Stop
+            /// MirrorMaker 2 first.
             take_over as "import_mm2_offsets_from": String = String::new(), former: Some("take_over"),
                 allowed: TOPIC_OR_NONE, example: "\"mm2-offsets.east.internal\"";
-            /// Topic at the target to which Strait writes its positions as source offsets of MirrorMaker 2. Once Strait is
-            /// stopped, MirrorMaker 2 can resume there.
+            /// Topic at the target to which Strait writes its positions in MirrorMaker 2's format. After you stop Strait,
+            /// MirrorMaker 2 can resume at those offsets.
             hand_over as "export_mm2_offsets_to": String = String::new(), former: Some("hand_over"),
                 allowed: TOPIC_OR_NONE, example: "\"mm2-offsets.east.internal\"";
             /// Connector whose offsets are imported or exported, if MirrorMaker 2 runs in a Connect cluster.
@@ -197,14 +200,14 @@ keys! {
         }
 
         "Delivery" {
-            /// Delivery guarantee. `exactly_once`: by idempotent produce requests, and transactions where these do not
-            /// suffice. `transactions`: every batch in a transaction. `at_least_once`: records can be duplicated after a
+            /// Delivery guarantee. `exactly_once` uses idempotent produce requests, and transactions only where idempotence is
+            /// not enough. `transactions` writes every batch in a transaction. `at_least_once` can duplicate records after a
             /// failure.
             delivery: Delivery = Delivery::ExactlyOnce, example: "\"transactions\"";
             /// Isolation level of reads. `read_uncommitted` copies records of aborted and open transactions too.
             isolation: Isolation = Isolation::ReadCommitted, example: "\"read_uncommitted\"";
-            /// Timestamps of records from topics with LogAppendTime. `source`: those of the source's log. `producer`: those
-            /// of the producer, which takes less CPU.
+            /// Which timestamps to copy from topics with LogAppendTime. `source` copies the time at which the source appended the
+            /// record. `producer` keeps the producer's timestamp, which takes less CPU.
             timestamps: Timestamps = Timestamps::Source, example: "\"producer\"", is_live: true;
         }
 
@@ -224,20 +227,20 @@ keys! {
         }
 
         "Lost and refused records" {
-            /// What to do if the source deleted records before they were copied. `stop`: the partition stops. `continue`: it
-            /// resumes at the first record that is left.
+            /// What to do if the source deleted records before they were copied. `stop` stops the partition. `continue` resumes
+            /// at the oldest record that the source still has.
             on_retention_gap: OnLoss = OnLoss::Continue, example: "\"stop\"", is_live: true;
-            /// What to do if a source topic was deleted and recreated. `stop`: its partitions stop. `continue`: the new topic
-            /// is copied from its start.
+            /// What to do if a source topic was deleted and recreated. `stop` stops its partitions. `continue` copies the new
+            /// topic from its start.
             on_recreated: OnLoss = OnLoss::Continue, example: "\"stop\"", is_live: true;
-            /// What to do if a cluster lost records that were copied. `stop`: the partition stops. `continue`: it resumes at
-            /// the end of the source's log, or copies again what the target lost.
+            /// What to do if a cluster lost records that were already copied. `stop` stops the partition. `continue` resumes
+            /// where the source's log was truncated or, if the target lost the records, copies them again.
             on_truncated: OnLoss = OnLoss::Stop, example: "\"continue\"", is_live: true;
-            /// What to do if the source replaced records that were copied. This can follow an unclean leader election. `stop`:
-            /// the partition stops. `continue`: the new records are copied as well.
+            /// What to do if the source replaced records that were already copied. This can follow an unclean leader election.
+            /// `stop` stops the partition. `continue` copies the new records as well.
             on_diverged: OnLoss = OnLoss::Stop, example: "\"continue\"", is_live: true;
-            /// What to do if the target refuses a record, such as one that is too large. `stop`: the partition stops. `skip`:
-            /// the record is not copied. `dead_letter`: it is written to `dead_letter_topic` instead.
+            /// What to do if the target refuses a record, such as one that is too large. `stop` stops the partition. `skip`
+            /// leaves the record out. `dead_letter` writes it to `dead_letter_topic` instead.
             on_refused: OnRefused = OnRefused::Stop, example: "\"dead_letter\"", is_live: true;
             /// Topic at the target for refused records with `on_refused = "dead_letter"`.
             dead_letter_topic: String = String::new(),
@@ -245,21 +248,21 @@ keys! {
         }
 
         "Throughput" {
-            /// Number of shards of the flow; 0 is 12 with `worker_group` and 1 without. Each copies some of the partitions, on one of the processes of `worker_group`, with
-            /// an equal part of `rate_limit_bytes`. It must be the same for all processes.
+            /// Number of shards into which the flow's partitions are divided. 0 means 12 with `worker_group`, and 1 without it.
+            /// Each shard runs on one worker and gets an equal part of `rate_limit_bytes`. All workers must use the same number.
             shares as "shards": u16 = 0, former: Some("shares"), range: 0..=MOST_SHARES as i64,
                 allowed: "0 to 1000; 0: 12 with `worker_group`, 1 without", example: "24";
-            /// Maximum bytes per second that the flow reads; 0 is no limit.
+            /// Maximum bytes per second that the flow reads; 0 means no limit.
             rate_limit_bytes: u64 = 0, range: 0..=i64::MAX, allowed: "bytes a second; 0 sets no limit",
                 example: "10485760", is_live: true;
-            /// Other limits for hours of the day, in UTC. Where several apply the lowest counts; outside of all it is
-            /// `rate_limit_bytes`.
+            /// Rate limits for some hours of the day, in UTC. If ranges overlap, the lowest limit applies. At all other times,
+            /// `rate_limit_bytes` applies.
             rate_limit_hours: RateLimitHours = RateLimitHours::default(),
                 allowed: "hours as `08:00-18:00`, each with bytes a second; 0 sets no limit",
                 example: "{ '08:00-18:00' = 10485760 }", is_live: true;
-            /// Codec of batches that are written to the target. `source`: batches keep theirs. With another value batches are
-            /// recompressed unless they have that codec, which takes CPU and saves bytes on the way to a far target.
-            /// `none` is for a target that accepts no compressed batches.
+            /// Compression codec of the batches that Strait writes to the target. `source` keeps each batch's codec. Any other
+            /// value recompresses the batches that have a different codec, which takes CPU but can save bandwidth to a distant
+            /// target. Use `none` if the target accepts no compressed batches.
             compression: Compression = Compression::Source, kind: compression::KIND, is_of_type: compression::is_of_type,
                 example: "\"zstd\"", is_live: true;
             /// Level of `compression` for gzip and zstd. Default: 6 for gzip, 3 for zstd.
@@ -271,19 +274,19 @@ keys! {
         }
 
         "Monitoring" {
-            /// How much of the newest data may be missing at the target if the source is lost (RPO). Strait's alerts fire when more
-            /// is missing.
+            /// Recovery point objective (RPO): how far the target may lag behind the source. Strait's alerts fire if losing the
+            /// source would lose more than this.
             rpo_target_ms: u64 = 60_000, range: 1..=604_800_000, example: "300000", is_live: true;
         }
 
         "Failover" {
-            /// Promote, failover, reverse and failback wait until somebody else than who asked for them has approved. Needs
-            /// `http.tokens_file`, which tells who asks.
+            /// Makes each promote, failover, reverse and failback wait until a second person approves it. It needs
+            /// `http.tokens_file`, which identifies the callers.
             operations_need_approval: bool = false, example: "true", is_live: true;
         }
 
         "Drills" {
-            /// Interval at which a failover is rehearsed, which no client notices; 0 is never.
+            /// Interval at which Strait rehearses a failover; 0 turns rehearsals off. A rehearsal does not affect clients.
             rehearse_interval_ms: u64 = 0, range: 60_000..=31_536_000_000, special: Some(0), example: "86400000", is_live: true;
         }
 
