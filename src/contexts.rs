@@ -143,8 +143,11 @@ pub(crate) fn remove(name: &str) -> Result<(), Failure> {
 }
 
 fn change(change: impl FnOnce(&mut DocumentMut) -> Result<(), String>) -> Result<(), Failure> {
-    let no_home =
-        || Failure::WrongInput("error: HOME or XDG_CONFIG_HOME must say where settings are".to_owned());
+    let no_home = || {
+        Failure::WrongInput(
+            "error: set HOME or XDG_CONFIG_HOME, so that Strait can find its settings folder".to_owned(),
+        )
+    };
     let path = path().ok_or_else(no_home)?;
     let text = changed(&text(&path)?, change).map_err(|reason| load::wrong(&path, &reason))?;
     let failed = |error| anyhow::Error::new(error).context(format!("{} can't be written", path.display()));

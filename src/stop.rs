@@ -61,6 +61,6 @@ async fn received(kind: SignalKind) {
 fn watched(kind: SignalKind) -> Option<Signal> {
     let watched = signal(kind);
     watched
-        .inspect_err(|error| tracing::warn!(%error, signal = kind.as_raw_value(), "signal can't be watched"))
+        .inspect_err(|error| tracing::warn!(%error, signal = kind.as_raw_value(), "failed to install a signal handler"))
         .ok()
 }

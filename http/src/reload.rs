@@ -102,7 +102,9 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
                 state.value = Arc::new(value);
                 info!("{} read again, as the file changed", self.name);
             }
-            Err(error) => error!(%error, "{} can't be used, keeping the previous ones", self.name),
+            Err(error) => {
+                error!(%error, "{} can't be used, keeping the previous ones; correct the file, and Strait reloads it", self.name)
+            }
         }
     }
 

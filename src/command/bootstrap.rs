@@ -54,7 +54,8 @@ pub(crate) struct Arguments {
 type Clusters = BTreeMap<String, Vec<String>>;
 
 fn cluster(text: &str) -> Result<(String, Vec<String>), String> {
-    let (name, addresses) = text.split_once('=').ok_or("write a name, `=` and addresses")?;
+    let (name, addresses) =
+        text.split_once('=').ok_or("expected NAME=HOST:PORT, such as west=w1:9092,w2:9092")?;
     let addresses: Vec<String> = addresses.split(',').map(|address| address.trim().to_owned()).collect();
     if name.trim().is_empty() {
         return Err("the cluster has no name before `=`".to_owned());
@@ -90,7 +91,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
         let server = server.with_context(|| format!("--listen {listen}")).map_err(Failure::Failed)?;
         output::print_line(&format!("bootstrap address {}", server.address()?))?;
         let on_hangup = match &arguments.active_file {
-            Some(_) => "the name of the active cluster is read again",
+            Some(_) => "rereading the name of the active cluster",
             None => "ignored, only --active-file is read again",
         };
         tokio::select! {
@@ -147,7 +148,10 @@ async fn follow_file(clusters: &Clusters, file: Option<&Path>, sender: &watch::S
         while hangups.recv().await.is_some() {
             match in_file(clusters, file) {
                 Ok(active) => send_to(sender, active),
-                Err(error) => tracing::warn!(error, "clients are sent where they were sent before"),
+                Err(error) => tracing::warn!(
+                    error,
+                    "failed to change the active cluster, so clients are still sent to the previous one"
+                ),
             }
         }
     }
@@ -168,7 +172,7 @@ fn follow_flow(daemon: &DaemonArguments, flow: &str, clusters: &Clusters, sender
                 tracing::warn!(
                     flow,
                     error,
-                    "the active side is not known, clients are sent where they were sent before"
+                    "the active side is not known, so clients are still sent to the previous cluster"
                 );
                 was_answered = false;
             }
@@ -190,14 +194,16 @@ fn side(answer: &Value, clusters: &Clusters) -> Result<Option<ActiveCluster>, St
     if answer["side"].is_null() {
         return Ok(None);
     }
-    let name = answer["cluster"].as_str().ok_or_else(|| format!("an answer without a cluster: {answer}"))?;
+    let name = answer["cluster"]
+        .as_str()
+        .ok_or_else(|| format!("the replicator's response names no cluster: {answer}"))?;
     if clusters.contains_key(name) {
         return named(clusters, name).map(Some);
     }
     let addresses = answer["bootstrap"].as_array().into_iter().flatten();
     let bootstrap: Vec<String> = addresses.filter_map(|address| Some(address.as_str()?.to_owned())).collect();
     match bootstrap.is_empty() {
-        true => Err(format!("an answer without addresses: {answer}")),
+        true => Err(format!("the replicator's response has no broker addresses: {answer}")),
         false => Ok(Some(ActiveCluster { name: name.to_owned(), bootstrap })),
     }
 }

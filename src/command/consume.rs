@@ -105,7 +105,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 /// Who waits for records that are there already must learn that they are not read.
 fn tell_beginning(arguments: &Arguments) {
-    let (topic, all) = (&arguments.topic, "--from beginning reads what is there already");
+    let (topic, all) = (&arguments.topic, "add --from beginning to read existing records");
     output::tell(&match &arguments.group {
         Some(group) => {
             format!("reading {topic} from the offsets of group {group}, or else from its end; {all}")

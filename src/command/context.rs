@@ -65,7 +65,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.action {
         Action::Add { name, address, token_file, ca_file, replace, is_used } => {
             if contexts::read()?.contexts.contains_key(&name) && !replace {
-                let message = format!("context `{name}` already exists: --replace replaces it");
+                let message = format!("context `{name}` already exists; add --replace to overwrite it");
                 return Err(Failure::known(Cause::Conflict, message));
             }
             let address = checked_address(&address)?;
@@ -86,7 +86,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
             contexts.find(&name)?;
             contexts::remove(&name)?;
             if contexts.current == Some(name) {
-                output::tell("no context is the current one: `strait context use NAME` chooses one");
+                output::tell("no current context is set; choose one with `strait context use NAME`");
             }
             Ok(())
         }

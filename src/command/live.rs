@@ -22,7 +22,7 @@ pub(super) async fn show(status: DaemonStatus) {
     loop {
         tokio::time::sleep(INTERVAL).await;
         if let Err(error) = screen::show(&table(&status.flows())) {
-            tracing::warn!(%error, "the terminal can't be written, the table is no longer shown");
+            tracing::warn!(%error, "failed to write to the terminal, so the table is no longer shown");
             return;
         }
     }

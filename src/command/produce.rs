@@ -61,7 +61,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             .map_err(|error| wrong(&error))?;
         if config.transactional_id.is_some() {
             return Err(Failure::WrongInput(
-                "error: transactional.id: lines are written one by one".to_owned(),
+                "error: transactional.id: this command does not use transactions; remove the setting"
+                    .to_owned(),
             ));
         }
         config.check().map_err(|error| wrong(&error))?;

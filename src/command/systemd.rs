@@ -26,7 +26,7 @@ impl Reloading {
         match NotifyState::monotonic_usec_now() {
             Ok(now) => send(&[NotifyState::Reloading, now]),
             Err(error) => {
-                tracing::warn!(%error, "systemd is not told of the reload: the clock can't be read")
+                tracing::warn!(%error, "failed to notify systemd of the reload, because the clock can't be read")
             }
         }
         Self
@@ -50,7 +50,7 @@ pub(super) async fn keep_watchdog(hanging: impl Fn() -> Vec<String>) {
             threads if threads.is_empty() => send(&[NotifyState::Watchdog]),
             threads => tracing::error!(
                 threads = threads.join(", "),
-                "threads hang: systemd restarts the daemon if that lasts {limit:?}"
+                "threads hang: systemd restarts the daemon if they do not respond for {limit:?}"
             ),
         }
         tokio::time::sleep((limit / 2).max(SHORTEST)).await;

@@ -80,7 +80,7 @@ impl Audit {
         log.receivers.retain(|receiver| match receiver.try_send(entry.clone()) {
             Ok(()) => true,
             Err(TrySendError::Full(_)) => {
-                warn!("an audit entry is not sent as an event: the queue is full");
+                warn!("dropped the event for an audit entry, because the event queue is full");
                 true
             }
             Err(TrySendError::Closed(_)) => false,

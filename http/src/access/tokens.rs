@@ -38,7 +38,7 @@ pub(super) struct Known {
 pub(super) enum TokensError {
     #[error("line {line} must be NAME ROLE SECRET")]
     Fields { line: usize },
-    #[error("line {line}: its second word is the role, which must be viewer, operator or admin")]
+    #[error("line {line}: the second word is the role, and must be viewer, operator or admin")]
     Role { line: usize },
     #[error(
         "line {line}: a name must be 1 to 200 characters without control characters, and not `anonymous`"
@@ -48,7 +48,7 @@ pub(super) enum TokensError {
     Secret { line: usize },
     #[error("line {line} has the same secret or certificate as line {first}")]
     Twice { line: usize, first: usize },
-    #[error("it has no token; a line must be NAME ROLE SECRET")]
+    #[error("the file has no token; each line must be NAME ROLE SECRET")]
     Empty,
 }
 

@@ -41,7 +41,7 @@ pub enum DaemonError {
     Listen { listen: String, source: io::Error },
     #[error("http: {0}")]
     Access(#[from] AccessError),
-    #[error("flow {flow}: its thread can't be started: {source}")]
+    #[error("failed to start the thread of flow {flow}: {source}")]
     Thread { flow: String, source: io::Error },
     #[error("metrics: {reason}")]
     Metrics { reason: String },
@@ -342,9 +342,9 @@ async fn join_flows(threads: Vec<FlowThread>, deadline: Instant) -> Result<(), D
             tokio::time::sleep(JOIN_INTERVAL).await;
         }
         if !thread.is_finished() {
-            warn!(%flow, "its thread has not ended within {STOP_LIMIT:?} of the stop");
+            warn!(%flow, "the flow's thread did not end within {STOP_LIMIT:?} of the shutdown");
         } else if thread.join().is_err() {
-            error!(%flow, "flow ended in a panic");
+            error!(%flow, "flow ended in a panic; please report this bug");
             return Err(DaemonError::Panicked { flow });
         }
     }

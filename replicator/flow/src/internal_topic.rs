@@ -29,7 +29,7 @@ pub enum InternalTopicError {
     Partition(#[from] PartitionError),
     #[error("{topic} can't be created: {source}")]
     Create { topic: String, source: BrokerError },
-    #[error("{topic} is not written: {reason}")]
+    #[error("failed to write to {topic}: {reason}")]
     NotWritten { topic: String, reason: String },
 }
 

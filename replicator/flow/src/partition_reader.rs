@@ -233,7 +233,7 @@ impl PartitionReader {
             }
             if offset == before {
                 let (topic, partition) = (&self.topic, self.partition);
-                warn!(topic, partition, offset, end, "a partition can't be read further");
+                warn!(topic, partition, offset, end, "failed to continue reading a partition");
                 return Ok(());
             }
         }

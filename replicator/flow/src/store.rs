@@ -24,9 +24,9 @@ pub enum StoreError {
     Open { folder: PathBuf, source: sled::Error },
     #[error("data folder: {0}")]
     Database(#[from] sled::Error),
-    #[error("data folder, a copied record: {0}")]
+    #[error("cache_dir has an invalid record: {0}")]
     Record(#[from] StateRecordError),
-    #[error("data folder: {found} bytes say where the copy ends, expected 12 or 13")]
+    #[error("cache_dir has an invalid end marker of {found} bytes, expected 12 or 13")]
     Progress { found: usize },
 }
 

@@ -70,7 +70,7 @@ impl RunningShards {
         match joined {
             Ok(Ended::Stopped) => {}
             Ok(Ended::Fenced) => drop(self.fenced.insert(shard.clone())),
-            Err(_) => error!(flow = %shard, "flow ended in a panic, it is started again"),
+            Err(_) => error!(flow = %shard, "flow ended in a panic, restarting it; please report this bug"),
         }
         if !self.wanted.contains(shard) || !self.all.contains_key(shard) {
             self.fenced.remove(shard);
@@ -93,7 +93,7 @@ impl RunningShards {
             let epoch = parts.epoch;
             match flow::spawn(parts.clone(), stopped) {
                 Ok(thread) => drop(self.running.insert(shard.clone(), Running { epoch, stop, thread })),
-                Err(error) => warn!(flow = %shard, %error, "its thread can't be started, retrying"),
+                Err(error) => warn!(flow = %shard, %error, "failed to start the flow's thread, retrying"),
             }
         }
     }
@@ -104,7 +104,7 @@ impl RunningShards {
         for (shard, running) in std::mem::take(&mut self.running) {
             match tokio::task::spawn_blocking(move || running.thread.join()).await {
                 Ok(joined) => self.on_ended(&shard, joined),
-                Err(error) => error!(flow = %shard, %error, "its thread can't be waited for"),
+                Err(error) => error!(flow = %shard, %error, "failed to wait for the flow's thread to end"),
             }
         }
         for shard in self.all.keys().filter(|shard| is_fenced && shard.is_first()) {

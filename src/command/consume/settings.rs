@@ -58,7 +58,9 @@ fn use_group(config: &mut ConsumerConfig, group: Option<&str>) {
     if config.group_protocol == GroupProtocol::Consumer {
         config.group_protocol = GroupProtocol::Classic;
         if group.is_some() {
-            output::tell("group.protocol=consumer of the client's properties is not served: classic is used");
+            output::tell(
+                "group.protocol=consumer in the client's properties is not supported, so the classic protocol is used",
+            );
         }
     }
 }

@@ -97,7 +97,7 @@ pub(in crate::command) fn checked_address(address: &str) -> Result<String, Failu
     match authority {
         Some(authority) if !authority.as_str().contains('@') => Ok(whole),
         Some(_) => Err(Failure::WrongInput(
-            "error: --address: expected an address without a password; --token-file has the secret"
+            "error: --address: expected an address without a password; pass the secret with --token-file"
                 .to_owned(),
         )),
         None => Err(Failure::WrongInput(format!(

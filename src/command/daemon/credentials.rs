@@ -71,7 +71,7 @@ pub(super) fn authorities(file: Option<&Path>) -> Result<Vec<Certificate<'static
     };
     if found.is_empty() {
         return Err(Failure::Failed(anyhow!(
-            "the system has no trusted certificates: --ca-file names others"
+            "the system has no trusted certificates; name a CA file with --ca-file"
         )));
     }
     Ok(found.iter().map(|certificate| Certificate::from_der(certificate).to_owned()).collect())

@@ -180,7 +180,7 @@ impl Server {
         let detail = problem["detail"].as_str().unwrap_or(&plain).trim_start_matches("error: ");
         let hint = match status {
             StatusCode::UNAUTHORIZED => {
-                "; --token-file or STRAIT_TOKEN_FILE names the file with it".to_owned()
+                "; name the token's file with --token-file or STRAIT_TOKEN_FILE".to_owned()
             }
             _ if problem["type"] == FLOW_NOT_FOUND => self.flows(),
             _ => String::new(),
@@ -215,7 +215,7 @@ impl Server {
 fn unanswered(address: &str, agent: &ureq::Agent, error: &ureq::Error) -> Failure {
     let reason = match error {
         ureq::Error::Io(error) => error.to_string(),
-        ureq::Error::Timeout(_) => "it takes too long".to_owned(),
+        ureq::Error::Timeout(_) => "the request timed out".to_owned(),
         ureq::Error::BadUri(_) | ureq::Error::Http(_) | ureq::Error::TlsRequired => {
             let message = format!("error: --address {address}: expected host:port, or http://host:port");
             return Failure::WrongInput(message);
@@ -224,8 +224,8 @@ fn unanswered(address: &str, agent: &ureq::Agent, error: &ureq::Error) -> Failur
     };
     let way = if agent.config().proxy().is_some() { " through the proxy that is set" } else { "" };
     let message = format!(
-        "{address} does not answer{way}: {reason}. Is `strait replicate` running there? --address or STRAIT_ADDRESS \
-         says where it is; `strait demo` prints its own address"
+        "{address} does not answer{way}: {reason}. Is `strait replicate` running there? Set its address with --address \
+         or STRAIT_ADDRESS; `strait demo` prints its own address"
     );
     Failure::known(Cause::Unreachable, message)
 }

@@ -114,7 +114,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
         Action::Resume(of) => {
             // Scripts that were written for earlier versions have no terminal, and are only warned.
             if warn_if_inactive(daemon, &of.flow) && !of.change.is_dry() && std::io::stdin().is_terminal() {
-                confirm(&format!("resume flow {} all the same", of.flow), false)?;
+                confirm(&format!("resume flow {} anyway", of.flow), false)?;
             }
             of.tell(daemon, output, "resume", Effect::Running)
         }
@@ -147,10 +147,12 @@ fn ends(flow: &str, settings: &Map<String, Value>) -> Result<Vec<(&'static str, 
             [source, target] if !source.is_empty() && !target.is_empty() => {
                 Ok(vec![("source", json!(source)), ("target", json!(target))])
             }
-            [_, _, _, ..] => Err(wrong("an id of two aliases; source=ALIAS and target=ALIAS say which")),
+            [_, _, _, ..] => Err(wrong(
+                "an id that names exactly one pair of aliases; add source=ALIAS and target=ALIAS to choose the pair",
+            )),
             _ => Err(wrong("SOURCE--TARGET, two aliases of the configuration")),
         },
-        _ => Err(wrong("what source=ALIAS and target=ALIAS say, or an id alone")),
+        _ => Err(wrong("an id that matches source=ALIAS and target=ALIAS, or an id without these settings")),
     }
 }
 

@@ -201,7 +201,7 @@ impl Topic {
         let answer = daemon.call(&Request::get(&["v1", "flows", &self.flow, "partitions"]))?.body;
         match missing_partition(&answer, &self.topic, &[partition], |state| state == "refused") {
             Some(missing) => {
-                let message = format!("{missing}, not refused: --first-offset says which record to skip");
+                let message = format!("{missing}, not refused: name the record to skip with --first-offset");
                 Err(Failure::known(Cause::NotReady, message))
             }
             None => Ok(()),

@@ -89,7 +89,10 @@ async fn partitions(
 ) -> Result<Vec<TopicPartition>, Failure> {
     if arguments.topic.is_empty() {
         return match committed.is_empty() {
-            true => Err(failed(anyhow::anyhow!("{} has committed nothing: give --topic", arguments.group))),
+            true => Err(failed(anyhow::anyhow!(
+                "{} has no committed offsets; name the topics with --topic",
+                arguments.group
+            ))),
             false => Ok(committed.keys().cloned().collect()),
         };
     }

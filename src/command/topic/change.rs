@@ -95,7 +95,8 @@ pub(super) async fn alter(cluster: &Cluster, arguments: &AlterArguments) -> Resu
     let has = known.partitions.len();
     if let Some(total) = *partitions {
         if usize::try_from(total).is_ok_and(|total| total <= has) || total < 1 {
-            let message = format!("error: {topic} has {has} partitions: --partitions must be more");
+            let message =
+                format!("error: {topic} has {has} partitions: --partitions must be greater than that");
             return Err(Failure::WrongInput(message));
         }
         if !dry_run {

@@ -53,7 +53,9 @@ pub struct AclOrigin {
 pub enum LeftOut {
     #[error("WRITE permission is not copied")]
     Write,
-    #[error("no prefix has all of its topics at the target: `{topic}` becomes `{remote_topic}`")]
+    #[error(
+        "the topics under this prefix have no common prefix at the target: `{topic}` becomes `{remote_topic}`"
+    )]
     NotOnePrefix { topic: String, remote_topic: String },
     #[error("a flow copied it from the target")]
     FromTarget,

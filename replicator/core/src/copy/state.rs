@@ -125,7 +125,8 @@ impl fmt::Display for PartitionState {
             ),
             Self::BehindTransaction { first_offset } => write!(
                 formatter,
-                "a transaction is open at target offset {first_offset}: what was copied before is known when it ends"
+                "a transaction is open at target offset {first_offset}: Strait cannot tell where the existing copy ends until \
+                 it commits or aborts"
             ),
             Self::RetentionGap { first_lost, last_lost } => {
                 write!(formatter, "source records {first_lost} to {last_lost} were deleted by retention")

@@ -15,7 +15,7 @@ const HEAD: usize = 17;
 pub enum OpenPartError {
     #[error("the open part of an offset map ends early, after {length} bytes")]
     Truncated { length: usize },
-    #[error("version {version} of an offset map is not known, a newer Strait wrote it")]
+    #[error("unknown offset map version {version}: a newer Strait wrote it, so upgrade this one")]
     UnknownVersion { version: u8 },
     #[error("the open part of an offset map: {0}")]
     Runs(#[from] ChunkError),

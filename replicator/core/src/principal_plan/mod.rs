@@ -74,7 +74,7 @@ pub enum Finding {
 pub enum LeftOut {
     #[error("a flow copied it from the target")]
     FromTarget,
-    #[error("flow {flow} made it at the target")]
+    #[error("flow {flow} created it at the target")]
     OfOtherFlow { flow: String },
 }
 

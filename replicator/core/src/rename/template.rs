@@ -29,13 +29,13 @@ pub(super) struct ParsedTopic<'a> {
 /// Why a text is no template.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TemplateError {
-    #[error("template `{template}` needs {{topic}} once, has it {count} times")]
+    #[error("template `{template}` must contain {{topic}} once, but contains it {count} times")]
     Topic { template: String, count: usize },
-    #[error("template `{template}` may have {{source}} once, has it {count} times")]
+    #[error("template `{template}` may contain {{source}} only once, but contains it {count} times")]
     Source { template: String, count: usize },
     #[error("template `{template}` needs a text between {{source}} and {{topic}}")]
     NothingBetween { template: String },
-    #[error("template `{template}` has `{found}`, which no topic name may have")]
+    #[error("template `{template}` contains `{found}`, which is not allowed in a topic name")]
     Character { template: String, found: char },
 }
 

@@ -209,14 +209,14 @@ fn templates_go_both_ways() {
 #[test]
 fn texts_that_are_no_template_are_named() {
     let table = [
-        ("copy", "template `copy` needs {topic} once, has it 0 times"),
-        ("{topic}{topic}", "template `{topic}{topic}` needs {topic} once, has it 2 times"),
+        ("copy", "template `copy` must contain {topic} once, but contains it 0 times"),
+        ("{topic}{topic}", "template `{topic}{topic}` must contain {topic} once, but contains it 2 times"),
         (
             "{source}{source}-{topic}",
-            "template `{source}{source}-{topic}` may have {source} once, has it 2 times",
+            "template `{source}{source}-{topic}` may contain {source} only once, but contains it 2 times",
         ),
         ("{source}{topic}", "template `{source}{topic}` needs a text between {source} and {topic}"),
-        ("{alias}.{topic}", "template `{alias}.{topic}` has `{`, which no topic name may have"),
+        ("{alias}.{topic}", "template `{alias}.{topic}` contains `{`, which is not allowed in a topic name"),
     ];
     for (text, message) in table {
         assert_eq!(TopicTemplate::parse_template(text).expect_err(text).to_string(), message);

@@ -59,7 +59,7 @@ pub enum ExclusionReason {
         "by its name it is a copy from the target `{target_alias}`; `topics` can name it to have it copied"
     )]
     Cycle { target_alias: String },
-    #[error("`{pattern}` can't be decided: {reason}")]
+    #[error("failed to evaluate the pattern `{pattern}`: {reason}")]
     Undecided { pattern: String, reason: String },
 }
 

@@ -180,7 +180,7 @@ async fn follow_events(
     State(status): State<DaemonStatus>,
 ) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Problem> {
     let place = events.places.try_acquire_owned().map_err(|_| {
-        let detail = format!("{MOST_CLIENTS} callers follow events, no more are served until one leaves");
+        let detail = format!("the limit of {MOST_CLIENTS} event streams is reached; close one and try again");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too-many-followers", "Too many followers", detail)
     })?;
     let mut ticks = interval(INTERVAL);

@@ -112,7 +112,7 @@ impl Provenance {
         self.producers.learn_published(&target.state);
         if self.producers.is_full() {
             let flow = &self.producers.route().flow;
-            warn!(%flow, cluster_id, "too many origins, records of further ones are copied as the source's own");
+            warn!(%flow, cluster_id, "too many origin clusters; records from further origins are treated as if they were produced at the source");
         } else if !self.producers.origins().iter().any(|origin| origin == cluster_id) {
             return Err(StateError::Lost {
                 topic: self.target_state.name(),

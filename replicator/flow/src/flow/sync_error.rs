@@ -16,7 +16,7 @@ pub(super) enum SyncError {
     Source(ClientError),
     #[error("target: {0}")]
     Target(ClientError),
-    #[error("source, what came from the target: {0}")]
+    #[error("source: failed to read which data was copied from the target: {0}")]
     SourceState(StateError),
     #[error(transparent)]
     State(#[from] StateError),

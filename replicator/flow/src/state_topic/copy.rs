@@ -17,7 +17,7 @@ impl StateTopic {
     pub(super) fn first_view(&self, topic_id: Uuid) -> StateView {
         let copy = self.copy(topic_id).map(|(store, topic)| store.load(&topic)).transpose();
         let copy = copy.unwrap_or_else(|error| {
-            warn!(%error, "the copy of the state topic can't be read, reading the whole topic");
+            warn!(%error, "failed to read the local cache of the state topic, reading the whole topic");
             None
         });
         match copy.flatten() {
@@ -39,7 +39,7 @@ impl StateTopic {
         if let Some((store, topic)) = self.copy(view.topic_id)
             && let Err(error) = store.keep(&topic, &view.state, progress)
         {
-            warn!(%error, "the state topic is not copied, the next start reads all of it");
+            warn!(%error, "failed to cache the state topic, so the next start reads the whole topic");
         }
     }
 
@@ -58,14 +58,11 @@ impl StateTopic {
     }
 
     pub(super) fn forget_copy(&self, topic_id: Uuid) {
-        warn!(
-            topic = self.name(),
-            "the topic does not continue its copy in the data folder, all of it is read"
-        );
+        warn!(topic = self.name(), "the state topic does not match its local cache, reading the whole topic");
         if let Some((store, topic)) = self.copy(topic_id)
             && let Err(error) = store.forget(&topic)
         {
-            warn!(%error, "the copy of the state topic can't be removed");
+            warn!(%error, "failed to remove the local cache of the state topic");
         }
     }
 

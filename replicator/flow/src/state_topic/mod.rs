@@ -60,12 +60,12 @@ pub enum StateError {
     Record { topic: &'static str, offset: i64, source: StateRecordError },
     #[error("state topic {topic}-{STATE_PARTITION}, batch after offset {offset}: {source}")]
     Unreadable { topic: &'static str, offset: i64, source: Poison },
-    #[error("state topic {topic}-{STATE_PARTITION} lost what was read of it: {reason}")]
+    #[error("state topic {topic}-{STATE_PARTITION} has lost records that Strait had already read: {reason}")]
     Lost { topic: &'static str, reason: String },
-    #[error("state topic: an open transaction has kept it from being read for {waited:?}")]
+    #[error("state topic: an open transaction has blocked reading for {waited:?}")]
     Blocked { waited: Duration },
     #[error(
-        "state topic {topic} takes no record of {bytes} bytes, which {key} needs: raise its max.message.bytes"
+        "state topic {topic} does not accept the record of {bytes} bytes for {key}: raise its max.message.bytes"
     )]
     TooLarge { topic: &'static str, key: String, bytes: usize },
     #[error("state topic: not written within {deadline:?}: {reason}")]

@@ -157,7 +157,9 @@ impl StateTopic {
         let begin = bound(self.name(), leader, EARLIEST).await?;
         let from = view.next_offset;
         if from > 0 && !view.is_unproven {
-            return Err(self.lost(format!("it begins at offset {begin}, {from} is to be read next")));
+            return Err(
+                self.lost(format!("the log starts at offset {begin}, but the next offset to read is {from}"))
+            );
         }
         if from > begin {
             self.forget_copy(view.topic_id);
@@ -317,7 +319,7 @@ impl StateView {
         }
         self.foreign = self.foreign.saturating_add(1);
         if self.foreign == SAID_RECORDS {
-            warn!(topic, "further records with unknown keys are skipped unlogged");
+            warn!(topic, "further records with unknown keys will be skipped without a log line");
         }
     }
 }

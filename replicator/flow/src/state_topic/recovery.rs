@@ -42,7 +42,7 @@ impl StateTopic {
             }
         }
         let (partition, records) = (STATE_PARTITION, lost.len());
-        warn!(topic = name, partition, records, "state that was lost at the target is written again");
+        warn!(topic = name, partition, records, "state that the target had lost is being written again");
         self.write(lost).await?;
         without_copy.catch_up(&mut view, Isolation::OutsideTransactions).await?;
         Ok(view)
@@ -54,14 +54,14 @@ impl StateTopic {
         let topic_id = self.leader().await?.topic_id;
         let Some((store, topic)) = self.copy(topic_id) else { return Ok(()) };
         let copy = store.orphan(&topic).unwrap_or_else(|error| {
-            warn!(%error, "the copy of an earlier state topic can't be read");
+            warn!(%error, "failed to read the local cache of an earlier state topic");
             None
         });
         let Some((earlier, state, has_gap)) = copy else { return Ok(()) };
         if !self.is_proven(&state).await? {
             warn!(
                 topic = self.name(),
-                "nothing is at the target of what a copy of an earlier state topic says was copied: the copy does not count"
+                "ignoring the local cache of an earlier state topic, because the target has none of the records that it lists as copied"
             );
             self.forget(store, &earlier);
             return Ok(());
@@ -83,7 +83,7 @@ impl StateTopic {
 
     fn forget(&self, store: &Store, earlier: &TopicIdentity) {
         if let Err(error) = store.forget(earlier) {
-            warn!(topic = self.name(), %error, "the copy of an earlier state topic can't be removed");
+            warn!(topic = self.name(), %error, "failed to remove the local cache of an earlier state topic");
         }
     }
 

@@ -139,7 +139,10 @@ impl StateTopic {
                 return Err(StateError::NotWritten { deadline, reason });
             }
             if let Some(reason) = not_written.news(&reason) {
-                warn!(topic = self.name(), reason, "state is not written yet, retrying");
+                warn!(
+                    topic = self.name(),
+                    reason, "failed to write to the state topic at the target, retrying"
+                );
             }
             tokio::time::sleep(WRITE_BACKOFF).await;
             if let Err(error) = self.find_leader().await

@@ -84,7 +84,7 @@ pub enum ControlError {
     Settings(Vec<Problem>),
     #[error("{0}")]
     Configuration(String),
-    #[error("the flow was changed meanwhile: its settings have the tag {0}")]
+    #[error("the flow was changed meanwhile, and its ETag is now {0}; review its settings and try again")]
     Outdated(String),
     /// The request is valid, but not in the present state.
     #[error("{0}")]
@@ -219,7 +219,7 @@ impl Control {
             {
                 warn!(
                     flow = id,
-                    problems, "stored changes of the flow can't be used with this configuration"
+                    problems, "the flow's stored changes by REST are not valid with this configuration file"
                 );
             }
         }
@@ -341,7 +341,7 @@ impl Control {
                 timeout(AUDIT_FLUSH_LIMIT, async { audit.sync(&alias, &mut *kept.lock().await).await }).await,
             );
             if audit.is_pending(&alias) {
-                warn!(target = alias, "the last audit entries are not stored at this target");
+                warn!(target = alias, "failed to store the last audit entries at this target");
             }
         };
         let pending =

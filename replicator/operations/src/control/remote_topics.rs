@@ -67,7 +67,9 @@ impl Control {
             } else {
                 format!("the source answers {}", found.error)
             };
-            return Err(ControlError::Conflict(format!("{topic} is not known to be deleted: {reason}")));
+            return Err(ControlError::Conflict(format!(
+                "failed to confirm that the source has deleted {topic}: {reason}"
+            )));
         }
         let planned = self.plan_deletion(&sides, (topic, remote), how).await?;
         if !how.dry_run {

@@ -66,7 +66,7 @@ impl Topic {
     async fn write(&self, value: &str) -> Result<i64, CanaryError> {
         let record = ProducerRecord::new(self.reader.topic.as_str(), value.to_owned()).with_partition(0);
         let written = self.producer.send(record).await.map_err(failed)?.await.map_err(failed)?;
-        written.offset.ok_or_else(|| failed("the cluster does not say at which offset the record is"))
+        written.offset.ok_or_else(|| failed("the cluster did not return the canary record's offset"))
     }
 }
 

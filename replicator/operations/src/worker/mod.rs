@@ -167,7 +167,7 @@ impl Worker<'_> {
 
     fn say(&mut self, error: &GroupError) {
         if let Some(error) = self.last_failure.news(error) {
-            warn!(group = %self.parts.group, error, "the group of workers can't be reached, retrying");
+            warn!(group = %self.parts.group, error, "failed to reach the worker group's coordinator, retrying");
         }
     }
 
@@ -286,7 +286,7 @@ fn is_final(error: &ClientError) -> bool {
 fn assignments(members: Vec<(String, Bytes)>) -> Vec<(String, Bytes)> {
     let described = members.into_iter().map(|(id, metadata)| {
         let member = Member::decode(&metadata).unwrap_or_else(|error| {
-            warn!(member = id, %error, "a worker sent invalid metadata, it gets no shards");
+            warn!(member = id, %error, "a worker sent invalid metadata, so it gets no shards");
             Member::default()
         });
         (id, member)

@@ -21,7 +21,7 @@ pub(super) async fn observe(parts: &WorkerContext, asked: watch::Sender<bool>) {
         if let Err(error) = look(parts, &asked).await {
             let reason = error.to_string();
             if said.as_ref() != Some(&reason) {
-                warn!(group = %parts.group, error = reason, "the state topic can't be followed, retrying");
+                warn!(group = %parts.group, error = reason, "failed to read new records of the state topic, retrying");
                 said = Some(reason);
             }
         }

@@ -30,7 +30,7 @@ const HEAD: usize = 33;
 pub enum ChunkError {
     #[error("a chunk of an offset map ends early, at byte {at}")]
     Truncated { at: usize },
-    #[error("kind {kind} of a chunk is not known, a newer Strait wrote it")]
+    #[error("unknown kind {kind} of offset map chunk: a newer Strait wrote it, so upgrade this one")]
     UnknownKind { kind: u8 },
     #[error("inconsistent offset map chunk at byte {at}")]
     Inconsistent { at: usize },

@@ -54,7 +54,7 @@ impl CopyTask {
             }
             Err(error) => {
                 if let Some(error) = self.hand_over.last_failure.news(&error) {
-                    warn!(flow = %self.context.flow.id(), error, "positions for MirrorMaker 2 can't be written, retrying");
+                    warn!(flow = %self.context.flow.id(), error, "failed to export positions for MirrorMaker 2 to the target, retrying");
                 }
             }
         }
@@ -68,7 +68,7 @@ impl CopyTask {
         {
             warn!(
                 flow = %self.context.flow.id(), topic = topic.name, %error,
-                "last positions for MirrorMaker 2 are not written, it would copy records again"
+                "failed to export the final positions to the target; if MirrorMaker 2 takes over now, it copies some records again"
             );
             return;
         }

@@ -45,7 +45,7 @@ pub(in crate::flow) enum DeadLetterError {
     Unsupported(#[from] UnsupportedApiError),
     #[error(transparent)]
     State(#[from] StateError),
-    #[error("refused records can't be read again: {0}")]
+    #[error("failed to reread the refused records from the source: {0}")]
     Batch(#[from] BatchError),
     #[error("dead-letter topic {topic} can't be created: {error}")]
     NotCreated { topic: String, error: BrokerError },

@@ -58,7 +58,7 @@ impl CopyTask {
         match result {
             Ok(()) => self.apply_loss_rules(index, |rules| rules.on_set_aside(loss)),
             Err(error) => {
-                error!(flow = %self.context.flow.id(), %error, "a refused record can't be set aside, partition stays stopped");
+                error!(flow = %self.context.flow.id(), %error, "a refused record can't be set aside in the dead-letter topic or the ledger at the target, so the partition stays stopped");
                 self.report(error.to_string());
             }
         }
@@ -76,7 +76,7 @@ impl CopyTask {
         if self.context.losses.record(name, reason, (first_offset, last_offset)) {
             error!(
                 %flow, topic = %name.topic, partition = name.partition, %reason, first_offset, last_offset,
-                "records of the source are not at the target"
+                "data loss: these records of the source are not at the target; see `strait flow losses`"
             );
         }
         loss.record(&flow, &self.context.route.source_cluster_id, name, unix_ms())

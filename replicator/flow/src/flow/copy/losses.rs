@@ -82,8 +82,7 @@ impl CopyTask {
                 topic,
                 partition,
                 repeated,
-                "the source no longer has all records that were copied after the stored position, so they can't be counted: at most \
-                 this many records are written twice"
+                "the source has deleted records that Strait needs to find where the copy ended, so some records may be written twice"
             ),
             LossAction::ReportCopiedAgain { first_offset, last_offset } => warn!(
                 flow,
@@ -91,7 +90,7 @@ impl CopyTask {
                 partition,
                 from = first_offset,
                 to = last_offset,
-                "the target lost records, they are copied again"
+                "the target lost records, copying them again"
             ),
             LossAction::RefreshMetadata => self.context.refresh.notify_one(),
         }

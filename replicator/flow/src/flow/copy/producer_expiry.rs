@@ -34,7 +34,7 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
         Err(error) => {
             warn!(
                 flow, %error, assumed_ms = DEFAULT_PRODUCER_EXPIRATION_MS,
-                "the target does not tell {PRODUCER_EXPIRATION}: where it is shorter, a restart may copy records twice"
+                "the target does not report {PRODUCER_EXPIRATION}; if it is shorter than the assumed value, a restart may copy records twice"
             );
             DEFAULT_PRODUCER_EXPIRATION_MS
         }

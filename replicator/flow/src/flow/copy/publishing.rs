@@ -130,7 +130,7 @@ impl CopyTask {
     pub(super) fn on_positions_written(&mut self, stored: Stored, result: Result<(), StateError>) {
         self.on_chunks_stored(stored);
         if let Err(error) = &result {
-            warn!(flow = %self.context.flow.id(), %error, "positions are not written, a restart reads more of the source");
+            warn!(flow = %self.context.flow.id(), %error, "failed to store positions at the target; a restart would reread more of the source");
         }
         self.end_write(result.is_ok());
     }
@@ -152,7 +152,7 @@ impl CopyTask {
         let (stored, written) = self.write(publication).await;
         self.on_chunks_stored(stored);
         if let Err(error) = written {
-            warn!(flow = %self.context.flow.id(), %error, "last positions are not written, the next start reads more of the source");
+            warn!(flow = %self.context.flow.id(), %error, "failed to store the final positions at the target; the next start rereads more of the source");
         }
     }
 

@@ -36,7 +36,7 @@ pub(super) struct EndsRead {
 enum EndsError {
     #[error(transparent)]
     TargetEnd(#[from] EndError),
-    #[error("the target's ends are not read within {TAIL_DEADLINE:?}")]
+    #[error("failed to read the end of the remote partitions within {TAIL_DEADLINE:?}")]
     Deadline,
 }
 
@@ -151,7 +151,7 @@ impl CopyTask {
         if effect.repeated > 0 {
             warn!(
                 flow = self.context.flow.id(), topic = %name.topic, partition = name.partition, repeated = effect.repeated,
-                "records may be written twice, at most this many"
+                "some records may be written twice to the target"
             );
         }
         let is_stopped = copied.replicator.state().is_stopped();

@@ -73,7 +73,7 @@ enum SyncError {
     Target(ClientError),
     #[error("a group's offsets: {0}")]
     Group(BrokerError),
-    #[error("source, what came from the target: {0}")]
+    #[error("source: failed to read which data was copied from the target: {0}")]
     SourceState(#[from] StateError),
     #[error("another instance runs the flow")]
     NotOwner,
@@ -182,7 +182,7 @@ impl GroupTask {
         error.count(&self.context.flow, &self.context.status);
         self.context.status.update(&flow, |flow| flow.groups_error = Some(error.to_string()));
         if let Some(error) = self.last_failure.news(error) {
-            warn!(flow, error, "groups can't be translated, retrying");
+            warn!(flow, error, "failed to translate the offsets of consumer groups, retrying");
         }
     }
 

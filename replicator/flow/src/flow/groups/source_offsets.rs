@@ -113,7 +113,7 @@ impl GroupTask {
                     groups.push(SourceGroup { id, is_memberless, offsets });
                 }
                 Err(error) => {
-                    warn!(flow = %self.context.flow.id(), group = id, %error, "offsets of a group can't be read");
+                    warn!(flow = %self.context.flow.id(), group = id, %error, "failed to read a group's offsets at the source");
                     unread.insert(
                         id,
                         (GroupState::Failed, format!("the source does not return its offsets: {error}")),

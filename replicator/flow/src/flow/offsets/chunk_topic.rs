@@ -122,7 +122,7 @@ impl ChunkTopic {
                 }
                 Ok(_) => {}
                 Err(error) => {
-                    warn!(flow = self.flow, %error, "a chunk of an offset map can't be read, its offsets are not translated");
+                    warn!(flow = self.flow, %error, "failed to read an offset map chunk, so the offsets in it are not translated");
                 }
             }
         });

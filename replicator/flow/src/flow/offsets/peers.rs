@@ -184,7 +184,7 @@ impl PeerOffsets {
     pub(in crate::flow) async fn answers(&self, direction: Direction, asked: &[Asked]) -> Vec<Vec<Answer>> {
         let mut known = self.known.lock().await;
         if let Err(error) = self.follow(&mut known).await {
-            warn!(flow = %self.shard, %error, "positions of other workers can't be read, their offsets are not translated");
+            warn!(flow = %self.shard, %error, "failed to read the positions of other workers, so offsets in their partitions can't be translated");
             return asked.iter().map(|(_, offsets)| not_copied(offsets)).collect();
         }
         self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await
@@ -292,7 +292,7 @@ impl PeerOffsets {
         match self.map_topic.read().await {
             Ok(chunks) => known.chunks = chunks,
             Err(error) => {
-                warn!(flow = %self.shard, %error, "chunks of offset maps can't be read, their offsets are not translated");
+                warn!(flow = %self.shard, %error, "failed to read offset map chunks from the target, so the offsets in them are not translated");
             }
         }
     }

@@ -138,7 +138,7 @@ impl Planner {
         if self.said.insert(format!("{setting} is refused")) {
             warn!(
                 flow = %self.context.flow.id(), topic, setting, reason,
-                "the target refuses a setting, remote topics are without it"
+                "the target refuses a setting, so remote topics do not get this topic config"
             );
         }
         let now_ms = self.now_ms();

@@ -189,7 +189,7 @@ impl Planner {
         if disproved > 0 {
             warn!(
                 flow = %self.context.flow.id(), partitions = disproved,
-                "remote partitions are empty: what MirrorMaker 2 stored of them does not count, they are copied from their beginning"
+                "remote partitions are empty, so Strait ignores MirrorMaker 2's offsets for them and copies them from the beginning"
             );
         }
         Ok(filled)

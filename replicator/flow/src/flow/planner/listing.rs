@@ -159,7 +159,7 @@ impl Lister {
             (Ok(origins), _) => Arc::new(origins),
             (Err(error), None) => return Err(PlanError::SourceState(error)),
             (Err(error), Some(_)) => {
-                warn!(flow = %context.shard, %error, "which topics of the source are copies can't be read, retrying");
+                warn!(flow = %context.shard, %error, "failed to read which source topics are copies from other clusters, retrying");
                 return Ok(false);
             }
         };

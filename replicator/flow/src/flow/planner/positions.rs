@@ -120,7 +120,7 @@ impl Planner {
         if self.context.losses.record(name, reason, range) {
             error!(
                 %flow, topic = %name.topic, partition = name.partition, first_offset,
-                "source topic was recreated: records of the old one from this offset on are not at the target"
+                "source topic was recreated: any records that the old topic had from this offset on are not at the target"
             );
         }
         Ok(())

@@ -125,7 +125,7 @@ impl Settings {
         {
             warn!(
                 flow = %context.flow.id(), %reason,
-                "settings of topics can't be read: new remote topics get the target's, and every batch goes into a transaction"
+                "failed to read topic configs, so new remote topics get the target's defaults and every batch is written in a transaction"
             );
         }
     }

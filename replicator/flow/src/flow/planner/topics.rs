@@ -97,7 +97,7 @@ impl Planner {
         let configs = known.and_then(|settings| settings.of_source(&selected.topic.name, |entry| {
             if said.insert(format!("{}: {}", selected.remote, entry.name)) {
                 let (topic, setting) = (&selected.remote, &entry.name);
-                warn!(flow, %topic, %setting, "the target does not know a setting of the source topic, it is left out");
+                warn!(flow, %topic, %setting, "the target does not know a setting of the source topic, so Strait does not copy that config");
             }
         }));
         let configs = configs.map(|configs| self.protecting_records(settings, &configs, &selected.remote));

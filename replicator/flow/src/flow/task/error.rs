@@ -31,8 +31,8 @@ pub(super) enum StartError {
     #[error("{alias} reports no cluster id")]
     NoClusterId { alias: String },
     #[error(
-        "{source_alias} and {target_alias} are one cluster, and {kept} would be copied into itself: \
-         look at both addresses, or choose a `rename` that changes every name"
+        "{source_alias} and {target_alias} are one cluster, and {kept} would be copied into itself: check `bootstrap` \
+         of both, or choose a `rename` that changes every name"
     )]
     OneCluster { source_alias: String, target_alias: String, kept: String },
 }

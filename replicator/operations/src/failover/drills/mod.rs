@@ -61,9 +61,11 @@ struct Request {
 pub enum DrillError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
-    #[error("flow {0} is being rehearsed: one drill runs at a time")]
+    #[error("flow {0} is being rehearsed, and only one drill can run at a time")]
     Running(String),
-    #[error("flow {0} is paused, or an operation moves its clients: only a flow that copies can be isolated")]
+    #[error(
+        "flow {0} is paused, or an operation is moving its clients; only a flow that is copying can be isolated"
+    )]
     NotCopying(String),
     #[error("the daemon is stopping")]
     Stopping,
@@ -220,7 +222,7 @@ impl Drills {
                 let author =
                     Author { name: "schedule".to_owned(), reason: "rehearse_interval_ms".to_owned() };
                 if let Err(error) = self.carry_out(&id, None, author).await {
-                    warn!(flow = id, %error, "the scheduled drill has no report");
+                    warn!(flow = id, %error, "the scheduled drill did not produce a report");
                 }
             }
         }

@@ -39,7 +39,7 @@ impl Steps {
                 .collect();
             if !grown.is_empty() {
                 return Err(NotDone::not_yet(format!(
-                    "{} still takes records: {}",
+                    "producers are still writing to {}: {}",
                     leg.flow.source,
                     named(&grown)
                 )));
@@ -89,7 +89,7 @@ impl Steps {
         let status = self.context.status.flow(&leg.flow.id());
         let lag = status.as_ref().and_then(|status| status.lag_seconds);
         if lag.is_some_and(|seconds| seconds <= NEARLY_LEVEL_SECONDS) {
-            return unchanged(format!("{} is nearly level", leg.flow.id()));
+            return unchanged(format!("{} has nearly caught up", leg.flow.id()));
         }
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;

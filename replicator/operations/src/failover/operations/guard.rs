@@ -50,7 +50,7 @@ impl FailoverOperations {
                     warn!(
                         flow,
                         error,
-                        "a cluster that has returned could not be told about the active side, retrying"
+                        "failed to record the active side on a cluster that is reachable again, retrying"
                     );
                 }
             }

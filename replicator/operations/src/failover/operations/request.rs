@@ -50,13 +50,13 @@ pub enum OperationError {
     Running { flow: String, kind: OperationKind },
     #[error("the clients of flow {flow} already work at {cluster}")]
     Already { flow: String, cluster: String },
-    #[error("{kind} follows a promote or failover of flow {flow}, and none has moved its clients", kind = .kind.as_str())]
+    #[error("{kind} is possible only after a promote or failover, and none has moved the clients of flow {flow}", kind = .kind.as_str())]
     NotMoved { flow: String, kind: OperationKind },
     #[error("the active side is not known: {0}")]
     UnknownSide(#[from] UnknownSide),
     #[error("flow {0} is paused by a drill; resuming it ends the drill")]
     Isolated(String),
-    #[error("not ready: {0}; --force begins all the same")]
+    #[error("not ready: {0}; fix these checks, or add --force to start anyway")]
     NotReady(String),
     #[error(
         "{reverse} would not bring records back: {reason}. Run `strait flow delete {reverse}`, and Strait derives the reverse flow"
@@ -68,11 +68,11 @@ pub enum OperationError {
     Target(String),
     #[error("flow {0} has no operation")]
     None(String),
-    #[error("the operation does not wait for an approval")]
+    #[error("the operation is not waiting for an approval")]
     NotAwaited,
     #[error("`{0}` asked for the operation, so somebody else has to approve it")]
     OwnApproval(String),
-    #[error("it can't be aborted: {0}")]
+    #[error("the operation can't be aborted: {0}")]
     Abort(#[from] AbortError),
     #[error(transparent)]
     Control(#[from] ControlError),

@@ -89,7 +89,9 @@ impl Runner {
                 let (state, kind) = (self.operation.state.as_str(), asked.kind.as_str());
                 info!(flow, operation = id, kind, state, "the operation has ended");
             }
-            Err(error) => warn!(flow, operation = id, %error, "the operation is not continued here"),
+            Err(error) => {
+                warn!(flow, operation = id, %error, "this daemon has stopped running the operation")
+            }
         }
     }
 
@@ -125,7 +127,7 @@ impl Runner {
                 self.abort(step, format!("{name}: {reason}"))
             }
             Attempts::Over(reason) => {
-                warn!(flow, step = name, reason, "a step of the operation is given up");
+                warn!(flow, step = name, reason, "gave up a step of the operation; see `strait flow report`");
                 self.call_hooks(step).await?;
                 self.operation.give_up(reason, unix_ms());
             }
@@ -150,9 +152,9 @@ impl Runner {
                     flow = self.operation.flow,
                     step = step.as_str(),
                     reason,
-                    "a step could not be taken back"
+                    "failed to roll back a step of the operation"
                 );
-                self.findings.note_gap(format!("the abort could not do {}: {reason}", step.as_str()));
+                self.findings.note_gap(format!("the abort failed at {}: {reason}", step.as_str()));
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
                 self.operation.give_up_undoing(place, unix_ms());
             }

@@ -39,7 +39,7 @@ impl Steps {
                 self.halt(&flow).await?;
                 self.change_forward(&moved, false).await?;
             }
-            format!("{} leaves out the {} topics that have moved", self.id, moved.len())
+            format!("{} excludes the {} topics that have moved", self.id, moved.len())
         } else {
             self.halt(&flow).await?;
             if !excludes_exactly(&flow, &BTreeSet::new()) {

@@ -88,7 +88,8 @@ impl StrayWrites {
                 flow,
                 cluster = record.source,
                 partitions = named(found),
-                "split brain: applications write at the cluster that clients have left, and these records are not copied; stop them"
+                "split brain: applications are still writing to the cluster that clients have left, and these records are not \
+                 copied; stop those producers"
             );
         }
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(flow, (record.since_ms, now_ms));

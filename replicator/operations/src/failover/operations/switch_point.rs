@@ -64,7 +64,8 @@ impl Steps {
                 }
                 // A partition without a leader must not keep the others closed.
                 Err(error) if asked.kind == OperationKind::Failover => {
-                    findings.note(format!("the ends of the remote partitions were not noted: {error}"));
+                    findings
+                        .note(format!("failed to record the end offsets of the remote partitions: {error}"));
                     point.is_complete = false;
                 }
                 Err(error) => return Err(error),

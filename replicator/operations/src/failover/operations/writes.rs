@@ -93,7 +93,7 @@ impl Guarded {
             let wanted: Vec<_> = some.iter().map(acl_as_request).collect();
             let results = self.cluster.delete_acls(&wanted).await.map_err(|error| self.failed(&error))?;
             if let Some(error) = results.into_iter().find_map(Result::err) {
-                return Err(NotDone::not_yet(format!("{} does not delete ACLs: {error}", self.alias)));
+                return Err(NotDone::not_yet(format!("failed to delete ACLs at {}: {error}", self.alias)));
             }
             let keys: Vec<Key> = some.iter().map(|acl| self.key(acl)).collect();
             self.state.remove(&keys).await.map_err(|error| self.failed(&error))?;
@@ -163,7 +163,8 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
         Side::Source => (BTreeSet::new(), Needs::default()),
     };
     if moves_clients && let Err(reason) = producer_ids::use_up(&cluster, &needs.producer_id_blocks).await {
-        findings.note(format!("{alias} may give new producers the ids of moved ones, so restart the producers that move: {reason}"));
+        findings.note(format!("{alias} may give new producers the same producer ids as the producers that move there, so restart the \
+             producers that move: {reason}"));
     }
     let Some(present) = read_acls(&cluster, alias).await? else {
         return changed(format!("{alias} has no authorizer, so everybody may write"));

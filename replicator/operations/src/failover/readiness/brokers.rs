@@ -21,7 +21,7 @@ pub(super) async fn disks(cluster: Cluster) -> Known<Vec<Disk>> {
         let response = connection.call(request).await.map_err(|error| error.to_string())?;
         match ErrorCode(response.error_code) {
             ErrorCode::NONE if response.results.is_empty() => {
-                Err(format!("broker {broker} tells of no folder"))
+                Err(format!("broker {broker} reports no log directory"))
             }
             ErrorCode::NONE => Ok(response.results.into_iter().map(|folder| disk(*broker, folder)).collect()),
             code => Err(format!("broker {broker}: {code}")),
@@ -61,7 +61,9 @@ pub(super) async fn clock_ahead(cluster: Cluster) -> Known<f64> {
     let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id);
     let told_ms = leader.map_or(-1, |leader| leader.last_caught_up_timestamp);
     if told_ms < 0 {
-        return Err("its controller does not tell the time; with KRaft, Kafka 3.3 and later do".to_owned());
+        return Err(
+            "its controller does not report its clock; that needs KRaft and Kafka 3.3 or later".to_owned()
+        );
     }
     // It was told between question and answer: what both may be apart is no difference.
     let ahead_ms = (told_ms - answered_ms).max(0) + (told_ms - asked_ms).min(0);

@@ -32,7 +32,7 @@ pub(super) async fn lacking(cluster: Cluster, names: Vec<String>) -> Known<Vec<S
             code if code.is_authorization() => lacks.push(format!("DESCRIBE on topic {name}")),
             code if !code.is_ok() => return Err(format!("{name}: {code}")),
             _ if topic.topic_authorized_operations == NOT_TOLD => {
-                return Err("brokers before Kafka 2.3 do not tell permissions".to_owned());
+                return Err("brokers before Kafka 2.3 do not report permissions".to_owned());
             }
             _ if topic.topic_authorized_operations & WRITE == 0 => {
                 lacks.push(format!("WRITE on topic {name}"))

@@ -77,7 +77,7 @@ impl Work<'_> {
         let halted = self.sides.halted(copied);
         if let Some(state @ (StateName::Truncated | StateName::Diverged)) = halted {
             entry.leave_out(format!(
-                "the partition is {state}, so the two logs no longer continue each other"
+                "the partition is {state}, so the target's log no longer matches the source's"
             ));
         }
         let begin =

@@ -39,7 +39,7 @@ pub enum VerifyError {
     NotComparable { topic: String, partition: i32, reason: String },
     #[error("not compared within {0:?}")]
     TooSlow(Duration),
-    #[error("too much waits to be compared")]
+    #[error("too many comparisons are queued; try again later")]
     TooMuch,
 }
 

@@ -72,7 +72,7 @@ impl Verifications {
     /// Continues verifications that were begun here before a start, or that another daemon left. Works forever.
     pub(super) async fn run(&self) {
         if let Err(error) = self.start_thread() {
-            error!(%error, "nothing can be verified: its thread does not start");
+            error!(%error, "failed to start the verification thread, so no verification can run until you restart the daemon");
             return std::future::pending().await;
         }
         let mut unchanged = BTreeMap::new();
@@ -119,7 +119,7 @@ impl Verifications {
                 if is_ours || watch.is_abandoned() {
                     unchanged.remove(&place);
                     if let Err(error) = self.begin(&kept, &id, &order) {
-                        warn!(flow, id, %error, "a verification does not continue");
+                        warn!(flow, id, %error, "failed to resume a verification");
                     }
                 }
             }

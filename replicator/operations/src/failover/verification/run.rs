@@ -119,7 +119,7 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
         _ => info!(flow, id, records, state = state.as_str(), "verification ended without a difference"),
     }
     if let Err(error) = keep_all(&kept, &running).await {
-        warn!(flow, id, %error, "the result of a verification can't be kept");
+        warn!(flow, id, %error, "failed to store the result of a verification at the target");
     }
 }
 
@@ -136,7 +136,7 @@ async fn keep(kept: &Kept, running: &Running) -> Stopped {
     let Verification { id, instance, .. } = running.run();
     // Others see whose it is.
     while let Err(error) = kept.write_run(&running.run()).await {
-        warn!(flow = kept.flow, id, %error, "how far a verification is can't be kept, it continues");
+        warn!(flow = kept.flow, id, %error, "failed to store a verification's progress at the target; the verification continues");
         sleep(RETRY_INTERVAL).await;
     }
     let (mut written_at, mut partitions_at) = (Instant::now(), Instant::now());
@@ -160,7 +160,7 @@ async fn keep(kept: &Kept, running: &Running) -> Stopped {
             written = written.and(kept.write_partitions(&id, &partitions).await);
         }
         if let Err(error) = written {
-            warn!(flow = kept.flow, id, %error, "how far a verification is can't be kept, it continues");
+            warn!(flow = kept.flow, id, %error, "failed to store a verification's progress at the target; the verification continues");
         }
     }
 }
@@ -259,7 +259,7 @@ async fn compare_partition(
             Ok(()) => {}
             Err(error) if tries == MOST_RETRIES || !error.is_passing() => return Err(error),
             Err(error) => {
-                warn!(topic = entry.topic, partition = entry.partition, %error, "verification waits and tries again");
+                warn!(topic = entry.topic, partition = entry.partition, %error, "verification was interrupted by an error, retrying");
                 tries = if entry.next == before { tries + 1 } else { 0 };
                 sleep(RETRY_INTERVAL).await;
             }
@@ -276,7 +276,7 @@ async fn retried<T, F: Future<Output = Result<T, VerifyError>>>(
     loop {
         match attempt().await {
             Err(error) if tries < MOST_RETRIES && error.is_passing() => {
-                warn!(%error, "verification waits and tries again");
+                warn!(%error, "verification was interrupted by an error, retrying");
                 tries += 1;
                 sleep(RETRY_INTERVAL).await;
             }

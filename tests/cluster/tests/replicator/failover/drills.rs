@@ -166,7 +166,7 @@ fn an_interrupted_drill_leaves_nothing_behind() {
     // The source does not become quiet: the harness is not sent away.
     let stream = Stream::start(load(&sites.east, ORDERS, 1), 20).expect("a producer");
     let aborted = sites.drill("switchover --quiet 30s --step-timeout 200ms", 3).to_string();
-    assert!(aborted.contains("sends the clients") && aborted.contains("still takes records"), "{aborted}");
+    assert!(aborted.contains("sends the clients") && aborted.contains("are still writing"), "{aborted}");
     assert_eq!(sites.moved([ORDERS, "east.orders"]), [false, false]);
     stream.finish().expect("produced");
 

@@ -206,7 +206,7 @@ impl Room {
         let before = self.logged();
         self.strait.restart().expect("started");
         self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
-        self.wait_said(before, &["can't be read", MAP, "offset "]);
+        self.wait_said(before, &["failed to read", MAP, "offset "]);
         self.wait_said(before, &["not a checkpoint", CHECKPOINTS, "offset="]);
         self.assert_resumes();
     }
@@ -284,7 +284,7 @@ impl Room {
         }
         let before = self.logged();
         self.strait.restart().expect("started");
-        self.wait_said(before, &["the copy does not count", STATE]);
+        self.wait_said(before, &["ignoring the local cache", STATE]);
         self.assert_resumes();
     }
 

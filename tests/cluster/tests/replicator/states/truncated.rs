@@ -52,7 +52,7 @@ pub(crate) fn at_the_target_while_stopped(bridge: &Bridge) {
     stop(&mut strait);
     load(&bridge.west, &copy);
     strait.restart().expect("started");
-    strait.wait_log("does not continue its copy", SOON).expect("said");
+    strait.wait_log("does not match its local cache", SOON).expect("said");
     fill(&bridge.east, name, "old", 150..160);
     assert_target(bridge, &mut strait, name, &expected("old", 0..160));
     wait_state(&mut strait, name, "running", SOON);

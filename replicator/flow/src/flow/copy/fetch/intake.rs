@@ -87,7 +87,7 @@ impl CopyTask {
             if repeated > 0 {
                 warn!(
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition, repeated,
-                    "compaction at the source hides which records were already copied: at most this many are written twice"
+                    "compaction at the source hides which records were already copied, so some records may be written twice"
                 );
             }
             if let Err(error) = result {
@@ -138,7 +138,7 @@ impl CopyTask {
             Err(error) => {
                 error!(
                     flow = %self.context.flow.id(), %error,
-                    "the source's state topic can't be read, so that flows' own records can't be distinguished"
+                    "failed to read the source's state topic, so Strait cannot tell which records another flow wrote there; the partition waits"
                 );
                 self.report(format!("source: {error}"));
                 self.return_to_session(index);

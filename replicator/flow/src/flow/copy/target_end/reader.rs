@@ -32,7 +32,7 @@ pub(in crate::flow) enum EndError {
     Refused { topic: String, partition: i32, code: ErrorCode },
     #[error("a batch of {topic}-{partition} at the target can't be read: {source}")]
     Batch { topic: String, partition: i32, source: BatchError },
-    #[error("the target left {topic}-{partition} out of its answer")]
+    #[error("the target's response does not include {topic}-{partition}")]
     Missing { topic: String, partition: i32 },
 }
 
