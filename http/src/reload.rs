@@ -103,7 +103,7 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
                 info!("{} read again, as the file changed", self.name);
             }
             Err(error) => {
-                error!(%error, "{} can't be used, keeping the previous ones; correct the file, and Strait reloads it", self.name)
+                error!(code = "http_file_invalid", %error, "{} can't be used, keeping the previous ones; correct the file, and Strait reloads it", self.name)
             }
         }
     }

@@ -49,6 +49,7 @@ pub(super) async fn keep_watchdog(hanging: impl Fn() -> Vec<String>) {
         match hanging() {
             threads if threads.is_empty() => send(&[NotifyState::Watchdog]),
             threads => tracing::error!(
+                code = "thread_hangs",
                 threads = threads.join(", "),
                 "threads hang: systemd restarts the daemon if they do not respond for {limit:?}"
             ),

@@ -8,6 +8,7 @@ mod demo;
 mod deploy;
 mod documentation;
 mod documented_commands;
+mod error_codes;
 mod import;
 mod layering;
 mod logins;

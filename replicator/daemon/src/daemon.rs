@@ -344,7 +344,7 @@ async fn join_flows(threads: Vec<FlowThread>, deadline: Instant) -> Result<(), D
         if !thread.is_finished() {
             warn!(%flow, "the flow's thread did not end within {STOP_LIMIT:?} of the shutdown");
         } else if thread.join().is_err() {
-            error!(%flow, "flow ended in a panic; please report this bug");
+            error!(code = "internal_error", %flow, "flow ended in a panic; please report this bug");
             return Err(DaemonError::Panicked { flow });
         }
     }

@@ -70,7 +70,9 @@ impl RunningShards {
         match joined {
             Ok(Ended::Stopped) => {}
             Ok(Ended::Fenced) => drop(self.fenced.insert(shard.clone())),
-            Err(_) => error!(flow = %shard, "flow ended in a panic, restarting it; please report this bug"),
+            Err(_) => {
+                error!(code = "internal_error", flow = %shard, "flow ended in a panic, restarting it; please report this bug")
+            }
         }
         if !self.wanted.contains(shard) || !self.all.contains_key(shard) {
             self.fenced.remove(shard);
@@ -104,7 +106,9 @@ impl RunningShards {
         for (shard, running) in std::mem::take(&mut self.running) {
             match tokio::task::spawn_blocking(move || running.thread.join()).await {
                 Ok(joined) => self.on_ended(&shard, joined),
-                Err(error) => error!(flow = %shard, %error, "failed to wait for the flow's thread to end"),
+                Err(error) => {
+                    error!(code = "internal_error", flow = %shard, %error, "failed to wait for the flow's thread to end")
+                }
             }
         }
         for shard in self.all.keys().filter(|shard| is_fenced && shard.is_first()) {

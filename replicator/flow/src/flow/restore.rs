@@ -177,7 +177,7 @@ fn say_unreadable_map(flow: &str, name: &TopicPartition, map: &bytes::Bytes) {
         && let Err(error) = OffsetMap::restore(map)
     {
         let TopicPartition { topic, partition } = name;
-        error!(flow, topic, partition, %error, "the offset map can't be read, so offsets before the stored position are not translated");
+        error!(code = "offset_map_unreadable", flow, topic, partition, %error, "the offset map can't be read, so offsets before the stored position are not translated");
     }
 }
 

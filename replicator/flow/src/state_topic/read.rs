@@ -302,7 +302,7 @@ fn apply(
             Err(error) if error.is_of_newer_strait() => return Err(wrong(error)),
             Err(error) => {
                 let partition = STATE_PARTITION;
-                error!(topic, partition, offset, ?key, %error, "a record of the state topic can't be read, using the previous one");
+                error!(code = "state_record_unreadable", topic, partition, offset, ?key, %error, "a record of the state topic can't be read, using the previous one");
                 view.unreadable.insert(key, (offset, error));
             }
         }

@@ -74,7 +74,7 @@ impl Control {
     /// As `reload`, for a signal: the log tells what is wrong.
     pub async fn reload_and_log(&self) {
         if let Err(error) = self.reload(None, false, &AuditedChanges::default()).await {
-            error!(%error, "the configuration was not reloaded, all flows continue as before");
+            error!(code = "reload_failed", %error, "the configuration was not reloaded, all flows continue as before");
         }
     }
 

@@ -134,7 +134,7 @@ impl Worker<'_> {
                     ErrorCode::REBALANCE_IN_PROGRESS => "the group rebalances",
                     ErrorCode::FENCED_INSTANCE_ID => {
                         let (group, instance) = (&self.parts.group, &self.parts.instance);
-                        error!(%group, %instance, "fenced: another worker with this identity joined the group, this one has stopped");
+                        error!(code = "duplicate_instance_id", %group, %instance, "fenced: another worker with this identity joined the group, this one has stopped");
                         return;
                     }
                     ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION => {

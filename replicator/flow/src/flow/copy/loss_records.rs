@@ -58,7 +58,7 @@ impl CopyTask {
         match result {
             Ok(()) => self.apply_loss_rules(index, |rules| rules.on_set_aside(loss)),
             Err(error) => {
-                error!(flow = %self.context.flow.id(), %error, "a refused record can't be set aside in the dead-letter topic or the ledger at the target, so the partition stays stopped");
+                error!(code = "set_aside_failed", flow = %self.context.flow.id(), %error, "a refused record can't be set aside in the dead-letter topic or the ledger at the target, so the partition stays stopped");
                 self.report(error.to_string());
             }
         }
@@ -75,6 +75,7 @@ impl CopyTask {
         let (flow, Loss { reason, first_offset, last_offset }) = (self.context.flow.id(), loss);
         if self.context.losses.record(name, reason, (first_offset, last_offset)) {
             error!(
+                code = "data_loss",
                 %flow, topic = %name.topic, partition = name.partition, %reason, first_offset, last_offset,
                 "data loss: these records of the source are not at the target; see `strait flow losses`"
             );

@@ -133,6 +133,7 @@ impl CopyTask {
                 copied.logged_late = Some(late.first_offset);
                 let name = &copied.assignment.name;
                 error!(
+                    code = "partition_shifted",
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition,
                     "the partition is shifted: {late}, because another writer or a delayed request took offsets there"
                 );

@@ -182,6 +182,7 @@ impl CopyTask {
             return;
         }
         error!(
+            code = "partition_stopped",
             flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, state = state.name().as_str(),
             position = copied.replicator.position().source_offset, detail = %state, "{what}, partition stops"
         );

@@ -310,7 +310,7 @@ impl Renewed {
             return Err(error);
         }
         let parts: Vec<&Shard> = self.claims.iter().map(|claim| &claim.shard).collect();
-        error!(flow, %error, "the target lost state of this flow; restoring it in the state topic");
+        error!(code = "state_lost", flow, %error, "the target lost state of this flow; restoring it in the state topic");
         self.view = state.restore(&self.view.state, &parts).await?;
         self.restored += 1;
         Ok(())
@@ -337,7 +337,7 @@ impl Claim {
     fn fence(&self, state: &State) {
         let owner = state.owner(&self.shard.to_string());
         let Owner { instance, generation } = &self.owner;
-        error!(flow = %self.shard, instance, generation, ?owner, "fenced: another instance took the flow over");
+        error!(code = "fenced", flow = %self.shard, instance, generation, ?owner, "fenced: another instance took the flow over");
         self.lease.send_modify(|lease| lease.held.fence());
     }
 }

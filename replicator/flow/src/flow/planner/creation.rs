@@ -128,7 +128,7 @@ impl Planner {
 
     pub(super) fn refuse_topic(&mut self, topic: &str, reason: String) {
         if self.said.insert(format!("{topic}: {reason}")) {
-            error!(flow = %self.context.flow.id(), topic, reason, "topic is not copied");
+            error!(code = "topic_refused", flow = %self.context.flow.id(), topic, reason, "topic is not copied");
         }
         self.refused.insert(topic.to_owned(), RefusedTopic { reason, at: Instant::now() });
     }

@@ -333,7 +333,7 @@ impl Planner {
                     "found an existing copy, waiting until its end no longer moves"
                 );
             } else if held.state.is_stopped() {
-                error!(flow, topic, partition, state_topic, "{detail}");
+                error!(code = "existing_copy_unresolved", flow, topic, partition, state_topic, "{detail}");
             } else {
                 warn!(flow, topic, partition, "{detail}");
             }

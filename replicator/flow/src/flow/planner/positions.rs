@@ -119,6 +119,7 @@ impl Planner {
         self.context.state.write(vec![entry]).await?;
         if self.context.losses.record(name, reason, range) {
             error!(
+                code = "topic_recreated",
                 %flow, topic = %name.topic, partition = name.partition, first_offset,
                 "source topic was recreated: any records that the old topic had from this offset on are not at the target"
             );

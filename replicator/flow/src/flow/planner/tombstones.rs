@@ -248,6 +248,7 @@ impl Planner {
             .write(vec![(key, Value::Loss { reason: reason.clone(), last_offset, at_ms })])
             .await?;
         error!(
+            code = "tombstones_missed",
             flow,
             topic,
             partition,

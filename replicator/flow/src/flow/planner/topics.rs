@@ -150,7 +150,7 @@ impl Planner {
             return;
         }
         if is_new {
-            error!(flow, topic = %remote_topic, %conflict, "topic is not copied");
+            error!(code = "topic_conflict", flow, topic = %remote_topic, %conflict, "topic is not copied");
         }
         self.conflicts.insert(remote_topic, conflict.to_string());
     }

@@ -67,7 +67,7 @@ pub(super) async fn run(shared: Rc<Shared>, translator: Translator, mut made: Ma
         made = match read {
             Ok(made) => made,
             Err(error) => {
-                error!(flow = %shared.context.shard, %error, "failed to resume the sync of groups, ACLs and heartbeats, restarting the flow");
+                error!(code = "metadata_sync_failed", flow = %shared.context.shard, %error, "failed to resume the sync of groups, ACLs and heartbeats, restarting the flow");
                 return;
             }
         };

@@ -85,6 +85,7 @@ impl StrayWrites {
         if now_ms - watch.logged_at_ms >= LOG_INTERVAL_MS {
             watch.logged_at_ms = now_ms;
             error!(
+                code = "split_brain",
                 flow,
                 cluster = record.source,
                 partitions = named(found),

@@ -72,7 +72,7 @@ impl Verifications {
     /// Continues verifications that were begun here before a start, or that another daemon left. Works forever.
     pub(super) async fn run(&self) {
         if let Err(error) = self.start_thread() {
-            error!(%error, "failed to start the verification thread, so no verification can run until you restart the daemon");
+            error!(code = "verification_unavailable", %error, "failed to start the verification thread, so no verification can run until you restart the daemon");
             return std::future::pending().await;
         }
         let mut unchanged = BTreeMap::new();

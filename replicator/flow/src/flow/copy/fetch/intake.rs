@@ -137,6 +137,7 @@ impl CopyTask {
             }
             Err(error) => {
                 error!(
+                    code = "source_state_unreadable",
                     flow = %self.context.flow.id(), %error,
                     "failed to read the source's state topic, so Strait cannot tell which records another flow wrote there; the partition waits"
                 );
