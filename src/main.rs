@@ -66,6 +66,7 @@ struct Arguments {
     /// Log level, or filters such as `strait_replicator=debug`.
     #[arg(long, global = true, env = "STRAIT_LOG_LEVEL", default_value = "info")]
     log_level: String,
+    /// Format of the log.
     #[arg(long, global = true, env = "STRAIT_LOG_FORMAT", value_enum, default_value_t = LogFormat::Text)]
     log_format: LogFormat,
     #[command(subcommand)]

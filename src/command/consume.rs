@@ -29,6 +29,7 @@ const TURN: Duration = Duration::from_millis(500);
 pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionArguments,
+    /// Topic to read.
     topic: String,
     /// Where to start: beginning, end, an offset, -N for the last N offsets, or a time such as 2026-01-31T08:00:00Z. With
     /// --group, it applies only to partitions without a committed offset. If you omit it, auto.offset.reset in --command-config
@@ -41,6 +42,7 @@ pub(crate) struct Arguments {
     /// Join this consumer group, and commit the offsets of the printed records.
     #[arg(long)]
     group: Option<String>,
+    /// Exit after this number of records.
     #[arg(long, value_name = "COUNT")]
     max_messages: Option<u64>,
     /// Exit after reading the records that existed when the command started.

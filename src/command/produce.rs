@@ -17,6 +17,7 @@ const CLOSE_WITHIN: Duration = Duration::from_secs(150);
 pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionArguments,
+    /// Topic to write to.
     topic: String,
     /// Separator between key and value. A line without it becomes a record without a key.
     #[arg(long, value_name = "TEXT")]

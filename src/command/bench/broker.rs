@@ -17,8 +17,10 @@ use crate::Failure;
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
+    /// Brokers to compare.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,kafka")]
     brokers: Vec<Broker>,
+    /// Clients that generate the load. `encoded` sends requests that were encoded in advance.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "encoded,java")]
     drivers: Vec<Driver>,
     /// librdkafka's program rdkafka_performance, for `--drivers librdkafka`.
@@ -27,8 +29,10 @@ pub(super) struct Arguments {
     /// Size of each record's value, in bytes.
     #[arg(long, value_delimiter = ',', default_value = "100,1024,102400")]
     record_size: Vec<usize>,
+    /// Compression codec of the produced batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "none,lz4,zstd")]
     codec: Vec<Codec>,
+    /// Number of partitions.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
     /// Size of each batch before compression, in bytes, for the driver `encoded`.

@@ -37,6 +37,7 @@ pub(super) struct Arguments {
     /// Size of each source batch before compression, in bytes.
     #[arg(long, default_value_t = 131_072)]
     batch_bytes: usize,
+    /// Compression codec of the produced batches.
     #[arg(long, value_enum, default_value_t = Codec::None)]
     codec: Codec,
     /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
@@ -45,6 +46,7 @@ pub(super) struct Arguments {
     /// End each copy this long after its first record.
     #[arg(long = "for", default_value = "10s", value_parser = humantime::parse_duration)]
     duration: Duration,
+    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
     /// How many times Strait copies the backlog, with and without the delay. Default: 3, or 1 with --quick.

@@ -25,6 +25,7 @@ pub(super) struct Arguments {
     /// How long to measure while no group commits. Default: 30s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     idle: Option<Duration>,
+    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }

@@ -18,8 +18,10 @@ pub(super) struct Arguments {
     /// Number of records in the backlog. Default: 4000000, or 400000 with --quick.
     #[arg(long)]
     records: Option<u64>,
+    /// Number of partitions.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
+    /// Compression codec of the produced batches.
     #[arg(long, value_enum, default_value_t = Codec::Lz4)]
     codec: Codec,
     /// Size of each record's value, in bytes.
@@ -34,11 +36,13 @@ pub(super) struct Arguments {
     /// Give each record a key.
     #[arg(long)]
     keys: bool,
+    /// Random seed for the generated records.
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Age of the newest record. Strait uses transactions for records that are older than 12 hours.
     #[arg(long, default_value = "0s")]
     age: humantime::Duration,
+    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
     /// Connect the copiers to both clusters with TLS.

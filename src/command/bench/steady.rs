@@ -25,12 +25,16 @@ pub(super) struct LatencyArguments {
     /// How long to produce before the measurement. Default: 15s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     warm_up: Option<Duration>,
+    /// Number of partitions.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
+    /// Size of each record's value, in bytes.
     #[arg(long, default_value_t = 245)]
     record_size: usize,
+    /// Random seed for the generated records.
     #[arg(long, default_value_t = 1)]
     seed: u64,
+    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }
@@ -79,6 +83,7 @@ fn latency_table(report: &LatencyReport) -> Table {
 pub(super) struct IdleArguments {
     #[command(flatten)]
     setup: SetupArguments,
+    /// Number of partitions.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
     /// How long to measure. Default: 60s, or 10s with --quick.
@@ -87,6 +92,7 @@ pub(super) struct IdleArguments {
     /// How long to wait between the last record and the measurement. Default: 20s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     settle: Option<Duration>,
+    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }
@@ -130,11 +136,13 @@ fn idle_table(report: &IdleReport) -> Table {
 pub(super) struct StartArguments {
     #[command(flatten)]
     setup: SetupArguments,
+    /// Number of partitions.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
     /// How many times each copier is started. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
+    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }

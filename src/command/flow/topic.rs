@@ -117,10 +117,13 @@ enum Action {
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
 struct To {
+    /// Reset to the oldest record that the source still has.
     #[arg(long)]
     to_earliest: bool,
+    /// Reset to the end of the source partition. Records that are not yet copied are skipped.
     #[arg(long)]
     to_latest: bool,
+    /// Reset to this source offset.
     #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
     to_offset: Option<i64>,
     /// Reset to the first record at or after this time, such as 2026-01-31T08:00:00Z.

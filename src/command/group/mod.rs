@@ -31,6 +31,7 @@ enum Action {
     Describe {
         #[arg(required = true)]
         groups: Vec<String>,
+        /// Also show the members of each group.
         #[arg(long)]
         members: bool,
     },

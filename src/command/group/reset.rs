@@ -30,10 +30,13 @@ pub(super) struct ResetArguments {
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
 struct To {
+    /// Reset to the oldest record of each partition.
     #[arg(long)]
     to_earliest: bool,
+    /// Reset to the end of each partition.
     #[arg(long)]
     to_latest: bool,
+    /// Reset to this offset.
     #[arg(long, value_name = "OFFSET")]
     to_offset: Option<i64>,
     /// Reset to the first record at or after this time, such as 2026-01-31T08:00:00Z.

@@ -35,6 +35,7 @@ enum Action {
     Describe {
         #[arg(required = true)]
         topics: Vec<String>,
+        /// Show the topic configs.
         #[arg(long)]
         configs: bool,
     },
