@@ -102,7 +102,7 @@ fn of_group(group: &GroupFacts, synced_at_ms: i64, until_ms: i64) -> Option<Grou
             let records = (rate * since_ms as f64 / 1_000.0).ceil() as i64;
             let age = between(synced_at_ms, until_ms);
             let reason = match records {
-                0 => "it is where it was when its offsets were synced".to_owned(),
+                0 => "it has not advanced since its offsets were synced".to_owned(),
                 _ => format!("it reads {rate:.0} records/s, and its offsets were synced {age} before"),
             };
             GroupReplay { group: group.id.clone(), records: Some(records), reason }
@@ -111,7 +111,9 @@ fn of_group(group: &GroupFacts, synced_at_ms: i64, until_ms: i64) -> Option<Grou
             let reason = "it is ahead at the target: it would skip records".to_owned();
             GroupReplay { group: group.id.clone(), records: Some(0), reason }
         }
-        GroupState::ActiveAtTarget => unknown("it has members at the target, and their offsets count"),
+        GroupState::ActiveAtTarget => {
+            unknown("it has members at the target, and continues from their offsets")
+        }
         GroupState::NoMapping | GroupState::NotSynced => {
             unknown("it has no offset at the target and begins where auto.offset.reset says")
         }

@@ -215,7 +215,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::RemoteTopics, Failure, "the target has no topic east.orders", "restart", |facts| {
             facts.target_topics.as_mut().expect("known").topics.clear();
         }),
-        (Check::RemoteTopics, Failure, "has 1 of 3 partitions", "allow the flow to alter", |facts| {
+        (Check::RemoteTopics, Failure, "has 1 of 3 partitions", "principal Alter on", |facts| {
             facts.source_topics.as_mut().expect("known")[0].partitions = 3;
         }),
         (
@@ -260,7 +260,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Lag, Failure, "1 min 1 s would be lost, 1 min 0 s are allowed", "wait until", |facts| {
             facts.copy.rpo_seconds = Some(61.0);
         }),
-        (Check::Lag, Warning, "1 h 0 min would be lost", "decide by the loss", |facts| {
+        (Check::Lag, Warning, "1 h 0 min would be lost", "weigh the estimated loss", |facts| {
             (facts.copy.rpo_seconds, facts.source.outage) = (Some(3_600.0), Some(outage(false)));
         }),
         (Check::Lag, Warning, "not known", "strait flow describe", |facts| facts.copy.rpo_seconds = None),
@@ -433,7 +433,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Headroom, Failure, "can't be used: KAFKA_STORAGE_ERROR", "replace the disk", |facts| {
             facts.disks = Ok(vec![Disk { error: Some("KAFKA_STORAGE_ERROR".to_owned()), ..disk(50) }]);
         }),
-        (Check::Headroom, Warning, "the broker does not tell it", "remove the cause", |facts| {
+        (Check::Headroom, Warning, "the broker does not report it", "remove the cause", |facts| {
             facts.disks = Ok(vec![Disk { bytes: None, ..disk(50) }]);
         }),
         (Check::Headroom, Failure, "holds the copy back, 31 s behind", "raise the quota", |facts| {
@@ -443,7 +443,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             Check::OtherWriters,
             Failure,
             "producer id 4711 wrote to east.orders-0, 5 min 0 s ago",
-            "deny others WRITE",
+            "deny WRITE on remote topics",
             |facts| {
                 facts.other_writers = Ok(vec![writer(5)]);
             },
@@ -472,16 +472,16 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::Credentials,
             Warning,
-            "certificate CN=strait for east ends in 29 d 0 h",
+            "certificate CN=strait for east expires in 29 d 0 h",
             "renew it",
             |facts| {
                 facts.source.credentials[0].ends_at_ms = Ok(Some(NOW_MS + 29 * DAY_MS));
             },
         ),
-        (Check::Credentials, Failure, "for west ends in 6 d 0 h", "renew it", |facts| {
+        (Check::Credentials, Failure, "for west expires in 6 d 0 h", "renew it", |facts| {
             facts.target.credentials[0].ends_at_ms = Ok(Some(NOW_MS + 6 * DAY_MS));
         }),
-        (Check::Credentials, Failure, "ended 1 d 0 h ago", "renew it", |facts| {
+        (Check::Credentials, Failure, "expired 1 d 0 h ago", "renew it", |facts| {
             facts.target.credentials[0].ends_at_ms = Ok(Some(NOW_MS - DAY_MS));
             facts.target.credentials[0].is_renewed = true;
         }),
@@ -517,7 +517,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Drill, Warning, "91 d 0 h ago", "strait flow rehearse", |facts| {
             facts.drill.as_mut().expect("one").ended_at_ms = NOW_MS - 91 * DAY_MS;
         }),
-        (Check::Drill, Failure, "did not pass: a group is missing", "put its reasons right", |facts| {
+        (Check::Drill, Failure, "did not pass: a group is missing", "fix the causes", |facts| {
             let drill = facts.drill.as_mut().expect("one");
             (drill.has_passed, drill.reasons) = (false, vec!["a group is missing".to_owned()]);
         }),

@@ -120,7 +120,7 @@ impl Report {
                 .ended_at_ms
                 .map_or_else(|| "not ended".to_owned(), |end| seconds(end - step.started_at_ms));
             let undone = match (step.is_undone, step.is_incomplete) {
-                (true, true) => " (could not be taken back)",
+                (true, true) => " (could not be rolled back)",
                 (true, false) => " (taken back)",
                 (false, true) => " (given up)",
                 (false, false) => "",

@@ -28,16 +28,16 @@ pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
         let place = format!("{}-{}", writer.remote_topic, writer.partition);
         let found = format!("{who} wrote to {place}, {} ago", between(writer.at_ms, facts.now_ms));
         if writer.is_copied_back {
-            findings.warning(found, "none is needed if applications are to write on both sides: the reverse flow copies that back");
+            findings.warning(found, "nothing, if applications are meant to write to both clusters: the reverse flow copies those records back");
         } else if facts.now_ms - writer.at_ms < RECENT_MS {
             findings.failure(
                 found,
-                "stop it, and deny others WRITE on remote topics: both sides no longer hold the same",
+                "stop that producer, and deny WRITE on remote topics to everybody but Strait; the two clusters no longer hold the same records",
             );
         } else {
             findings.warning(
                 found,
-                "compare both sides by `strait flow verify`: the target holds records that the source lacks",
+                "compare both clusters with `strait flow verify`, because the target holds records that the source lacks",
             );
         }
     }
@@ -109,7 +109,7 @@ pub(super) fn credentials(facts: &Facts, findings: &mut Findings) -> String {
     match first {
         Some((ends_at_ms, name)) => {
             format!(
-                "{}; the first to end is {name}, in {}",
+                "{}; the first to expire is {name}, in {}",
                 counted(count, "certificate or token"),
                 between(facts.now_ms, ends_at_ms)
             )
@@ -121,11 +121,11 @@ pub(super) fn credentials(facts: &Facts, findings: &mut Findings) -> String {
 fn judge(credential: &Credential, name: &str, ends_at_ms: i64, now_ms: i64, findings: &mut Findings) {
     let left_ms = ends_at_ms - now_ms;
     if left_ms <= 0 {
-        let found = format!("{name} ended {} ago", between(ends_at_ms, now_ms));
+        let found = format!("{name} expired {} ago", between(ends_at_ms, now_ms));
         findings.failure(found, "renew it: files are read again without a restart");
     } else if !credential.is_renewed && left_ms < ENDING_WARNING_MS {
         let (found, fix) = (
-            format!("{name} ends in {}", between(now_ms, ends_at_ms)),
+            format!("{name} expires in {}", between(now_ms, ends_at_ms)),
             "renew it: files are read again without a restart",
         );
         match left_ms < ENDING_FAILURE_MS {

@@ -22,7 +22,7 @@ pub(super) fn target(facts: &Facts, findings: &mut Findings) -> String {
     if let Some(found) = outage("target", &facts.target, facts.now_ms) {
         findings.failure(
             found,
-            "restore its brokers, the network or the login: until then nobody can move there",
+            "restore its brokers, the network or the login; until then, clients cannot move there",
         );
         return String::new();
     }
@@ -88,8 +88,8 @@ pub(super) fn target(facts: &Facts, findings: &mut Findings) -> String {
 pub(super) fn source(facts: &Facts, findings: &mut Findings) -> String {
     if let Some(found) = outage("source", &facts.source, facts.now_ms) {
         let fix = format!(
-            "if it is lost for good: fail over, the loss is estimated from when it answered last; else restore it, and \
-             {} catches up",
+            "if the source is lost for good, fail over (the loss is estimated from its last response); otherwise restore \
+             it, and {} catches up",
             facts.flow
         );
         findings.warning(found, fix);
@@ -145,7 +145,7 @@ pub(super) fn headroom(facts: &Facts, findings: &mut Findings) -> String {
         let Some((total, usable)) = disk.bytes.filter(|(total, _)| *total > 0) else {
             findings.unknown(
                 &format!("disk space of {place} is"),
-                "the broker does not tell it; Kafka 3.3 and later do",
+                "the broker does not report it; Kafka 3.3 and later do",
             );
             continue;
         };

@@ -29,7 +29,7 @@ pub(super) fn lag(facts: &Facts, findings: &mut Findings) -> String {
         } else {
             findings.warning(
                 found.clone(),
-                "the source does not answer, so waiting only helps if it comes back: decide by the loss",
+                "the source does not answer, so the flow cannot catch up; weigh the estimated loss against waiting for the source",
             );
         }
     }
@@ -87,7 +87,7 @@ fn copies_anything(facts: &Facts, findings: &mut Findings) {
             "no partition is copied by this instance, and it does not know those of the others".to_owned();
         findings.warning(found, "ask an instance that copies; `strait worker list` shows the workers");
     } else {
-        let fix = format!("`strait flow topics {flow}` shows what becomes of each topic");
+        let fix = format!("`strait flow topics {flow}` shows why each topic is or is not copied");
         findings.failure("no partition is copied".to_owned(), fix);
     }
 }
@@ -144,7 +144,7 @@ pub(super) fn transactions(facts: &Facts, findings: &mut Findings) -> String {
             between(since_ms, facts.now_ms),
             partition.detail
         );
-        let fix = "end it: kafka-transactions.sh find-hanging and abort, or stop its producer";
+        let fix = "find and abort the transaction with kafka-transactions.sh (find-hanging, abort), or stop its producer";
         // Records that wait behind it for longer than the flow may be behind would be lost.
         let is_too_long = (facts.now_ms - since_ms) as f64 / 1_000.0 > facts.rpo_target_seconds;
         match is_too_long && facts.source.answers() {

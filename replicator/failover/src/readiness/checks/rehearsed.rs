@@ -53,7 +53,7 @@ pub(super) fn drill(facts: &Facts, findings: &mut Findings) -> String {
     let found = format!("the last drill ({}) was {} ago", last.mode, between(last.ended_at_ms, facts.now_ms));
     if !last.has_passed {
         let fix = format!(
-            "put its reasons right (`strait flow drill {}` has its report), then repeat it: {command}",
+            "fix the causes that `strait flow drill {}` shows, and then repeat the drill: {command}",
             facts.flow
         );
         findings.failure(format!("{found} and did not pass: {}", last.reasons.join("; ")), fix);

@@ -66,7 +66,7 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
         ),
         GroupState::NoMapping => findings.failure(
             format!("group {id} has no offset at the target{because}"),
-            format!("commit one by `strait group reset`, or leave the group out by groups_exclude of {flow}"),
+            format!("commit an offset at the target with `strait group reset`, or add the group to groups_exclude of {flow}"),
         ),
         GroupState::Failed => findings.failure(
             format!("offsets of group {id} can't be synced{because}"),
@@ -74,11 +74,11 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
         ),
         GroupState::AheadAtTarget => findings.warning(
             format!("group {id} is ahead at the target{because}: it would skip records"),
-            "reset its offsets at the target by `strait group reset` if it did not read there",
+            "unless the group has really consumed at the target, reset its offsets there with `strait group reset`",
         ),
         GroupState::OtherProtocol => findings.warning(
-            format!("group {id} is no group of consumers at the target{because}"),
-            "give it another name, or leave it out by groups_exclude",
+            format!("group {id} is not a consumer group at the target{because}"),
+            "rename one of the two groups, or add the group to groups_exclude",
         ),
         GroupState::NotSynced => findings.warning(
             format!("offsets of group {id} are not committed at the target{because}"),

@@ -50,7 +50,7 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
             format!("{name} has {} of {}", remote.partitions.len(), counted(topic.partitions, "partition"));
         findings.failure(
             found,
-            format!("allow the flow to alter {name}, or add partitions by `strait topic alter`"),
+            format!("grant Strait's principal Alter on {name}, or add partitions with `strait topic alter`"),
         );
     }
     let replicas = remote.partitions.iter().map(|partition| partition.replicas).min().unwrap_or_default();
@@ -64,8 +64,7 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
     } else if replicas < topic.replicas {
         let found =
             format!("{name} has {}, {} has {}", counted(replicas, "replica"), topic.name, topic.replicas);
-        let fix =
-            "add replicas (kafka-reassign-partitions.sh); replication_factor of the flow is for new topics";
+        let fix = "add replicas with kafka-reassign-partitions.sh; the flow's replication_factor applies only to new topics";
         findings.warning(found, fix);
     }
     for (setting, is_shorter) in [
