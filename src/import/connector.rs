@@ -286,7 +286,7 @@ fn judge_key(setting: &Setting, settings: &Settings, report: &mut Report) {
     let cluster_key = key.strip_prefix("source.cluster.").or_else(|| key.strip_prefix("target.cluster."));
     match cluster_key {
         None if names::is_common(key) => {
-            report.note(key, "it counts as source.cluster.KEY or target.cluster.KEY")
+            report.note(key, "it takes effect only as source.cluster.KEY or target.cluster.KEY")
         }
         None | Some("alias") => judge_connector(key, setting, report),
         Some(name) => match names::client(name) {

@@ -197,7 +197,8 @@ fn consumer(reader: &mut Reader<'_>, draft: &mut Draft) {
     match reader.text(&name).map(|text| text.to_ascii_lowercase()).as_deref() {
         None => {}
         Some(start @ ("earliest" | "latest")) => draft.set(reader, "start", &name, start),
-        Some(_) => reader.refuse(&name, "expected earliest or latest; `start` may be a time as well"),
+        Some(_) => reader
+            .refuse(&name, "expected earliest or latest; Strait's key `initial_offset` also accepts a time"),
     }
     let name = consumer_key(reader, "isolation.level");
     match reader.text(&name).map(|text| text.to_ascii_lowercase()).as_deref() {

@@ -14,7 +14,7 @@ const NOT_ENABLED: &str = "the flow is not enabled";
 const NOT_USED: &str = "no flow that runs here uses the cluster";
 const NO_SUCH_CLUSTER: &str = "it names a cluster that is not in `clusters`";
 const DROPPED: &str =
-    "MirrorMaker 2 drops it at the top of the file; it counts as SOURCE->TARGET.KEY or ALIAS.KEY";
+    "MirrorMaker 2 drops it at the top of the file; it takes effect only as SOURCE->TARGET.KEY or ALIAS.KEY";
 const POSITIONS: &str = "offset.storage.topic";
 /// What remote names and MirrorMaker 2's records call the clusters of a flow.
 const ALIASES: [&str; 2] = ["source.cluster.alias", "target.cluster.alias"];

@@ -16,7 +16,7 @@ pub(super) enum Effect {
     Only(&'static [&'static str], &'static str),
 }
 
-const EXACT: &str = "offsets are translated exactly, whatever distance syncs have";
+const EXACT: &str = "offsets are translated exactly, regardless of the distance between offset syncs";
 const GROUPS_LISTED: &str = "groups are listed each time their offsets are translated";
 const TASKS: &str = "a flow needs no tasks: each runs on one thread";
 const OWN_TOPICS: &str = "internal topics have three replicas, or as many as the cluster has brokers";
@@ -25,7 +25,7 @@ const METRICS: &str = "metrics are at /metrics";
 const TOPIC_CONFIGS: &str = "settings are compared each time topics are listed";
 const LISTED: &str = "topics are always refreshed, at refresh.topics.interval.seconds";
 const BYTES: &str = "records are copied as bytes; converters can't be used";
-const CLASS: &str = "custom classes are not supported: write patterns in their place";
+const CLASS: &str = "custom classes are not supported: use regular expressions instead";
 const CONVERTER: &[&str] = &["", "org.apache.kafka.connect.converters.ByteArrayConverter"];
 
 const TAKEN: &[&str] = &[

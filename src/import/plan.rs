@@ -154,7 +154,9 @@ pub(super) fn judge_client(role: &str, name: &str, is_used: bool, setting: &Sett
                 "for copied records set it as `producer.override.KEY` of the flow or connector",
             );
         }
-        Some(Effect::Taken) if !is_used => report.note(&setting.key, "no such client reads a source"),
+        Some(Effect::Taken) if !is_used => {
+            report.note(&setting.key, "Strait uses no client of this kind at a source")
+        }
         Some(effect) => judge(effect, setting, report),
         None => judge_unknown(setting, name, report),
     }

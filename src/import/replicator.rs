@@ -159,7 +159,7 @@ fn topics(reader: &mut Reader<'_>, settings: &mut Settings) {
     let key = if pattern.is_some() { regex } else { whitelist };
     selected.extend(pattern);
     if selected.is_empty() {
-        reader.report.refuse(whitelist, MISSING, format!("it or {regex} must select topics"));
+        reader.report.refuse(whitelist, MISSING, format!("this key or {regex} must select topics"));
     }
     // Line breaks separate the patterns, because a regular expression of Replicator may contain commas.
     settings.insert("topics".to_owned(), own(key, &selected.join("\n")));

@@ -71,7 +71,8 @@ impl Report {
         if self.notes.is_empty() {
             return None;
         }
-        let mut text = format!("{}: keys with no effect, or another one", path.display());
+        let mut text =
+            format!("{}: keys that have no effect in Strait, or a different effect", path.display());
         for (reason, keys) in &self.notes {
             let _ = write!(text, "\n  {}: {reason}", keys.join(", "));
         }

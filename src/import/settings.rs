@@ -40,7 +40,7 @@ pub(super) fn declared_providers(all: &Settings, report: &mut Report) -> Provide
         report.refuse(&error.key, value(&error.key).unwrap_or(MISSING), error.reason);
     }
     for key in all.keys().filter(|key| providers::is_parameter(key)) {
-        report.note(key, "what a provider may read is not limited");
+        report.note(key, "Strait does not restrict what a provider may read");
     }
     declared
 }

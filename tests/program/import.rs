@@ -103,7 +103,7 @@ fn two_way_flows_with_keys_at_every_level() {
         &said,
         &[
             "consumer.isolation.level, use.defaults.from: MirrorMaker 2 drops it at the top",
-            "us-west->us-west.2.target.consumer.isolation.level: no such client reads a source",
+            "us-west->us-west.2.target.consumer.isolation.level: Strait uses no client of this kind at a source",
             "us-west->us-west.2.topcis: unknown; the nearest known key is `topics`",
             "emit.heartbeat.enabled: unknown; the nearest known key is `emit.heartbeats.enabled`",
             "us-west->us-east.enabled: it names a cluster that is not in `clusters`",
@@ -120,7 +120,7 @@ fn stores_and_secrets() {
         &said,
         &[
             "east.ssl.key.password: the secret is in plain text",
-            "config.providers.mounted.param.allowed.paths: what a provider may read is not limited",
+            "config.providers.mounted.param.allowed.paths: Strait does not restrict what a provider may read",
             "ssl.truststore.location, ssl.truststore.password: not used with security.protocol SASL_PLAINTEXT",
         ],
     );

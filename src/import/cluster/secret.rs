@@ -8,7 +8,7 @@ use crate::references::{self, Provider, Reference};
 
 use super::super::settings::Reader;
 
-const STANDS_OPEN: &str = "the secret is in plain text in the file, and in what is written from it";
+const STANDS_OPEN: &str = "the secret is in plain text in the file, and will be in the converted file too";
 
 /// Puts the password of `name` under `key`, or under `key` with `_file` when it is a file of its own and such a key exists.
 pub(super) fn put(reader: &mut Reader<'_>, name: &str, table: &mut Map<String, Value>, key: &str) {

@@ -74,7 +74,7 @@ pub(super) fn interval_ms(reader: &mut Reader<'_>, name: &str) -> Option<i64> {
         return None;
     }
     if seconds > LONGEST_SECONDS {
-        reader.note(name, format!("it is done at least every {LONGEST_SECONDS} seconds"));
+        reader.note(name, format!("Strait does this at least every {LONGEST_SECONDS} seconds"));
     }
     Some(seconds.min(LONGEST_SECONDS) * 1_000)
 }

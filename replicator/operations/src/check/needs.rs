@@ -151,7 +151,7 @@ pub(super) fn of_flow(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Ve
     for_own_topics(flow, &policy, setup, &mut target);
     for_clients(flow, selected, &mut target);
     target.is_required = false;
-    target.cluster(&[DescribeConfigs], "reading how long the target remembers producers");
+    target.cluster(&[DescribeConfigs], "reading the target's producer id expiration");
     target.cluster(&[Describe], "the readiness checks of disks and clocks");
     target.cluster = &flow.source;
     target.cluster(&[Describe], "the readiness checks of disks and clocks");

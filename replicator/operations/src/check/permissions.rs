@@ -49,7 +49,7 @@ fn verdict<'a>(need: &Need, answers: &'a Answers) -> Verdict<'a> {
         Some(Access::Operations { bits, .. }) if bits & Operation::Create.bit() != 0
     );
     match (answers.get(&(need.resource_type, need.name.text.clone())), need.operation) {
-        (None, _) => Verdict::Unknown("the cluster did not answer for it"),
+        (None, _) => Verdict::Unknown("the cluster's response does not include this resource"),
         (Some(Access::Unknown(reason)), _) => Verdict::Unknown(reason),
         (Some(Access::Operations { exists: true, .. }), Operation::Create) => Verdict::Allowed,
         (_, Operation::Create) if may_create_any => Verdict::Allowed,

@@ -15,7 +15,7 @@ keys! {
     /// TLS. The table alone enables it, even if it is empty.
     pub struct Tls in "clusters.ALIAS.tls." {
         "TLS" {
-            /// Trusted certificates. Without this key or another one for them, those of the system are trusted.
+            /// Trusted certificates. If no key names any, Strait trusts the certificates of the system.
             ca_file: Option<PathBuf> = None, allowed: "a file in PEM; not with truststore_file", example: "\"ca.pem\"";
             /// Trusted certificates in several files.
             ca_files: Vec<PathBuf> = Vec::new(),
