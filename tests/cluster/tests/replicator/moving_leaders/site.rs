@@ -32,14 +32,14 @@ const PROPERTIES: [&str; 6] = [
     "broker.session.timeout.ms=60000",
 ];
 
-pub(super) struct Site {
+pub(crate) struct Site {
     client: BaseConsumer,
     lines: Vec<DelayLine>,
     cluster: MixedCluster,
 }
 
 impl Site {
-    pub(super) fn start(properties: &[&str]) -> Self {
+    pub(crate) fn start(properties: &[&str]) -> Self {
         let (mut lines, mut listeners) = (Vec::new(), Vec::new());
         for _ in 0..BROKERS {
             let port = ports::free();
@@ -62,7 +62,7 @@ impl Site {
     }
 
     /// It has a replica of every partition.
-    pub(super) fn broker(&self) -> &Kafka {
+    pub(crate) fn broker(&self) -> &Kafka {
         self.cluster.broker(1)
     }
 
@@ -108,7 +108,7 @@ impl Site {
 
     /// Gives about a third of all partitions another leader, including those of the state topic and of the transaction coordinators.
     /// Returns the number of elections that took place.
-    pub(super) fn move_leaders(&self, random: &mut Random) -> u64 {
+    pub(crate) fn move_leaders(&self, random: &mut Random) -> u64 {
         let metadata = self.client.fetch_metadata(None, wait::HANG).expect("metadata");
         let mut moved: BTreeMap<String, Vec<ReassignablePartition>> = BTreeMap::new();
         for topic in metadata.topics() {

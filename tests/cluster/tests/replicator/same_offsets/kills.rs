@@ -1,7 +1,6 @@
 //! A late start, transactions, old records and compaction holes, through `STRAIT_KILLS` kills (2). `STRAIT_START_OFFSET` (3,000,000) is
-//! the first offset of the late topic; with 2,200,000,000 the sequences wrap. The source must be Apache Kafka.
+//! the first offset of the late topic; with 2,200,000,000 the sequences wrap.
 
-use std::fs;
 use std::time::{Duration, Instant};
 
 use strait_cluster_tests::bridge::{Bridge, FLOW};
@@ -11,7 +10,9 @@ use strait_cluster_tests::wait::{self, Attempt};
 use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{groups, segment, settings, topic};
 
-use super::logs::{assert_equal, committed, wait_for_bounds, write, write_now, write_transactions};
+use super::logs::{
+    assert_equal, committed, create_at_offset, wait_for_bounds, write, write_now, write_transactions,
+};
 use super::{SAME, verify, wait_for_check};
 
 const CLEANER: [&str; 1] = ["log.cleaner.backoff.ms=200"];
@@ -24,12 +25,8 @@ fn every_record_keeps_its_offset() {
     let (east, west) = (&*bridge.east, &*bridge.west);
     let (kills, start) =
         (settings::number("STRAIT_KILLS", 2), settings::number("STRAIT_START_OFFSET", 3_000_000));
-    // A broker begins a new partition at the offset that names an empty segment in its folder.
-    let folder = east.folder().expect("a folder").join("data/late-0");
-    fs::create_dir(&folder)
-        .and_then(|()| fs::write(folder.join(format!("{start:020}.log")), ""))
-        .expect("a segment");
-    for name in ["late", "orders", "history"] {
+    create_at_offset(east, "late", start);
+    for name in ["orders", "history"] {
         topic::create(east, name, 1, &[topic::KEPT]).expect("a topic");
     }
     write_transactions(east, "late", 0..3);

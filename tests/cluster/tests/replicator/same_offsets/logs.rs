@@ -1,5 +1,6 @@
 //! Writes the logs that have gaps, and compares both sides as librdkafka reads them.
 
+use std::fs;
 use std::ops::Range;
 use std::time::{Duration, SystemTime};
 
@@ -16,6 +17,16 @@ use strait_cluster_tests::writer::Writer;
 
 /// A record of partition 0: its offset, timestamp, key and value.
 pub(super) type Entry = (i64, i64, String, String);
+
+/// Creates a topic whose one partition begins at an offset, as a broker does if its folder has an empty segment of that name.
+pub(super) fn create_at_offset(kafka: &Kafka, name: &str, offset: u64) {
+    let folder = kafka.folder().expect("a folder").join(format!("data/{name}-0"));
+    fs::create_dir(&folder)
+        .and_then(|()| fs::write(folder.join(format!("{offset:020}.log")), ""))
+        .expect("a segment");
+    topic::create(kafka, name, 1, &[topic::KEPT]).expect("a topic");
+    assert_eq!(topic::bounds(kafka, name).expect("the bounds")[&0].0, offset as i64);
+}
 
 pub(super) fn write(writer: &mut Writer, topic: &str, numbers: Range<u64>, age: Duration) {
     let time = (SystemTime::now() - age).duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");

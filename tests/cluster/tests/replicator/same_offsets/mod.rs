@@ -2,8 +2,10 @@
 
 mod failover;
 mod faults;
+mod frameworks;
 mod kills;
 mod logs;
+mod replicas;
 
 use serde_json::{Value, json};
 use strait_cluster_tests::bridge::FLOW;
