@@ -8,6 +8,9 @@ use tokio::task::{JoinSet, LocalSet};
 
 use crate::status::DaemonStatus;
 
+/// Unoptimized builds keep several copies of each large future on the stack. Pages that are never touched take no memory.
+const STACK_BYTES: usize = 16 << 20;
+
 /// Runs the future that `run` makes on a new thread; `status` shows if it hangs.
 pub fn spawn<T: Send + 'static, F: Future<Output = T> + 'static>(
     name: String,
@@ -16,7 +19,7 @@ pub fn spawn<T: Send + 'static, F: Future<Output = T> + 'static>(
 ) -> io::Result<JoinHandle<T>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let entry = status.add_thread(name.clone());
-    Builder::new().name(name).spawn(move || {
+    Builder::new().name(name).stack_size(STACK_BYTES).spawn(move || {
         // Beside the future and not around it, whose size would count twice on the stack.
         runtime.spawn(entry.report());
         // Boxed, so that the event loop is compiled once for each result and not for each task.

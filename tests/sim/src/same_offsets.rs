@@ -3,19 +3,28 @@
 use std::collections::BTreeMap;
 
 use strait_broker_core::topic_partition::TopicPartition;
-use strait_replicator_core::copy::Position;
+use strait_replicator_core::copy::PartitionReplicator;
 
 use crate::flow::Flow;
 
 impl Flow {
     /// Remembers what a partition shows of late records. An operator's reset makes the partition itself forget them.
-    pub(crate) fn note_late(&self, place: &TopicPartition, position: &Position) {
-        let late = position.alignment.iter().flat_map(|alignment| &alignment.late);
+    pub(crate) fn note_late(&self, place: &TopicPartition, replicator: &PartitionReplicator) {
+        let Some(alignment) = &replicator.position().alignment else { return };
+        if !replicator.takes_requests() && !self.tolerates_writer(place) {
+            return;
+        }
+        let late = alignment.late.iter();
         let mut known = self.late.borrow_mut();
         known
             .entry(place.clone())
             .or_default()
             .extend(late.map(|late| (late.first_offset, late.last_offset)));
+    }
+
+    /// A flow refuses to keep the offsets of a remote partition that has records before its first position is stored.
+    pub(crate) fn tolerates_writer(&self, place: &TopicPartition) -> bool {
+        !self.keeps_offsets || self.late.borrow().contains_key(place)
     }
 
     pub(crate) fn check_offsets(&self) {

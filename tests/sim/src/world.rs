@@ -27,6 +27,8 @@ const LOOK_MS: u64 = 200;
 const LEVEL_WITHIN_MS: u64 = 60_000;
 /// And so many of the target's slow answers. Each refused record costs several rounds over the backlog of a transaction.
 const LEVEL_WITHIN_ANSWERS: u64 = 2_000;
+/// A batch that is refused in a round looks like a lost connection, so its partition waits once more for late requests.
+const REFUSED_ROUND_MS: u64 = 30_000;
 /// From the end of the time for faults until operations have rest.
 const CALM_AFTER_MS: u64 = 8_000;
 /// How far ahead a timestamp may be at a target that refuses records.
@@ -299,7 +301,10 @@ impl World {
     }
 
     fn level_within_ms(&self) -> u64 {
-        LEVEL_WITHIN_MS + LEVEL_WITHIN_ANSWERS * self.plan.acknowledgement_delay_ms
+        let is_refused_in_round = self.plan.keeps_offsets && self.plan.has_refused_records;
+        LEVEL_WITHIN_MS
+            + if is_refused_in_round { REFUSED_ROUND_MS } else { 0 }
+            + LEVEL_WITHIN_ANSWERS * self.plan.acknowledgement_delay_ms
     }
 
     pub(crate) fn is_level(&self, flow: &Flow) -> bool {

@@ -28,6 +28,11 @@ pub struct Identity {
 }
 
 impl Identity {
+    /// Whether a producer id is one under which Strait writes markers.
+    pub fn is_of_markers(producer_id: i64) -> bool {
+        producer_id >> MARKER_BIT == 1
+    }
+
     /// See [`Identities::of_markers`].
     pub fn for_markers(self) -> Self {
         Self { producer_id: self.producer_id | (1 << MARKER_BIT), ..self }

@@ -181,13 +181,11 @@ impl PositionPublisher {
         // A stopped partition writes nothing, and its position is stored again when it continues.
         let will_write =
             |index: &usize| partitions[*index].replicator().is_some_and(|one| !one.state().is_stopped());
-        // A partition that waits for late requests commits a transaction next, which would restart the shard and with it the wait.
-        let will_commit = |slot: &_| {
-            PartitionSlot::replicator(slot)
-                .is_some_and(|one| one.waits_for_late_requests() && !one.keeps_offsets())
-        };
+        // A restart that a later commit or jump asks for would make a partition wait for late requests a second time.
+        let is_waiting =
+            |slot: &_| PartitionSlot::replicator(slot).is_some_and(|one| one.waits_for_late_requests());
         if result.has_unanswered_position
-            && (stored.iter().any(will_write) || partitions.iter().any(will_commit))
+            && (stored.iter().any(will_write) || partitions.iter().any(is_waiting))
         {
             return AfterWrite::Reload;
         }

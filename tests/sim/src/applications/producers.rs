@@ -142,7 +142,10 @@ pub(crate) async fn write_at_target(world: Rc<World>) {
         let pause_ms = world.executor.between(5, 600);
         world.executor.sleep(pause_ms).await;
         if world.is_writing() {
-            world.append(&world.clusters[1], &world.any_place().0, Stamp::NONE, None);
+            let (place, _) = world.any_place();
+            if world.flows[0].tolerates_writer(&place) {
+                world.append(&world.clusters[1], &place, Stamp::NONE, None);
+            }
         }
     }
 }

@@ -168,7 +168,7 @@ impl Copy {
         let partitions = self.partitions.borrow();
         let shown = partitions.iter().map(|copied| {
             let replicator = &copied.replicator;
-            self.context.flow.note_late(&copied.place, replicator.position());
+            self.context.flow.note_late(&copied.place, replicator);
             let shown = Shown {
                 position: replicator.position().source_offset,
                 is_idle: replicator.is_idle()

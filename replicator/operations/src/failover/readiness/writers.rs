@@ -10,6 +10,7 @@ use strait_client::{
 use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::readiness::facts::{Known, OtherWriter};
 use strait_failover::report::Report;
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::state_record::Value;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -87,7 +88,9 @@ impl Writers {
             };
             let known = self.found.entry(place.clone()).or_default();
             known.retain(|producer_id, _| *producer_id < 0);
-            for producer in producers.iter().filter(|producer| !self.own.contains(&producer.producer_id)) {
+            let is_ours =
+                |producer_id| self.own.contains(&producer_id) || Identity::is_of_markers(producer_id);
+            for producer in producers.iter().filter(|producer| !is_ours(producer.producer_id)) {
                 let at_ms = if producer.last_timestamp < 0 { unix_ms() } else { producer.last_timestamp };
                 known.insert(producer.producer_id, writer(&place, Some(producer.producer_id), at_ms));
             }

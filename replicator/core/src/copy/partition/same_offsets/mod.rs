@@ -74,8 +74,8 @@ pub(super) struct SameOffsets {
     /// Others wrote beyond the position. The position is stored behind their offsets before the next record is written, because
     /// the records of a compacted topic could not be told from theirs after a crash.
     needs_anchor: bool,
-    /// The next batch is sent with `acks=all` and without markers, which shows why a round failed.
-    sends_alone: bool,
+    /// So many more batches are sent with `acks=all` and without markers. That shows why a round failed, and costs no wait if it fails again.
+    batches_alone: u32,
     /// The newest record that was written is late.
     is_shifted: bool,
     /// A round found more offsets at the target than it wrote, so the markers there are not all where they belong.
@@ -103,7 +103,7 @@ impl PartitionReplicator {
                     has_fetched: false,
                     must_store: false,
                     needs_anchor: false,
-                    sends_alone: false,
+                    batches_alone: 0,
                     is_shifted: self.position.target_offset > self.position.source_offset,
                     has_seen_excess: false,
                     filler_timestamp: None,

@@ -14,6 +14,8 @@ use crate::copy::state::PartitionState;
 
 /// A broker appends and replicates markers one by one, at about 70,000 a second.
 const MOST_MARKERS: i64 = 10_000;
+/// A refused batch is often followed by more, so this many wait for their acknowledgement after a failed round.
+const BATCHES_ALONE: u32 = 1_000;
 
 /// What a partition writes in one round, in this order.
 #[derive(Clone, Debug)]
@@ -83,7 +85,7 @@ impl PartitionReplicator {
             return round_if(!self.queue.is_empty() && self.in_flight.is_empty());
         }
         let is_before_gap = self.queue.get(1).is_some_and(|second| second.is_gap());
-        let may_skip_acknowledgement = same.rules.abilities.closes_on_refusal && !same.sends_alone;
+        let may_skip_acknowledgement = same.rules.abilities.closes_on_refusal && same.batches_alone == 0;
         (is_before_gap && may_skip_acknowledgement && self.in_flight.is_empty()).then_some(Wants::Round)
     }
 
@@ -142,7 +144,9 @@ impl PartitionReplicator {
         };
         let is_done = outcome == RoundOutcome::Ended { log_end: expected_end };
         let (base_offset, is_running) = (same.target_end, matches!(self.phase, Phase::Running));
-        same.sends_alone |= !is_done;
+        if !is_done {
+            same.batches_alone = BATCHES_ALONE;
+        }
         same.has_seen_excess |= matches!(outcome, RoundOutcome::Ended { log_end } if log_end > expected_end);
         if is_padding
             && matches!(
@@ -202,7 +206,8 @@ impl PartitionReplicator {
     /// A batch is replicated, and the position is behind it.
     pub(in crate::copy::partition) fn on_aligned_batch(&mut self) {
         if let Some(same) = &mut self.same {
-            (same.target_end, same.sends_alone) = (self.position.target_offset, false);
+            (same.target_end, same.batches_alone) =
+                (self.position.target_offset, same.batches_alone.saturating_sub(1));
         }
         self.pad_if_behind();
         self.pass_filled();
