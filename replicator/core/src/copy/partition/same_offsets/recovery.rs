@@ -84,6 +84,11 @@ impl PartitionReplicator {
             (self.adopt_sequences, self.position_changed) = (false, true);
             self.map = OffsetMap::new(self.position.source_offset, self.position.source_offset);
             self.on_counted(&[], tail);
+        } else if tail.log_end > self.position.target_offset && !tail.sequences.is_empty() {
+            // Records that the map does not know may follow the old position, and those beyond the padding are written again.
+            let source_offset = self.position.source_offset;
+            self.repeated += (tail.log_end - source_offset).max(0).unsigned_abs();
+            self.map = OffsetMap::new(source_offset, source_offset);
         }
         self.tracks.clear();
         (self.phase, self.state) = (Phase::Running, PartitionState::Running);
@@ -148,25 +153,27 @@ impl PartitionReplicator {
         let records =
             written.iter().find(|(origin, _)| *origin == Origin::SOURCE).map_or(0, |(_, records)| *records);
         let markers = tail.extent.and_then(|extent| extent.own_markers).unwrap_or(0);
-        let is_all_ours = !has_seen_excess && end - target_offset <= all + markers;
-        let is_exact = is_all_ours && target_offset == source_offset;
-        // Markers are only written while the offsets are equal. Otherwise each sequence stands for at least one source offset.
-        let offsets = if is_exact || is_all_ours && markers > 0 { end - source_offset } else { records };
+        let is_exact =
+            !has_seen_excess && end - target_offset <= all + markers && target_offset == source_offset;
         let next_sequence = self.position.sequences.get(Origin::SOURCE).advance(records);
-        same.counting = Some(Counting { next_sequence, records });
+        same.counting = is_exact.then_some(Counting { next_sequence, records });
+        same.must_store |= !is_exact;
         for (origin, sequence) in tail.sequences.iter().filter(|(origin, _)| *origin != Origin::SOURCE) {
             self.position.sequences.set(origin, sequence);
         }
         self.tracks.clear();
-        self.track(Origin::SOURCE).already_written = offsets;
-        // Where the offsets are not equal, it is unknown where each record is.
-        self.written_batches = (!is_exact).then(Vec::new);
-        if !is_exact {
-            self.repeated += (end - source_offset - offsets).unsigned_abs();
-            let shift = (end - source_offset - offsets).max(target_offset - source_offset);
-            let late = LateRange { first_offset: source_offset, last_offset: end - 1, shift };
-            self.change_alignment(|alignment| alignment.add_late(late, false));
+        self.written_batches = None;
+        if is_exact {
+            self.track(Origin::SOURCE).already_written = end - source_offset;
+            return;
         }
+        // It is unknown which records these are. Writing them again in order leaves each key with its right value.
+        self.position.sequences.set(Origin::SOURCE, next_sequence);
+        self.position.target_offset = end;
+        self.repeated += records.unsigned_abs();
+        let shift = (end - source_offset - records).max(target_offset - source_offset);
+        let late = LateRange { first_offset: source_offset, last_offset: end - 1, shift };
+        self.change_alignment(|alignment| alignment.add_late(late, false));
     }
 
     /// Some offsets of a compacted topic were counted off. Markers among them have no sequence, so the position gets the lowest
