@@ -1,4 +1,4 @@
-// From a daemon without flows to a failback: create and edit a flow, find a stuck partition, lose the source, fail over with a
+// The life of a flow: create and edit it, find a stuck partition, lose the source, fail over with a
 // second person's approval, and fail back.
 
 import assert from 'node:assert/strict';
@@ -78,10 +78,10 @@ async function approve(page, kind, look) {
 }
 
 async function story({ open, look: lookAt }, screen, { broker, kill, daemon }) {
-  const [east, west] = await Promise.all([broker('east'), broker('west')]);
+  const [east, west, north] = await Promise.all(['east', 'west', 'north'].map((name) => broker(name)));
   fillOrders(east, ['billing']);
   prepareRefusal(east, west, 'invoices')();
-  const address = await daemon('first', { clusters: { east, west }, hasTokens: true });
+  const address = await daemon('first', { clusters: { east, west, north }, flows: [['north', 'west', '']], hasTokens: true });
   const [alice, bob] = [await open(screen, address), await open(screen, address)];
   const { page } = alice;
   const look = (name, shown = page) => lookAt(shown, screen, name);

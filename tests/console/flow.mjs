@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { askedForToken, keepsItsPlace, readableWithoutScript } from './behaviour.mjs';
 import { TASKS } from './tasks.mjs';
-import { HOSTILE_GROUP, fillOrders, inWorld, prepareRefusal } from './world.mjs';
+import { HOSTILE_GROUP, fillOrders, inWorld, prepareRefusal, strait } from './world.mjs';
 
 const FLOW = '/console/flows/east--west';
 const SECTIONS = ['topics', 'partitions', 'groups', 'losses', 'configs', 'acls', 'verification', 'readiness', 'failover', 'events', 'settings', 'edit'];
@@ -23,6 +23,9 @@ export const oneFlow = ({ check, open, look, screens, waitForText }) =>
   inWorld(async ({ broker, daemon }) => {
     const [east, west] = await Promise.all([broker('east'), broker('west')]);
     fillOrders(east, ['billing', HOSTILE_GROUP]);
+    // No task resets this topic, so that its verification can pass.
+    strait(east, null, 'topic', 'create', 'payments', '--partitions', '1');
+    strait(east, 'payment\n'.repeat(300), 'produce', 'payments');
     const refuseRecord = prepareRefusal(east, west, 'east.invoices');
     const flows = [['east', 'west', 'refresh_interval_ms = 1000\noperations_need_approval = true']];
     const address = await daemon('open', { clusters: { east, west }, flows });

@@ -39,7 +39,7 @@ async function check(name, task) {
   } catch (error) {
     counts.failed += 1;
     console.log(`FAILED  ${name}\n${error.stack}`);
-    if (newestPage && !newestPage.isClosed()) await screenshot(newestPage, `failure-${counts.failed}`);
+    if (newestPage && !newestPage.isClosed()) await screenshot(newestPage, `failure-${name.replace(/\W+/g, '-')}`);
   }
 }
 

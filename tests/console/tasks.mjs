@@ -64,7 +64,7 @@ export const TASKS = {
     assert.deepEqual(call, { call: `POST ${FLOW}/topics/invoices/skip`, query: { reason: 'not needed' }, body: '{"partition": 0}' });
     await page.getByRole('navigation', { name: 'Breadcrumbs' }).getByRole('link').first().click();
     await section(page, 'Losses');
-    await page.getByRole('row', { name: /invoices 0 skipped by anonymous: not needed.* offset [0-9]+/ }).first().waitFor();
+    await page.getByRole('row', { name: /invoices 0 refused Skipped by anonymous: not needed.* offset [0-9]+/ }).first().waitFor();
   },
 
   async 'rehearse a failover and read its report'(page) {
@@ -81,9 +81,9 @@ export const TASKS = {
   async 'compare both sides'(page) {
     await openFlow(page);
     await section(page, 'Verification');
-    const verify = await action(page, 'Verify', { Topics: 'orders', Percent: '100' });
-    assert.equal(verify.command, 'strait flow verify east--west --topic orders --sample 100%');
-    assert.deepEqual(await verify.confirm(), { call: `POST ${FLOW}/verify`, query: {}, body: '{"topics": ["orders"], "sample": 1}' });
+    const verify = await action(page, 'Verify', { Topics: 'payments', Percent: '100' });
+    assert.equal(verify.command, 'strait flow verify east--west --topic payments --sample 100%');
+    assert.deepEqual(await verify.confirm(), { call: `POST ${FLOW}/verify`, query: {}, body: '{"topics": ["payments"], "sample": 1}' });
     await page.getByRole('definition').getByText('passed').waitFor();
     await page.getByRole('definition').getByText('300', { exact: true }).waitFor();
   },

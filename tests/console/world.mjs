@@ -22,7 +22,10 @@ function start(processes, folder, listening, ...words) {
   return new Promise((resolve, reject) => {
     const fail = (reason) => reject(new Error(`strait ${words.join(' ')}: ${reason}\n${log}`));
     const timer = setTimeout(() => fail('it does not listen'), START_MS);
-    child.once('exit', (code) => fail(`it ended with ${code}`));
+    child.once('exit', (code, signal) => {
+      if (!child.killed) console.log(`strait ${words.join(' ')} has ended with ${code ?? signal}:\n${log}`);
+      fail('it has ended');
+    });
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (part) => {
         log = (log + part).slice(-20000);
@@ -38,6 +41,7 @@ function start(processes, folder, listening, ...words) {
 export function strait(bootstrap, input, ...words) {
   const ended = spawnSync(PROGRAM, [...words, '--bootstrap', bootstrap], { input, encoding: 'utf8', timeout: START_MS });
   if (ended.status !== 0) throw new Error(`strait ${words.join(' ')}: ${ended.stderr}`);
+  return ended.stdout;
 }
 
 /** Runs `act` with functions that start brokers and daemons, and ends all of them afterwards. */
@@ -58,7 +62,7 @@ export async function inWorld(act) {
     return address;
   };
   const kill = (name) => new Promise((resolve) => brokers.get(name).once('exit', resolve).kill('SIGKILL'));
-  const daemon = async (name, { clusters, flows = [], hasTokens = false, more = '' }) => {
+  const daemon = async (name, { clusters, flows, hasTokens = false, more = '' }) => {
     const lines = [
       `instance_id = "${name}"\n${more}\n[http]\nlisten = "127.0.0.1:0"`,
       hasTokens ? `tokens_file = "${tokens}"` : '',

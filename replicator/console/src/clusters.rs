@@ -7,14 +7,14 @@ use crate::link::{Section, flow as link};
 use crate::standing::all_banners;
 use crate::state::badge;
 use crate::table::{Column, table};
-use crate::view::{Cluster, Flow, Overview};
+use crate::view::{Cluster, Overview};
 
 const COLUMNS: [Column; 5] = [
     Column::text("Cluster"),
     Column::text("State"),
     Column::text("Bootstrap servers"),
-    Column::text("Source of"),
-    Column::text("Target of"),
+    Column::text("Flows to"),
+    Column::text("Flows from"),
 ];
 
 pub(crate) fn content(overview: &Overview<'_>) -> Markup {
@@ -52,13 +52,14 @@ fn row(cluster: &Cluster<'_>, overview: &Overview<'_>) -> [Markup; 5] {
                 }
             }
         },
-        links(flows().filter(|flow| flow.source == cluster.alias)),
-        links(flows().filter(|flow| flow.target == cluster.alias)),
+        links(flows().filter(|flow| flow.source == cluster.alias).map(|flow| (flow.id, flow.target))),
+        links(flows().filter(|flow| flow.target == cluster.alias).map(|flow| (flow.id, flow.source))),
     ]
 }
 
-fn links<'a>(flows: impl Iterator<Item = &'a Flow<'a>>) -> Markup {
+/// Each flow by its id, and the cluster at its other end.
+fn links<'a>(flows: impl Iterator<Item = (&'a str, &'a str)>) -> Markup {
     let links: Vec<Markup> =
-        flows.map(|flow| html! { a href=(link(flow.id, Section::Summary)) { (name(flow.id)) } }).collect();
+        flows.map(|(id, other)| html! { a href=(link(id, Section::Summary)) { (name(other)) } }).collect();
     html! { @if !links.is_empty() { ul class="links" { @for link in links { li { (link) } } } } }
 }

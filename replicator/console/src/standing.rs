@@ -46,6 +46,10 @@ pub(crate) fn loss(flow: &Flow<'_>) -> String {
     match &flow.readiness {
         _ if !can_be_failed_over(flow) => "does not apply".to_owned(),
         None => UNKNOWN.to_owned(),
+        // The source may have accepted records since it last answered.
+        Some(readiness) if readiness.loss_records == Some(0) && flow.lag_records.is_none() => {
+            "nothing that Strait has seen".to_owned()
+        }
         Some(readiness) => cost(readiness),
     }
 }

@@ -331,6 +331,12 @@ fn the_overview_says_where_clients_work_and_what_a_failover_would_cost() {
     );
     assert!(rows[1].contains(r#"data-title="A failover would lose">unknown<"#), "{shown}");
 
+    let level = || Some(Readiness { loss_records: Some(0), ..Readiness::default() });
+    assert!(page(vec![flow("silent", "unreachable", level())]).contains(">nothing that Strait has seen<"));
+    assert!(
+        page(vec![Flow { lag_records: Some(0), ..flow("level", "running", level()) }]).contains(">nothing<")
+    );
+
     let clients = Clients {
         next_step: "run `reverse`".to_owned(),
         split_brain_at_ms: Some(NOW_MS),

@@ -7,6 +7,8 @@ const plain = (text) => text.replaceAll('`', '');
 
 function ofPlan(plan) {
   const lines = [];
+  const measuredAt = plan.kind === 'failover' && plan.readiness?.loss.measured_at_ms;
+  if (measuredAt) lines.push(`Records that the source accepted after ${new Date(measuredAt).toISOString().slice(11, 19)} are not counted.`);
   if (plan.refused) lines.push(`It would not begin: ${plain(plan.refused)}`);
   // The heading has the estimate.
   lines.push(...plan.warnings.filter((warning) => !warning.startsWith('estimate')).map((warning) => `Warning: ${plain(warning)}`));

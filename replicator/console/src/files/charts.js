@@ -44,7 +44,7 @@ function create(place, unit, data) {
   const options = {
     width: place.clientWidth,
     height: HEIGHT,
-    padding: [10, 14, 0, 0],
+    padding: [10, 26, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, sync: { key: 'history' } },
     scales: {

@@ -55,7 +55,7 @@ fn row(details: &FlowDetails<'_>, loss: &Loss<'_>) -> [Markup; 5] {
         html! {
             (badge(loss.reason))
             @match &loss.skipped_by {
-                Some((caller, reason)) => p class="note" { "by " (name(caller)) @if !reason.is_empty() { ": " (name(reason)) } },
+                Some((caller, reason)) => p class="note" { "Skipped by " (name(caller)) @if !reason.is_empty() { ": " (name(reason)) } },
                 None if loss.reason == "skipped" => p class="note" { "The audit log does not say by whom." },
                 None => {}
             }

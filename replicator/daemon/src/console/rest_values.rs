@@ -140,7 +140,8 @@ impl Calls {
 
     /// The caller and the reason of the skip that moved the position just past this loss.
     pub(super) fn who_skipped(&self, flow: &str, loss: &Loss<'_>) -> Option<(String, String)> {
-        if loss.reason != "skipped" {
+        // A refused record keeps that reason when somebody skips it.
+        if !["skipped", "refused"].contains(&loss.reason) {
             return None;
         }
         let key = format!("position of {}:{}", loss.topic, loss.partition);

@@ -81,6 +81,7 @@ impl ShardStatus {
     /// Another instance copies the part: what was known here of its partitions is old.
     pub fn leave_to_others(&mut self, state: StateName) {
         self.state = state;
+        (self.records_per_second, self.bytes_per_second) = (0.0, 0.0);
         self.partitions = None;
         self.without_leader.clear();
     }
