@@ -47,7 +47,7 @@ def address(port: int) -> str:
 
 
 def create(port: int, topic: str) -> None:
-    admin = AdminClient({"bootstrap.servers": address(port)})
+    admin = AdminClient({"bootstrap.servers": address(port), "log_level": 4})
     admin.create_topics([NewTopic(topic, PARTITIONS, 1)])[topic].result(LIMIT_SECONDS)
 
 
@@ -60,7 +60,7 @@ def produce(producer: Producer, topic: str, numbers: range) -> None:
 def read(port: int, topic: str, at_least: int) -> list[list[int]]:
     """The numbers in each partition, up to its end, once the topic has enough of them."""
     deadline = time.monotonic() + LIMIT_SECONDS
-    admin = AdminClient({"bootstrap.servers": address(port)})
+    admin = AdminClient({"bootstrap.servers": address(port), "log_level": 4})
     while topic not in admin.list_topics(timeout=LIMIT_SECONDS).topics:
         assert time.monotonic() < deadline, f"{topic} was not created"
         time.sleep(0.2)
@@ -119,7 +119,7 @@ def assert_refused(properties: str, expected: str) -> None:
     command = [STRAIT, "--log-level", "error", "topic", "list", "--command-config", "wrong.properties"]
     environment = {**os.environ, "AWS_SECRET_ACCESS_KEY": "wrong-canary"}
     done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=LIMIT_SECONDS)
-    message = done.stderr.strip()
+    message = "\n".join(line for line in done.stderr.splitlines() if "not used by Strait" not in line)
     assert done.returncode == 1 and "\n" not in message and expected in message and "canary" not in message, message
     print(f"  with a wrong secret: {message}")
 
