@@ -244,11 +244,11 @@ mod tests {
 
     #[test]
     fn what_is_missing_or_too_much_is_named() {
-        let user = |key: &str| serde_json::json!({ "mechanism": "PLAIN", "username": "u", key: "canary" });
+        let user = |key: &str, value: &str| serde_json::json!({ "mechanism": "PLAIN", "username": "u", key: value });
         let cases = [
-            (serde_json::json!({ "sasl": user("password") }), vec![]),
+            (serde_json::json!({ "sasl": user("password", "canary") }), vec![]),
             (serde_json::json!({ "sasl": { "mechanism": "PLAIN" } }), vec!["sasl.username", "sasl.password"]),
-            (serde_json::json!({ "sasl": user("password_file") }), vec!["sasl.password_file"]),
+            (serde_json::json!({ "sasl": user("password_file", "/no/such") }), vec!["sasl.password_file"]),
             (serde_json::json!({ "sasl": { "mechanism": "OAUTHBEARER" } }), vec!["sasl.token_file"]),
             (
                 serde_json::json!({ "sasl": { "mechanism": "SCRAM-SHA-256", "username": "u", "password": "***" } }),
