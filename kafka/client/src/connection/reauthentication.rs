@@ -10,8 +10,8 @@ use super::Connection;
 use super::sasl::Authenticator;
 use crate::retry::Jitter;
 
-/// Between two authentications, however short the lifetime is.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(500);
+/// Between two authentications, however short the lifetime is. Kafka refuses a second one within a second.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(1_100);
 
 /// Authenticates again until the connection is closed; a refusal closes it.
 pub(super) fn keep_authenticated(connection: &Connection, authenticator: Authenticator, lifetime: Duration) {
