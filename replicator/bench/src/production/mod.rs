@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::Serialize;
 use tokio::time::{Instant, sleep_until, timeout};
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::clusters::{Clusters, Network};
 use crate::copier::{CopierKind, Job, Running};
@@ -116,8 +116,11 @@ pub async fn measure(options: &ProductionOptions) -> Result<ProductionReport, Be
         let steps = measure_job(&session, &job, options).await;
         // Deleting thousands of partitions would keep the brokers busy while the next copier is measured.
         if options.setup.site.running.is_some() {
-            session.clusters.clean(&job.alias).await?;
-            session.clusters.clean(&topic).await?;
+            for name in [&job.alias, &topic] {
+                if let Err(error) = session.clusters.clean(name).await {
+                    warn!(%error, "topics with {name} in their names may be left on the clusters");
+                }
+            }
         }
         let steps = steps?;
         let kept_up = steps.iter().filter(|step| step.outcome == StepOutcome::KeptUp);

@@ -13,7 +13,7 @@ use crate::flow::settings::{Request, RequestKind};
 impl CopyTask {
     /// Carries out the requests of all partitions that have nothing on its way any more.
     pub(super) fn do_requests(&mut self) {
-        if !self.owns_flow() {
+        if !self.owns_flow() || self.context.live.borrow().requests.is_empty() {
             return;
         }
         for index in 0..self.copied.len() {
