@@ -244,7 +244,8 @@ mod tests {
 
     #[test]
     fn what_is_missing_or_too_much_is_named() {
-        let user = |key: &str, value: &str| serde_json::json!({ "mechanism": "PLAIN", "username": "u", key: value });
+        let user =
+            |key: &str, value: &str| serde_json::json!({ "mechanism": "PLAIN", "username": "u", key: value });
         let cases = [
             (serde_json::json!({ "sasl": user("password", "canary") }), vec![]),
             (serde_json::json!({ "sasl": { "mechanism": "PLAIN" } }), vec!["sasl.username", "sasl.password"]),

@@ -56,7 +56,9 @@ pub(super) fn diagnose(
         (ConnectionError::Tls { source, .. }, _) => diagnose_tls(&table, &source.to_string()),
         (ConnectionError::Unauthorized { reason, .. }, _) if reason.contains("is not trusted: ") => (
             "the certificate of the service that issues the credentials is not accepted",
-            format!("For a token endpoint with its own authority, set {table}.sasl.endpoint_truststore_file."),
+            format!(
+                "For a token endpoint with its own authority, set {table}.sasl.endpoint_truststore_file."
+            ),
         ),
         (ConnectionError::Unauthorized { .. }, _) if let Some(sasl) = &cluster.sasl => {
             ("the login was refused", fix_login(&table, sasl))
