@@ -3,7 +3,7 @@
 use strait_client::{Acl, ClientError, Cluster, ErrorCode};
 use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
 use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
-use strait_replicator_flow::configuration::Configuration;
+use strait_replicator_flow::configuration::{self, Configuration};
 
 /// Kafka's resource types in ACLs.
 pub(super) const TOPIC: i8 = 2;
@@ -55,6 +55,12 @@ pub(super) fn as_request(acl: &ApplicationAcl) -> Acl {
     }
 }
 
+/// Why ACLs cannot stop all producers of a cluster at which Strait logs in with MSK IAM, as they probably do too.
+pub(super) fn open_to_iam(alias: &str, cluster: Option<&configuration::Cluster>) -> Option<String> {
+    let is_iam = cluster?.sasl.as_ref()?.is_aws_iam();
+    is_iam.then(|| format!("ACLs do not apply to IAM identities at {alias}"))
+}
+
 /// The principal that Strait has at a cluster, if its configuration shows it.
 pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
     let cluster = configuration.clusters.get(alias)?;
@@ -62,5 +68,25 @@ pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Optio
         Some(sasl) => sasl.user().map(|name| format!("User:{name}")),
         // With TLS, a client certificate may name it.
         None => cluster.tls.is_none().then(|| "User:ANONYMOUS".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn acls_do_not_close_a_cluster_with_iam() {
+        for (sasl, is_open) in [
+            (json!({ "mechanism": "AWS_MSK_IAM" }), true),
+            (json!({ "mechanism": "OAUTHBEARER", "token_provider": "aws" }), true),
+            (json!({ "mechanism": "OAUTHBEARER", "token_provider": "google" }), false),
+        ] {
+            let cluster =
+                serde_json::from_value(json!({ "bootstrap": "a:1", "sasl": sasl })).expect("a cluster");
+            assert_eq!(open_to_iam("east", Some(&cluster)).is_some(), is_open, "{sasl}");
+        }
     }
 }

@@ -16,7 +16,7 @@ use super::grants::{Needs, read_acls};
 use super::outcome::{Done, NotDone, Tried, changed};
 use super::producer_ids;
 use super::steps::Steps;
-use crate::failover::cluster_acls::own_principal;
+use crate::failover::cluster_acls::{open_to_iam, own_principal};
 
 /// ACLs in one request, and in one write to the state topic.
 const ACLS_AT_ONCE: usize = 500;
@@ -141,13 +141,15 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     }
     let revoked = guarded.delete(Permission::Allow).await?;
     let topics = steps.topics_at(side).await?;
-    let own = Vec::from_iter(own_principal(&steps.context.control.configuration(), alias));
+    let configuration = steps.context.control.configuration();
+    let own = Vec::from_iter(own_principal(&configuration, alias));
     let closing = permissions::close(&known, &topics, &own);
     let missing = closing.deny.difference(&known).cloned().collect();
     guarded.create(&missing).await?;
     findings.denied_acls = guarded.made.len();
     let found = format!("{} ACLs deny writes to {} topics at {alias}", guarded.made.len(), topics.len());
-    let still_open = closing.still_open(alias);
+    let still_open =
+        closing.still_open(alias).or_else(|| open_to_iam(alias, configuration.clusters.get(alias)));
     Ok(Denied { done: Done { found, has_changed: revoked > 0 || !guarded.made.is_empty() }, still_open })
 }
 

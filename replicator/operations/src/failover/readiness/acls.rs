@@ -46,7 +46,9 @@ impl AccessChecker {
             None => Some(format!("{} has no authorizer", flow.source)),
             Some(acls) => {
                 let topics: Vec<String> = topics.iter().map(|topic| (*topic).to_owned()).collect();
-                Closing::of_open_topics(&acls.of_topics, &topics).still_open(&flow.source)
+                Closing::of_open_topics(&acls.of_topics, &topics).still_open(&flow.source).or_else(|| {
+                    cluster_acls::open_to_iam(&flow.source, configured.clusters.get(&flow.source))
+                })
             }
         });
         let missing_acls = target.map(|target| {
@@ -57,7 +59,7 @@ impl AccessChecker {
             let groups =
                 TopicFilter::new(&flow.groups, &flow.groups_exclude).map_err(|error| error.to_string())?;
             let sasl = configured.clusters.get(&flow.source).and_then(|cluster| cluster.sasl.as_ref());
-            let own = sasl.and_then(|sasl| sasl.username.as_ref()).map(|name| format!("User:{name}"));
+            let own = sasl.and_then(|sasl| sasl.user()).map(|name| format!("User:{name}"));
             Ok(Applications { topics, groups: &groups, own_principal: own.as_deref() }
                 .missing_acls(source, &target))
         });
