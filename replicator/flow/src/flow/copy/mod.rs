@@ -42,6 +42,8 @@ mod rate;
 mod rate_limits;
 // Brokers that don't answer.
 mod reachability;
+// What a produce request needs besides its batches.
+mod request_size;
 // Resets and skipped records that a person asks for.
 mod requests;
 // Filtered records, and partitions that wait for a schema.

@@ -16,6 +16,7 @@ use strait_wire::message::produce::{
 use tokio::time::Instant;
 use tracing::warn;
 
+use super::request_size::{PARTITION_OVERHEAD, REQUEST_OVERHEAD};
 use super::{CopyTask, Event, Taken, counting};
 use crate::clock::unix_ms;
 use crate::flow::assignment::Assignment;
@@ -23,15 +24,6 @@ use pipelines::InFlight;
 pub(super) use pipelines::TargetSide;
 
 const PRODUCE_TIMEOUT_MS: i32 = 30_000;
-/// The bytes of a request besides its partitions, at most: the header, the client id and the transactional id.
-const REQUEST_OVERHEAD: usize = 1_024;
-/// The bytes of a partition in a request besides its batch and the name of its topic, at most.
-const PARTITION_OVERHEAD: usize = 32;
-
-/// The largest batch of a topic that fits into a request of `request_bytes` that has nothing else.
-pub(super) fn largest_batch(request_bytes: usize, topic: &str) -> usize {
-    request_bytes.saturating_sub(REQUEST_OVERHEAD + PARTITION_OVERHEAD + topic.len())
-}
 
 /// The batches of one request.
 #[derive(Default)]

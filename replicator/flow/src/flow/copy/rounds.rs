@@ -8,7 +8,7 @@ use strait_client::{Connection, ConnectionError};
 use strait_replicator_core::copy::{RequestRoom, RoundOutcome, RoundRoom};
 use strait_wire::error_code::ErrorCode;
 
-use super::produce::largest_batch;
+use super::request_size::largest_batch;
 use super::{CopyTask, Event, counting};
 use crate::clock::unix_ms;
 use crate::flow::same_offsets::send_round;

@@ -20,13 +20,12 @@ fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
     assert_equal(&mut strait, [east, west], "orders");
     wait_for_check(&mut strait, "ok");
 
-    for (verb, writes_at, copies_to, numbers) in
-        [("promote", west, east, 10..12), ("failback", east, west, 12..14)]
-    {
+    for (verb, writes_at, numbers) in [("promote", west, 10..12), ("failback", east, 12..14)] {
         let report = strait.operate(FLOW, verb, &json!({})).expect("moved");
         assert_eq!(report["operation"]["state"], "done", "{report:#}");
         write_now(writes_at, "orders", numbers.start * 100..numbers.end * 100);
-        assert_equal(&mut strait, [writes_at, copies_to], "orders");
+        // Whichever side is active, only east has the aborted records.
+        assert_equal(&mut strait, [east, west], "orders");
     }
 
     strait.stop(wait::HANG).expect("stopped");

@@ -7,7 +7,7 @@ use tracing::{error, warn};
 
 use crate::clock::unix_ms;
 use crate::flow::copy::partition::{CopiedPartition, record_bytes};
-use crate::flow::copy::produce::largest_batch;
+use crate::flow::copy::request_size::largest_batch;
 use crate::flow::copy::{CopyTask, Event};
 use crate::flow::provenance::Classified;
 use crate::state_topic::StateError;
