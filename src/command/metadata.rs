@@ -150,8 +150,8 @@ struct RestoreArguments {
     /// The controller's node.id.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     node_id: i32,
-    /// Raise leader epochs by this number, and producer ids and the metadata offset by 100,000 times as much, so that none is
-    /// used twice.
+    /// Add this number to each leader epoch. Strait also adds 100,000 times this number to the next producer id and to the
+    /// metadata offset. This prevents the reuse of values that were assigned after the backup.
     #[arg(long, value_name = "EPOCHS", default_value_t = Restore::DEFAULT_MARGIN, value_parser = clap::value_parser!(i32).range(1..=10_000_000))]
     margin: i32,
     /// Restore even if nodes of the cluster are still listening, the metadata is inconsistent, or a dynamic quorum would become

@@ -80,7 +80,7 @@ pub async fn run_with_options(
     let server = Server::bind(&listen).await.map_err(failed)?;
     let access = Access::new(configuration.http.access(), rest::access::need)?;
     if configuration.http.tokens_file.is_none() && !server.address().ip().is_loopback() {
-        warn!(%listen, "everybody who reaches http.listen can read, sync groups and drain workers: set http.tokens_file");
+        warn!(%listen, "anyone who reaches http.listen can read the status, sync groups and drain workers; set http.tokens_file to restrict access");
     }
     tokio::pin!(shutdown);
     let store = tokio::select! {

@@ -24,8 +24,8 @@ pub(super) struct Arguments {
     /// Which cluster gets the simulated delay.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "source,target")]
     far: Vec<Far>,
-    /// Number of partitions in each backlog. With 1, the benchmark also measures the latency of 99 small partitions during the
-    /// copy.
+    /// Number of partitions in each backlog. While it copies a single partition, the benchmark also measures the latency of 99
+    /// additional partitions with little traffic.
     #[arg(long, value_delimiter = ',', default_value = "6,30,1", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Vec<i32>,
     /// Number of records in each backlog. Default: 400000, or 40000 with --quick.

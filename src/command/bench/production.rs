@@ -56,7 +56,7 @@ pub(super) struct Arguments {
     /// `tasks.max` of the tuned MirrorMaker 2.
     #[arg(long, default_value_t = 8, value_parser = value_parser!(u32).range(1..))]
     mm2_tasks: u32,
-    /// Seed of the records and of their partitions.
+    /// Random seed for generating records and choosing their partitions.
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Copiers to compare.

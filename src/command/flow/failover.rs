@@ -47,7 +47,7 @@ pub(super) enum Action {
     },
     /// Approve an operation that somebody else has requested.
     Approve(Told),
-    /// Roll back an operation. This is possible only until clients may have moved.
+    /// Roll back an operation. You can abort only before the step that lets clients move.
     Abort(Told),
     /// Show the report of an operation as text, or with all details with -o json.
     Report {
@@ -110,14 +110,14 @@ pub(super) struct Begun {
     #[arg(long)]
     no_deny_writes: bool,
     /// If the cluster that clients leave is `strait broker`: when it tells them to bootstrap again. With `always`, Java consumers
-    /// can skip records.
+    /// may miss records.
     #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
     send_clients_away: String,
     /// Treat the producers as stopped once no record has been written for this long.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
-    /// How long a step may take without progress. Strait then aborts the operation or, if clients may already have moved, gives
-    /// up the step and continues.
+    /// How long a step may take without progress. After this time, Strait aborts the operation. If clients may already have
+    /// moved, it skips the step instead.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     step_timeout: Option<Duration>,
     /// Return as soon as the operation has started.

@@ -23,7 +23,7 @@ pub(super) struct LimitArguments {
     #[arg(long, requires = "limit", conflicts_with_all = ["hours", "all_hours"])]
     topic: Option<String>,
     /// A different limit for some hours of the day in UTC, such as 08:00-18:00=10MiB; can be repeated. Replaces all earlier
-    /// limits for hours.
+    /// time-of-day limits.
     #[arg(long, value_name = "08:00-18:00=LIMIT", value_parser = hours)]
     hours: Vec<(String, u64)>,
     /// Use the same limit at all hours.

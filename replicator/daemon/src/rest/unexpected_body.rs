@@ -26,7 +26,7 @@ fn check(body: &[u8]) -> Result<(), String> {
     match fields.unwrap_or_default().keys().next() {
         None => Ok(()),
         Some(name) if QUERY_PARAMETERS.contains(&name.as_str()) => Err(format!(
-            "this route takes no body, so nothing was done; where a route supports `{name}`, it is a query parameter"
+            "this route takes no body, so nothing was done; if the route supports `{name}`, send it as a query parameter"
         )),
         Some(name) => Err(format!("this route takes no body, but the body has the field `{name}`")),
     }

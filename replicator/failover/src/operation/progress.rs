@@ -117,7 +117,7 @@ pub enum Next {
 pub enum AbortError {
     #[error("it has ended")]
     Ended,
-    #[error("clients may have moved since the step {}, so the operation must run to its end", .0.as_str())]
+    #[error("clients may have begun to move at the step {}, so the operation must run to its end", .0.as_str())]
     Final(Step),
     #[error("it has superseded another operation, whose changes it cannot roll back")]
     Superseding,

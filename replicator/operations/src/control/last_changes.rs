@@ -32,7 +32,7 @@ pub(super) fn save(known: &Known, alias: &str, flows: &SettingsOfFlows) {
         }
     }
     if let Err(error) = store.save_last_changes(&key, &serde_json::to_vec(&rows).unwrap_or_default()) {
-        warn!(cluster = alias, %error, "failed to save the changes of flows in the cache");
+        warn!(cluster = alias, %error, "failed to write the latest flow changes to the local cache");
     }
 }
 

@@ -327,7 +327,7 @@ impl Control {
         {
             warn!(
                 cluster = alias,
-                error, "failed to read the changes and the flows that are stored on this cluster, retrying"
+                error, "failed to read the flow changes that are stored on this cluster, retrying"
             );
         }
         false

@@ -90,7 +90,7 @@ impl CopyTask {
         match result {
             Ok(connection) => pool.on_opened(connection, now_ms),
             Err(error) if pool.on_refused(now_ms) => {
-                info!(flow = %self.context.shard, %error, "an extra connection can't be opened, fewer are used");
+                info!(flow = %self.context.shard, %error, "failed to open an extra connection, continuing with fewer connections");
             }
             Err(_) => {}
         }
