@@ -89,7 +89,9 @@ keys! {
             /// `translate_schema_ids` filter and change records; changing them restarts the flow.
             topic_settings: Vec<TopicSettings> = Vec::new(),
                 allowed: "tables with `topics` (patterns) and initial_offset, offsets, timestamps, rate_limit_bytes, \
-                          on_retention_gap, on_recreated, on_truncated, on_diverged or on_refused",
+                          on_retention_gap, on_recreated, on_truncated, on_diverged, on_refused, keep_if or drop_if \
+                          (tables with header, equals, key_prefix or tombstone), add_headers (tables with name and value), \
+                          drop_headers (names) or translate_schema_ids (key, value or key_and_value)",
                 example: "[{ topics = ['audit.*'], on_refused = \"skip\" }]", is_live: true;
         }
 

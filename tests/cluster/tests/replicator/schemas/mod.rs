@@ -53,7 +53,7 @@ impl Pair {
     fn check(&self) -> (Option<i32>, String) {
         let file = self.bridge.folder("schemas").join("strait.toml");
         let output =
-            Command::new(binary::path()).args(["check", "--config"]).arg(file).output().expect("it ran");
+            Command::new(binary::path()).args(["check", "--output", "json"]).arg(file).output().expect("it ran");
         (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 }
