@@ -8,6 +8,8 @@ mod keys;
 mod of_topic;
 // Limits for hours of the day.
 mod rate_limit;
+// The values of the keys that filter and change records.
+mod record_keys;
 // Filters and header changes.
 mod record_rules;
 // The keys about schemas.
@@ -26,15 +28,14 @@ use strait_replicator_core::selection::{
 };
 use strait_replicator_core::topic_plan::{ConfigRules, DefaultsFrom};
 
-pub use choices::{
+pub use choices::{SchemaIdMode, 
     Compression, DefaultsOf, Delivery, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
     Rename, Timestamps,
 };
 pub use keys::Flow;
 pub(crate) use of_topic::LossPolicies;
 pub use rate_limit::RateLimitHours;
-pub use record_rules::{AddedHeader, RecordCondition, TranslatedParts};
-pub use schemas::SchemaIdMode;
+pub use record_keys::{AddedHeader, RecordCondition, TranslatedParts};
 pub use start::Start;
 pub use topic_settings::{TopicPatterns, TopicSettings};
 

@@ -24,8 +24,8 @@ pub struct Contents {
     pub authorization: Option<String>,
     /// Like Karapace, it refuses to set modes.
     pub lacks_modes: bool,
-    /// How often an import has replaced a version.
-    pub overwritten: usize,
+    /// The ids whose versions an import has replaced, with those versions. Such an id answers with the new schema.
+    pub overwritten: BTreeMap<i64, (String, i64)>,
     versions: BTreeMap<(String, i64), Stored>,
     /// By subject, by context as `:.name:`, or for the whole registry under the empty name.
     modes: BTreeMap<String, String>,
@@ -100,8 +100,8 @@ impl Contents {
             }
             ("GET", ["schemas", "ids", id]) => {
                 let context = context_of(query.get("subject").map_or("", String::as_str));
-                self.of_context(context)
-                    .find(|(_, stored)| id.parse() == Ok(stored.id))
+                let replaced = id.parse().ok().and_then(|id| self.overwritten.get(&id));
+self.of_context(context).find(|(place, stored)| id.parse() == Ok(stored.id) || replaced == Some(*place))
                     .map(shown)
                     .ok_or(NO_SCHEMA)
             }
@@ -208,8 +208,9 @@ impl Contents {
         };
         let (place, stored) = ((subject.to_owned(), version), Stored { id, schema, is_deleted: false });
         let answer = shown((&place, &stored));
-        self.overwritten +=
-            usize::from(self.versions.insert(place, stored).is_some_and(|before| before.id != id));
+        if let Some(before) = self.versions.insert(place.clone(), stored).filter(|before| before.id != id) {
+ self.overwritten.insert(before.id, place);
+}
         Ok(answer)
     }
 

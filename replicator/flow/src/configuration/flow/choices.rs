@@ -151,3 +151,12 @@ impl Compression {
         }
     }
 }
+
+choice! {
+    /// Which ids schemas have at the target.
+    pub enum SchemaIdMode {
+        Same = "same",
+        Translated = "translated",
+    }
+}
+

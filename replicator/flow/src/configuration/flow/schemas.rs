@@ -5,17 +5,8 @@ use std::collections::BTreeMap;
 use strait_replicator_core::selection::TopicFilter;
 use strait_schemas::SubjectRules;
 
-use super::{Flow, TopicPatterns, TopicSettings, TranslatedParts};
-use crate::configuration::key::choice;
+use super::{Flow, SchemaIdMode, TopicPatterns, TopicSettings, TranslatedParts};
 use crate::configuration::{Cluster, NAME_CHARACTERS, Problem, SchemaRegistry, is_name, problem};
-
-choice! {
-    /// Which ids schemas have at the target.
-    pub enum SchemaIdMode {
-        Same = "same",
-        Translated = "translated",
-    }
-}
 
 impl Flow {
     /// The registries of source and target, if the flow copies schemas.

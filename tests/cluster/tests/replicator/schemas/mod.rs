@@ -52,8 +52,11 @@ impl Pair {
     /// Runs `strait check`, and returns its exit code and output.
     fn check(&self) -> (Option<i32>, String) {
         let file = self.bridge.folder("schemas").join("strait.toml");
-        let output =
-            Command::new(binary::path()).args(["check", "--output", "json"]).arg(file).output().expect("it ran");
+        let output = Command::new(binary::path())
+            .args(["check", "--output", "json"])
+            .arg(file)
+            .output()
+            .expect("it ran");
         (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 }
@@ -160,7 +163,7 @@ fn schemas_keep_their_ids_through_promote_and_failback() {
     assert_eq!(west.register("east.orders-value", "late"), Err(NOT_PERMITTED));
     produce(&bridge.east, east, "orders", "fourth");
     wait_readable(&mut strait, &bridge.east, east, "orders", &["first", "second", "third", "fourth"]);
-    assert_eq!((east.contents().overwritten, west.contents().overwritten), (0, 0));
+    assert_eq!((east.contents().overwritten.len(), west.contents().overwritten.len()), (0, 0));
 }
 
 #[test]
@@ -185,7 +188,7 @@ fn after_a_failover_no_id_is_given_out_twice() {
     assert!(report.contains("a schema differs at east, but its records are readable"), "{report}");
     for (kafka, registry) in [(&bridge.east, east), (&bridge.west, west)] {
         wait_readable(&mut strait, kafka, registry, "orders", &["first", "never copied", "of west"]);
-        assert_eq!(registry.contents().overwritten, 0);
+        assert_eq!(registry.contents().overwritten.len(), 0);
     }
 }
 

@@ -43,7 +43,7 @@ fn move_clients_and_back(pair: &Pair, of_flow: &str) {
     client(west, "read=2 write=3 read=3");
     operate(&mut strait, "failback");
     client(east, "read=3 write=4 read=4");
-    assert_eq!((pair.east.contents().overwritten, pair.west.contents().overwritten), (0, 0));
+    assert_eq!((pair.east.contents().overwritten.len(), pair.west.contents().overwritten.len()), (0, 0));
 }
 
 #[test]
