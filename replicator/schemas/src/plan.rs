@@ -87,7 +87,16 @@ impl Plan {
 fn obstacle(copy: &Version, target: &Catalog, in_place: &BTreeSet<(Subject, i32)>) -> Option<String> {
     let holder = target.with_id(&copy.subject.context, copy.id);
     if let Some(holder) = holder.filter(|holder| !holder.schema.is_same_as(&copy.schema)) {
-        return Some(format!("the target has another schema with this id, in subject {}", holder.subject));
+        let hint = match holder.place() == copy.place() {
+            true => {
+                "; if the target has normalized it, set `normalize` to false there and delete this version permanently"
+            }
+            false => "",
+        };
+        return Some(format!(
+            "the target has another schema with this id, in subject {}{hint}",
+            holder.subject
+        ));
     }
     let (subject, version) = copy.referenced().find(|used| !in_place.contains(used))?;
     Some(format!("it references version {version} of {subject}, which could not be copied"))

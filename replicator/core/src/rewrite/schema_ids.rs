@@ -27,8 +27,9 @@ impl SchemaParts {
             if !is_named {
                 continue;
             }
-            // With the header, the part has no prefix. A GUID in it is the same in both registries.
+            // With a value in this header, the part has no prefix. A GUID in it is the same in both registries.
             let header = headers.iter_mut().rfind(|header| header.key == header_name);
+            let header = header.filter(|header| header.value.is_some());
             if let Some(bytes) = header.map_or(part, |header| &mut header.value) {
                 replace_id(bytes, &counterpart)?;
             }

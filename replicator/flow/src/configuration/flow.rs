@@ -28,9 +28,9 @@ use strait_replicator_core::selection::{
 };
 use strait_replicator_core::topic_plan::{ConfigRules, DefaultsFrom};
 
-pub use choices::{SchemaIdMode, 
+pub use choices::{
     Compression, DefaultsOf, Delivery, GapPadding, Isolation, OffsetSyncs, Offsets, OnLoss, OnRefused,
-    Rename, Timestamps,
+    Rename, SchemaIdMode, Timestamps,
 };
 pub use keys::Flow;
 pub(crate) use of_topic::LossPolicies;

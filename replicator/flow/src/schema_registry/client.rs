@@ -34,6 +34,23 @@ pub(super) struct Registered {
     pub(super) version: i32,
 }
 
+/// The answer about one version. For a subject of the default context, a registry also searches all other contexts.
+#[derive(Deserialize)]
+struct Found {
+    subject: Subject,
+    #[serde(flatten)]
+    registered: Registered,
+}
+
+fn if_in_context_of(
+    asked: &Subject,
+    answer: Result<Found, RegistryError>,
+) -> Result<Option<Registered>, RegistryError> {
+    Ok(if_present(answer)?
+        .filter(|found| found.subject.context == asked.context)
+        .map(|found| found.registered))
+}
+
 /// The subject without a name in the default context stands for the whole registry.
 fn path(resource: &str, subject: &Subject) -> String {
     match subject.to_string().as_str() {
@@ -99,7 +116,7 @@ impl Registry {
     /// The id of a version, even if it is soft-deleted.
     async fn id_of(&self, subject: &Subject, version: i32) -> Result<Option<i32>, RegistryError> {
         let found = self.get(format!("{}/versions/{version}?deleted=true", path("subjects", subject))).await;
-        Ok(if_present(found)?.map(|found: Registered| found.id))
+        Ok(if_in_context_of(subject, found)?.map(|found| found.id))
     }
 
     pub(super) async fn is_deleted(&self, subject: &Subject, version: i32) -> Result<bool, RegistryError> {
@@ -152,7 +169,7 @@ impl Registry {
         schema: &Schema,
     ) -> Result<Option<Registered>, RegistryError> {
         let path = format!("{}?deleted=true", path("subjects", subject));
-        if_present(self.0.call(Method::POST, path, Some(json!(schema))).await)
+        if_in_context_of(subject, self.0.call(Method::POST, path, Some(json!(schema))).await)
     }
 
     /// The id stays readable.
@@ -161,19 +178,14 @@ impl Registry {
         if_present(self.change(Method::DELETE, path, None).await).map(drop)
     }
 
-    async fn setting(
-        &self,
-        resource: &str,
-        subject: &Subject,
-        field: &str,
-    ) -> Result<Option<String>, RegistryError> {
-        let answer: Option<Value> = if_present(self.get(path(resource, subject)).await)?;
+    async fn setting(&self, path: String, field: &str) -> Result<Option<String>, RegistryError> {
+        let answer: Option<Value> = if_present(self.get(path).await)?;
         Ok(answer.and_then(|answer| answer[field].as_str().map(str::to_owned)))
     }
 
     /// The mode that is set for this subject or context itself.
     pub(super) async fn mode(&self, subject: &Subject) -> Result<Option<String>, RegistryError> {
-        self.setting("mode", subject, "mode").await
+        self.setting(path("mode", subject), "mode").await
     }
 
     /// Without `force`, a registry refuses IMPORT for a subject with versions, and removes soft-deleted ones for good.
@@ -182,9 +194,9 @@ impl Registry {
         self.change(Method::PUT, path, Some(json!({ "mode": mode }))).await
     }
 
-    /// The compatibility level that is set for this subject or context itself.
+    /// The compatibility level that is in force for a subject.
     pub(super) async fn compatibility(&self, subject: &Subject) -> Result<Option<String>, RegistryError> {
-        self.setting("config", subject, "compatibilityLevel").await
+        self.setting(format!("{}?defaultToGlobal=true", path("config", subject)), "compatibilityLevel").await
     }
 
     pub(super) async fn set_compatibility(

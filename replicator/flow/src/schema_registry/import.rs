@@ -7,7 +7,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_schemas::{Conflict, Plan, Subject, Wanted};
 
 use super::client::{AT_ONCE, IMPORT, READ_WRITE};
-use super::compatibility::Levels;
+use super::compatibility::missing_level;
 use super::{Pass, Registry, RegistryError};
 use crate::configuration::Flow;
 
@@ -96,9 +96,8 @@ async fn copy_levels(
     target: &Registry,
     subjects: BTreeMap<&Subject, &Subject>,
 ) -> Result<(), RegistryError> {
-    let (at_source, at_target) = (&Levels::of(source), &Levels::of(target));
     let copies = stream::iter(subjects).map(|(copy, original)| async move {
-        let Some(level) = at_source.missing_at(at_target, original, copy).await? else { return Ok(()) };
+        let Some(level) = missing_level(source, target, original, copy).await? else { return Ok(()) };
         in_import_mode(target, copy, target.set_compatibility(copy, &level)).await
     });
     copies.buffer_unordered(AT_ONCE).try_collect().await

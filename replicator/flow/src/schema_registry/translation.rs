@@ -1,13 +1,13 @@
 //! Registers schemas under ids that the target chooses. Strait stores no pairs of ids: the target has a schema before the first record
 //! that uses it, and gives the same id whenever it is asked for that schema.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::rewrite::SchemaIds;
 use strait_schemas::{Conflict, Schema, Subject, Version, Wanted};
 
 use super::client::Registered;
-use super::compatibility::Levels;
+use super::compatibility::missing_level;
 use super::{Pass, Registry, RegistryError};
 use crate::configuration::Flow;
 
@@ -35,7 +35,8 @@ impl Translation {
         target.compatibility(&Subject::new("", "")).await?;
         let mut wanted = rules.wanted(&source.catalog().await?);
         wanted.retain(|one| one.original.context == flow.schema_contexts().0);
-        let (mut pass, levels) = (Pass::over(&wanted), (Levels::of(source), Levels::of(target)));
+        let (mut pass, mut deletions) = (Pass::over(&wanted), Vec::new());
+        let referenced: BTreeSet<_> = wanted.iter().flat_map(|one| one.copy.referenced()).collect();
         for one in &wanted {
             let copy = &one.copy;
             if self.known.get(&copy.place()).is_some_and(|(id, _)| *id == copy.id) {
@@ -50,7 +51,17 @@ impl Translation {
             };
             let found = match target.look_up(&copy.subject, &schema).await {
                 Ok(None) => {
-                    register(source, target, &levels, one, &schema).await.inspect(|_| pass.copied += 1)
+                    let registered = register(source, target, one, &schema).await;
+                    if let Ok(Some(Registered { version, .. })) = registered {
+                        pass.copied += 1;
+                        // A deleted version must not take part in the compatibility check of the next one, but a registry accepts no reference to it.
+                        if referenced.contains(&copy.place()) {
+                            deletions.push((one, version));
+                        } else {
+                            repeat_deletion(source, target, one, version).await?;
+                        }
+                    }
+                    registered
                 }
                 found => found,
             };
@@ -65,6 +76,9 @@ impl Translation {
                 Err(error) => return Err(error),
             }
         }
+        for (one, version) in deletions.into_iter().rev() {
+            repeat_deletion(source, target, one, version).await?;
+        }
         Ok(pass)
     }
 
@@ -74,30 +88,41 @@ impl Translation {
         for (reference, place) in schema.references.iter_mut().flatten().zip(version.referenced()) {
             reference.version = self.known.get(&place)?.1.version;
         }
+        // The target would replace this with its own number, and then never find the schema again.
+        let properties =
+            schema.metadata.as_mut().and_then(|metadata| metadata.get_mut("properties")?.as_object_mut());
+        if let Some(properties) = properties {
+            properties.remove("confluent:version");
+        }
         Some(schema)
     }
 }
 
-/// Repeats the history of the source: a new subject gets the source's compatibility level, and a version that was deleted there is
-/// deleted before the next one is checked against it.
+/// A new subject first gets the compatibility level of the source.
 async fn register(
     source: &Registry,
     target: &Registry,
-    (at_source, at_target): &(Levels<'_>, Levels<'_>),
     Wanted { original, copy }: &Wanted,
     schema: &Schema,
 ) -> Result<Option<Registered>, RegistryError> {
     if !target.has_subject(&copy.subject).await?
-        && let Some(level) = at_source.missing_at(at_target, original, &copy.subject).await?
+        && let Some(level) = missing_level(source, target, original, &copy.subject).await?
     {
         target.set_compatibility(&copy.subject, &level).await?;
     }
     target.register(&copy.subject, schema).await?;
-    let registered = target.look_up(&copy.subject, schema).await?;
-    if let Some(registered) = registered.filter(|_| copy.is_deleted)
-        && source.is_deleted(original, copy.version).await?
-    {
-        target.soft_delete(&copy.subject, registered.version).await?;
+    target.look_up(&copy.subject, schema).await
+}
+
+/// Soft-deletes the target's `version` if its original is deleted.
+async fn repeat_deletion(
+    source: &Registry,
+    target: &Registry,
+    Wanted { original, copy }: &Wanted,
+    version: i32,
+) -> Result<(), RegistryError> {
+    if copy.is_deleted && source.is_deleted(original, copy.version).await? {
+        target.soft_delete(&copy.subject, version).await?;
     }
-    Ok(registered)
+    Ok(())
 }

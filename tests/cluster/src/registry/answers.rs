@@ -77,6 +77,22 @@ fn decoded(text: &str) -> String {
 
 impl Contents {
     pub(super) fn answer(&mut self, method: &str, target: &str, body: &Value) -> Result<Value, i64> {
+        let answer = self.answer_in_context(method, target, body);
+        // A version or a schema that the default context lacks is searched in the others.
+        let is_search = method == "GET" && target.contains("/versions/")
+            || method == "POST" && !target.contains("/versions");
+        let Some(rest) = target.strip_prefix("/subjects/").filter(|_| is_search && answer.is_err()) else {
+            return answer;
+        };
+        let contexts =
+            Vec::from_iter(self.versions.keys().map(|(subject, _)| context_of(subject).to_owned()));
+        let in_context = |context: &String| {
+            self.answer_in_context(method, &format!("/subjects/{context}{rest}"), body).ok()
+        };
+        contexts.iter().find_map(in_context).map_or(answer, Ok)
+    }
+
+    fn answer_in_context(&mut self, method: &str, target: &str, body: &Value) -> Result<Value, i64> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let query: BTreeMap<&str, String> = query
             .split('&')
@@ -101,7 +117,8 @@ impl Contents {
             ("GET", ["schemas", "ids", id]) => {
                 let context = context_of(query.get("subject").map_or("", String::as_str));
                 let replaced = id.parse().ok().and_then(|id| self.overwritten.get(&id));
-self.of_context(context).find(|(place, stored)| id.parse() == Ok(stored.id) || replaced == Some(*place))
+                self.of_context(context)
+                    .find(|(place, stored)| id.parse() == Ok(stored.id) || replaced == Some(*place))
                     .map(shown)
                     .ok_or(NO_SCHEMA)
             }
@@ -136,6 +153,10 @@ self.of_context(context).find(|(place, stored)| id.parse() == Ok(stored.id) || r
                 Ok(json!({ "mode": mode.ok_or(NO_MODE)? }))
             }
             ("PUT", ["mode", subject @ ..]) => self.set_mode(&subject.concat(), body, flag("force")),
+            ("GET", ["config", subject]) if flag("defaultToGlobal") => {
+                let level = self.levels.get(*subject).or_else(|| self.levels.get(context_of(subject)));
+                Ok(json!({ "compatibilityLevel": level.map_or("BACKWARD", String::as_str) }))
+            }
             ("GET", ["config", subject @ ..]) => {
                 let level = self
                     .levels
@@ -175,7 +196,10 @@ self.of_context(context).find(|(place, stored)| id.parse() == Ok(stored.id) || r
 
     fn register(&mut self, subject: &str, body: &Value) -> Result<Value, i64> {
         let (schema, context) = (schema_of(body), context_of(subject));
-        if !referenced(subject, &schema).iter().all(|used| self.versions.contains_key(used)) {
+        let is_usable = |used: &(String, i64)| {
+            self.versions.get(used).is_some_and(|stored: &Stored| !stored.is_deleted || body["id"].is_i64())
+        };
+        if !referenced(subject, &schema).iter().all(is_usable) {
             return Err(INVALID_SCHEMA);
         }
         let versions = || self.of_subject(subject).into_iter().flatten();
@@ -209,8 +233,8 @@ self.of_context(context).find(|(place, stored)| id.parse() == Ok(stored.id) || r
         let (place, stored) = ((subject.to_owned(), version), Stored { id, schema, is_deleted: false });
         let answer = shown((&place, &stored));
         if let Some(before) = self.versions.insert(place.clone(), stored).filter(|before| before.id != id) {
- self.overwritten.insert(before.id, place);
-}
+            self.overwritten.insert(before.id, place);
+        }
         Ok(answer)
     }
 

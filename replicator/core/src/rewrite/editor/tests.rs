@@ -127,3 +127,10 @@ fn ids_are_translated_up_to_the_first_unknown_one() {
     assert!(matches!(outcome, Err(Poison::UnknownSchema { offset: 3, id: 3 })));
     assert!(rewrite(&mut rewriter, &records, 3).0.is_empty());
 }
+
+#[test]
+fn a_schema_header_without_a_value_leaves_the_id_in_the_prefix() {
+    let mut record = record(0, "k", Some("\0\0\0\0\x01"), &[]);
+    record.headers.push(Header { key: bytes("__value_schema_id"), value: None });
+    assert_eq!(SchemaParts { key: false, value: true }.translate(&mut record, |_| None), Err(1));
+}

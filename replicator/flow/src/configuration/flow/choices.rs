@@ -159,4 +159,3 @@ choice! {
         Translated = "translated",
     }
 }
-

@@ -35,4 +35,3 @@ pub enum TranslatedParts {
     Value,
     KeyAndValue,
 }
-

@@ -235,16 +235,25 @@ fn translated_records_wait_for_their_schemas_and_return() {
         registry.contents().lacks_modes = true;
     }
     west.register("own-value", "of west").expect("registered");
+    west.register(":.lab:east.orders-value", "first").expect("registered");
+    east.register("shared", "referenced").expect("registered");
+    let user =
+        json!({ "schema": "user", "references": [{ "name": "shared", "subject": "shared", "version": 1 }] });
+    east.call("POST", "/subjects/user/versions", &user).expect("registered");
+    for subject in ["user", "shared"] {
+        east.call("DELETE", &format!("/subjects/{subject}"), &Value::Null).expect("deleted");
+    }
     produce(&bridge.east, east, "orders", "first");
     let keys = "schema_ids = 'translated'\non_refused = 'skip'\nshares = 2\n\
                 topic_settings = [{ topics = ['orders'], translate_schema_ids = 'key_and_value' }]";
     let mut strait = pair.strait("orders", keys, "");
     wait_readable(&mut strait, &bridge.west, west, "east.orders", &["first"]);
 
+    wait_schemas(&mut strait, |schemas| schemas["state"] == "synced");
     west.contents().is_down = true;
     produce(&bridge.east, east, "orders", "second");
     let path = format!("/v1/flows/{FLOW}/partitions");
-    strait.wait_answer(&path, |answer| answer.to_string().contains("has schema id 2")).expect("held");
+    strait.wait_answer(&path, |answer| answer.to_string().contains("has schema id 4")).expect("held");
     west.contents().is_down = false;
     wait_readable(&mut strait, &bridge.west, west, "east.orders", &["first", "second"]);
     assert_eq!(strait.losses(FLOW, "orders", 0).expect("the ledger"), []);
