@@ -15,7 +15,7 @@ use super::acls::AccessChecker;
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
 use super::history::KeptHistory;
 use super::selection::{self, CompiledSelection, is_of_applications};
-use super::writers::{Writers, since_failback};
+use super::writers::{Writers, since_clients_left};
 use super::{Evaluations, brokers, history, reverse, schemas, topics};
 use crate::failover::reports::LAST_DRILL;
 use crate::failover::verification;
@@ -122,7 +122,7 @@ impl Looker {
             verification: context.control.document(id, verification::SUMMARY),
             drill: context.control.document(id, LAST_DRILL),
             disks,
-            other_writers: other_writers.map(|found| since_failback(context, id, found)),
+            other_writers: other_writers.map(|found| since_clients_left(context, flow, found)),
             reverse,
             next_step_if_inactive: status
                 .inactive

@@ -13,6 +13,7 @@ use strait_failover::report::Report;
 use strait_replicator_core::copy::Identity;
 use strait_replicator_core::state_record::Value;
 use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 
@@ -140,18 +141,22 @@ impl Writers {
     }
 }
 
-/// Without those whose records a failback has copied to the source.
-pub(super) fn since_failback(
+/// Leaves out the producers that wrote while the flow's target was the active side. A failback of the flow, or a promote of its reverse
+/// flow, has copied their records to the flow's source.
+pub(super) fn since_clients_left(
     context: &FailoverContext,
-    flow: &str,
+    flow: &Flow,
     mut writers: Vec<OtherWriter>,
 ) -> Vec<OtherWriter> {
     if !writers.is_empty() {
-        let operations = context.reports::<Report>(flow, REPORT).into_iter().map(|report| report.operation);
-        let failbacks =
-            operations.filter(|one| one.kind == OperationKind::Failback && one.state == OperationState::Done);
-        let ended_at_ms = failbacks.filter_map(|one| one.ended_at_ms).max();
-        writers.retain(|writer| Some(writer.at_ms) > ended_at_ms);
+        let last_ended = |flow: &str, kind: OperationKind| {
+            let operations = context.reports::<Report>(flow, REPORT).into_iter().map(|report| report.operation);
+            let done = operations.filter(|one| one.kind == kind && one.state == OperationState::Done);
+            done.filter_map(|one| one.ended_at_ms).max()
+        };
+        let left_at_ms = last_ended(&flow.id(), OperationKind::Failback)
+            .max(last_ended(&flow.reversed().id(), OperationKind::Promote));
+        writers.retain(|writer| Some(writer.at_ms) > left_at_ms);
     }
     writers
 }

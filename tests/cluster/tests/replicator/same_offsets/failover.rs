@@ -5,7 +5,7 @@ use strait_cluster_tests::bridge::{Bridge, FLOW};
 use strait_cluster_tests::{topic, wait};
 
 use super::logs::{assert_equal, committed, wait_for_bounds, write_now, write_transactions};
-use super::wait_for_check;
+use super::{wait_for_check, wait_for_level};
 
 const SAME_FOR_ORDERS: &str =
     "rename = \"identity\"\ntopic_settings = [{ topics = ['orders'], offsets = \"same\" }]";
@@ -20,12 +20,14 @@ fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
     assert_equal(&mut strait, [east, west], "orders");
     wait_for_check(&mut strait, "ok");
 
-    for (verb, writes_at, numbers) in [("promote", west, 10..12), ("failback", east, 12..14)] {
+    for (verb, writes_at, running, numbers) in [("promote", west, "west--east", 10..12), ("failback", east, FLOW, 12..14)] {
         let report = strait.operate(FLOW, verb, &json!({})).expect("moved");
         assert_eq!(report["operation"]["state"], "done", "{report:#}");
         write_now(writes_at, "orders", numbers.start * 100..numbers.end * 100);
         // Whichever side is active, only east has the aborted records.
         assert_equal(&mut strait, [east, west], "orders");
+        // The producers that wrote to the standby while it was active are no reason to doubt the way back.
+        wait_for_level(&mut strait, running, "other_writers", "ok");
     }
 
     strait.stop(wait::HANG).expect("stopped");

@@ -16,17 +16,21 @@ const SAME: &str = "offsets = \"same\"\nrename = \"identity\"";
 
 /// Waits until the readiness check of equal offsets has a level, and returns what it found.
 fn wait_for_check(strait: &mut Strait, level: &str) -> String {
+    wait_for_level(strait, FLOW, "same_offsets", level)
+}
+
+fn wait_for_level(strait: &mut Strait, flow: &str, name: &str, level: &str) -> String {
     let look = |strait: &Strait| {
-        let readiness = strait.change("POST", &format!("/v1/flows/{FLOW}/readiness:evaluate"), &json!({}))?;
+        let readiness = strait.change("POST", &format!("/v1/flows/{flow}/readiness:evaluate"), &json!({}))?;
         let mut checks = readiness["checks"].as_array().into_iter().flatten();
-        let check = checks.find(|check| check["check"] == "same_offsets").cloned().unwrap_or_default();
+        let check = checks.find(|check| check["check"] == name).cloned().unwrap_or_default();
         Ok(if check["level"] == level {
             Attempt::Done(check["found"].to_string())
         } else {
             Attempt::NotYet(check.to_string())
         })
     };
-    strait.wait(&format!("the check of equal offsets is {level}"), wait::HANG, look).expect("the level")
+    strait.wait(&format!("the check {name} is {level}"), wait::HANG, look).expect("the level")
 }
 
 /// A full verification that has ended.
