@@ -165,7 +165,7 @@ fn writer(minutes: i64) -> OtherWriter {
 #[test]
 fn a_flow_without_faults_is_ready() {
     let readiness = Readiness::of(&well());
-    assert_eq!(readiness.checks.len(), 15);
+    assert_eq!(readiness.checks.len(), 16);
     for result in &readiness.checks {
         assert_eq!((result.level, result.fix.as_str()), (Level::Ok, ""), "{result:?}");
         assert!(!result.found.is_empty(), "{result:?}");
@@ -451,7 +451,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
             facts.other_writers = Ok(vec![writer(60)]);
         }),
-        (Check::OtherWriters, Warning, "producer id 4711", "both sides", |facts| {
+        (Check::OtherWriters, Warning, "producer id 4711", "both clusters", |facts| {
             facts.other_writers = Ok(vec![OtherWriter { is_copied_back: true, ..writer(5) }]);
         }),
         (

@@ -150,7 +150,8 @@ pub(super) fn since_clients_left(
 ) -> Vec<OtherWriter> {
     if !writers.is_empty() {
         let last_ended = |flow: &str, kind: OperationKind| {
-            let operations = context.reports::<Report>(flow, REPORT).into_iter().map(|report| report.operation);
+            let operations =
+                context.reports::<Report>(flow, REPORT).into_iter().map(|report| report.operation);
             let done = operations.filter(|one| one.kind == kind && one.state == OperationState::Done);
             done.filter_map(|one| one.ended_at_ms).max()
         };

@@ -20,7 +20,9 @@ fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
     assert_equal(&mut strait, [east, west], "orders");
     wait_for_check(&mut strait, "ok");
 
-    for (verb, writes_at, running, numbers) in [("promote", west, "west--east", 10..12), ("failback", east, FLOW, 12..14)] {
+    for (verb, writes_at, running, numbers) in
+        [("promote", west, "west--east", 10..12), ("failback", east, FLOW, 12..14)]
+    {
         let report = strait.operate(FLOW, verb, &json!({})).expect("moved");
         assert_eq!(report["operation"]["state"], "done", "{report:#}");
         write_now(writes_at, "orders", numbers.start * 100..numbers.end * 100);
