@@ -40,16 +40,19 @@ fn no_seed_breaks_equal_offsets() {
     assert_seeds_pass("no_seed_breaks_equal_offsets", SEEDS, run_with_same_offsets);
 }
 
-/// A daemon dies, and retention has deleted records and markers that it copied after its last stored position. The partition stops, and
-/// a person resets it.
+/// Some faults make it impossible to tell what the target has. A change of the model or of a rule leads seeds elsewhere, so the test
+/// searches for one that meets such a fault.
 #[test]
 fn records_come_twice_only_with_a_warning() {
-    const SEED: u64 = 5897;
-    assert_eq!(run(SEED, None, false).violations, [""; 0]);
-    let silent = run(SEED, Some(Bug::RepeatsInSilence), false).violations;
-    // A change of the model or of a rule can lead a seed elsewhere.
-    println!("without the warning: {silent:?}");
+    let without_warning = |seed| {
+        Some(run(seed, Some(Bug::RepeatsInSilence), false).violations).filter(|found| !found.is_empty())
+    };
+    let (seed, silent) =
+        (0..SEEDS).find_map(|seed| Some((seed, without_warning(seed)?))).expect("a seed with repeats");
+    println!("seed {seed}, without the warning: {silent:?}");
     assert!(silent.iter().all(|text| text.contains("doubled") || text.contains("skips")), "{silent:?}");
+    let warned = run(seed, None, false);
+    assert!(warned.has_warned_of_repeats && warned.violations.is_empty(), "{:?}", warned.violations);
 }
 
 #[test]

@@ -42,7 +42,7 @@ mod tests {
             assert_eq!(check(body.as_bytes()), Ok(()), "{body}");
         }
         for (body, expected) in [
-            (r#"{"dry_run": true}"#, "`dry_run`, it is a query parameter"),
+            (r#"{"dry_run": true}"#, "`dry_run`, send it as a query parameter"),
             (r#"{"partitions": null}"#, "the field `partitions`"),
             ("dry_run=true", "send none"),
             ("true", "send none"),

@@ -1,7 +1,7 @@
 //! Each check by a table: one thing is wrong, and the check says so with its figure and what to do.
 
 use strait_replicator_core::acl_plan::{Operation, Permission, TopicPattern};
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{Alignment, LateRange, StateName};
 use strait_replicator_core::group::GroupState;
 
 use super::facts::*;
@@ -448,6 +448,19 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 facts.other_writers = Ok(vec![writer(5)]);
             },
         ),
+        (Check::SameOffsets, Failure, "have not been compared", "strait flow describe", |facts| {
+            keep_offsets(facts, None);
+        }),
+        (Check::SameOffsets, Failure, "source offsets 10 to 16 are up to 3 higher", "recopy", |facts| {
+            let late = vec![LateRange { first_offset: 10, last_offset: 16, shift: 3 }];
+            keep_offsets(facts, Some(Alignment { late, ..Alignment::default() }));
+        }),
+        (Check::SameOffsets, Failure, "still being padded", "padding_rate_limit", |facts| {
+            keep_offsets(facts, Some(Alignment { is_padding: true, ..Alignment::default() }));
+        }),
+        (Check::SameOffsets, Failure, "hold copies", "segment.ms", |facts| {
+            keep_offsets(facts, Some(Alignment { last_copy: Some(7), ..Alignment::default() }));
+        }),
         (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
             facts.other_writers = Ok(vec![writer(60)]);
         }),
@@ -523,6 +536,10 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         }),
     ]
 };
+
+fn keep_offsets(facts: &mut Facts, alignment: Option<Alignment>) {
+    facts.copy.same_offsets = vec![SameOffsetsFacts { topic: "orders".to_owned(), partition: 0, alignment }];
+}
 
 #[test]
 fn each_fault_is_found_with_its_fix() {

@@ -22,6 +22,7 @@ pub(super) struct Connected {
     pub(super) connection: Connection,
     /// Whether every broker is reachable, as a request to all of them needs.
     pub(super) is_complete: bool,
+    pub(super) brokers: usize,
 }
 
 pub(super) async fn connect(alias: &str, cluster: &Cluster) -> (Option<Connected>, Vec<Finding>) {
@@ -90,7 +91,7 @@ pub(super) async fn connect(alias: &str, cluster: &Cluster) -> (Option<Connected
         }
         Err(error) => failure(Level::Failure, "broker", Origin::Advertised(*id), &error),
     }));
-    (Some(Connected { config, connection, is_complete }), findings)
+    (Some(Connected { config, connection, is_complete, brokers: brokers.len() }), findings)
 }
 
 fn login_warnings(alias: &str, sasl: &Sasl) -> Vec<Finding> {

@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 use strait_client::ClientError;
-use strait_replicator_flow::configuration::{Cluster, Configuration};
+use strait_replicator_flow::configuration::{Cluster, Configuration, Flow};
 use strait_replicator_flow::topic_names::{CURRENT, KNOWN, TopicNames};
 use strait_wire::message::metadata::MetadataRequest;
 
@@ -95,6 +95,9 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
     }
     for (flow, matches) in flows {
         report.findings.extend(schemas::check(configuration, flow).await);
+        report
+            .findings
+            .extend(clusters.get(&flow.target).and_then(|target| too_few_brokers(flow, &target.connected)));
         match matches.zip(answers.get(flow.source.as_str())) {
             Some((matches, source)) => {
                 report.findings.extend(matches.findings(flow, source));
@@ -117,6 +120,16 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         }
     }
     report
+}
+
+fn too_few_brokers(flow: &Flow, target: &Connected) -> Option<Finding> {
+    let (wanted, brokers) = (usize::try_from(flow.replication_factor).ok()?, target.brokers);
+    let found = format!(
+        "replication_factor is {wanted}, but the number of available brokers at {} is {brokers}, so topics cannot be created there",
+        flow.target
+    );
+    let fix = "Lower replication_factor, or start more brokers.".to_owned();
+    (wanted > brokers).then(|| Finding::new(Level::Failure, &flow.id(), "topics", found).with_fix(fix))
 }
 
 async fn reach(alias: &str, cluster: &Cluster) -> (Option<Reached>, Vec<Finding>) {

@@ -1,10 +1,14 @@
 //! For topics with `offsets = "same"`: what the target can do, and what their padding will take.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use strait_client::{ClientConfig, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
+use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::padding_codec;
 use strait_replicator_flow::flow::same_offsets::{probe, scratch_topic};
 use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 use strait_wire::batch::{Compression, Entry, closed_batches};
 
 use super::report::{Finding, Level, MatchingTopic};
@@ -25,9 +29,10 @@ pub(super) async fn check(
             (Cluster::connect(clusters[0].clone()).await?, Cluster::connect(clusters[1].clone()).await?);
         let scratch = scratch_topic(&format!("check of {}", flow.id()));
         let abilities = probe(&target, &scratch, flow.replication_factor, padding_codec(flow)).await;
-        Ok::<_, ClientError>((abilities, needs(&source, &target, &topics).await?))
+        let translated = translated_topics(flow, &target, &topics).await;
+        Ok::<_, ClientError>((abilities, translated, needs(&source, &target, &topics).await?))
     };
-    let (abilities, (padding, transactional)) = match looked.await {
+    let (abilities, translated, (padding, transactional)) = match looked.await {
         Ok(looked) => looked,
         Err(error) => {
             return vec![finding(Level::Failure, format!("equal offsets were not tested: {error}"))];
@@ -65,7 +70,46 @@ pub(super) async fn check(
             ),
         ),
     };
-    vec![fillers, markers]
+    let translated = match translated {
+        Ok(topics) => Vec::from_iter(topics.into_iter().map(|topic| {
+            let found = format!("{topic} was copied with other offsets, so it will stop as diverged");
+            finding(Level::Failure, found)
+                .with_fix(format!("After the change, run `strait flow topic recopy {} {topic}`.", flow.id()))
+        })),
+        Err(reason) => {
+            vec![finding(
+                Level::Warning,
+                format!("the offsets of existing copies were not compared: {reason}"),
+            )]
+        }
+    };
+    [fillers, markers].into_iter().chain(translated).collect()
+}
+
+/// The topics of which the flow has already copied records to other offsets.
+async fn translated_topics(
+    flow: &Flow,
+    target: &Cluster,
+    topics: &[&MatchingTopic],
+) -> Result<BTreeSet<String>, String> {
+    let (mut stored, mut view) = (StateTopic::of(target.clone()), StateView::default());
+    if stored.exists().await.map_err(|error| error.to_string())? {
+        stored
+            .catch_up(&mut view, Isolation::OutsideTransactions)
+            .await
+            .map_err(|error| error.to_string())?;
+    }
+    let (id, names) = (flow.id(), BTreeSet::from_iter(topics.iter().map(|one| &one.topic)));
+    let translated = view.state.iter().filter_map(|entry| match entry {
+        (Key::Position { flow, topic, .. }, Value::Position(position))
+            if *flow == id && names.contains(topic) =>
+        {
+            let differs = position.target_offset > 0 && position.target_offset != position.source_offset;
+            (differs && position.alignment().is_none()).then(|| topic.clone())
+        }
+        _ => None,
+    });
+    Ok(translated.collect())
 }
 
 /// The offsets between the end of each remote partition and the start of its source, and a topic that is known to have transactions.
@@ -89,10 +133,9 @@ async fn needs(
     }
     let isolation = IsolationLevel::ReadUncommitted;
     let ends = target.list_offsets(&remote_places, ListOffsetsAt::Latest, isolation).await?;
-    let ends: std::collections::BTreeMap<_, _> =
+    let ends: BTreeMap<_, _> =
         ends.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect();
-    let remote_names: std::collections::BTreeMap<_, _> =
-        topics.iter().map(|one| (&one.topic, &one.remote_topic)).collect();
+    let remote_names: BTreeMap<_, _> = topics.iter().map(|one| (&one.topic, &one.remote_topic)).collect();
     let mut padding = 0;
     for ((topic, partition), start) in
         source.list_offsets(&places, ListOffsetsAt::Earliest, isolation).await?

@@ -81,6 +81,16 @@ impl Matches {
                 .with_fix("Correct the name in `topics`, or create the topic.".to_owned())
         });
         let mut findings: Vec<Finding> = missing.collect();
+        let names: Vec<&str> = self.topics.iter().map(|one| one.topic.as_str()).collect();
+        findings.extend(flow.unused_topic_settings(&names).map(|patterns| {
+            let found = format!(
+                "the table of `topic_settings` for `{}` matches no topic of the flow",
+                patterns.join("`, `")
+            );
+            finding(Level::Warning, found).with_fix(
+                "Correct `topics` in that table, unless its topics will be created later.".to_owned(),
+            )
+        }));
         let partitions: usize = self.topics.iter().map(|topic| topic.partitions).sum();
         findings.push(match self.topics.len() {
             0 => finding(

@@ -160,9 +160,12 @@ impl Control {
             return conflict("some of its partitions are paused; resume them first");
         }
         if self.flow(&flow.reversed().id()).is_some() && partition.remote_topic == topic {
-            return conflict(
-                "it has the same name on both clusters and a flow runs in each direction, so the target may hold records that the source does not have",
-            );
+            let reverse = flow.reversed().id();
+            return conflict(&format!(
+                "it has the same name on both clusters and there is a flow in each direction, so the target may hold records that the \
+                 source does not have. If it has none, as after a promote or a failback, delete the flow {reverse} first; the next \
+                 promote or failover creates it again"
+            ));
         }
         Ok(partition.remote_topic.clone())
     }

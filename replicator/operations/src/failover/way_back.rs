@@ -129,7 +129,15 @@ fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Resu
         copied.iter().filter(|(topic, _)| is_exception(topic)).map(|(_, remote)| literal(remote)).collect();
     let mut topic_settings = reverse.topic_settings.clone();
     topic_settings.retain(|table| table.offsets.is_none());
-    if !exceptions.is_empty() {
+    if flow.rename == Rename::Identity && copied.iter().all(|(topic, remote)| topic == remote) {
+        // The patterns also cover topics that are created while the target is active.
+        let tables = flow.topic_settings.iter().filter(|table| table.offsets.is_some());
+        topic_settings.extend(tables.map(|table| TopicSettings {
+            topics: table.topics.clone(),
+            offsets: table.offsets,
+            ..TopicSettings::default()
+        }));
+    } else if !exceptions.is_empty() {
         let offsets = Some(if flow.offsets == Offsets::Same { Offsets::Translated } else { Offsets::Same });
         let topics = exceptions.try_into().map_err(|error| format!("{error}"))?;
         topic_settings.push(TopicSettings { topics, offsets, ..TopicSettings::default() });

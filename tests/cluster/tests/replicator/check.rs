@@ -6,14 +6,17 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use rdkafka::producer::BaseRecord;
 use serde_json::Value;
 use strait_client::{Acl, ClientConfig, Cluster, SaslConfig, Secret, SecretSource, Security};
+use strait_cluster_tests::bridge::Bridge;
 use strait_cluster_tests::kafka::{CURRENT, Kafka, OURS};
 use strait_cluster_tests::secured::{Files, Listener, PLAIN_PASSWORD, Secured};
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::{Attempt, HANG};
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{binary, groups, numbered, ports, topic, wait};
+use strait_cluster_tests::writer::Writer;
+use strait_cluster_tests::{admin, binary, groups, numbered, ports, topic, wait};
 
 /// Kafka's codes with the words of `kafka-acls.sh`.
 const OPERATIONS: [(i8, &str); 7] = [
@@ -308,4 +311,36 @@ fn a_failed_connection_is_explained() {
     let _far = Kafka::start_with_far_listener(CURRENT, &listen, &nowhere)
         .expect("a broker that advertises another address");
     expect(&listen, &[], "advertised address is unreachable", "Set advertised.listeners of broker");
+}
+
+#[test]
+fn settings_that_cannot_work_are_named() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    topic::create(&bridge.east, "late", 1, &[]).expect("a topic");
+    let mut writer = Writer::open(&bridge.east.address(), &[]).expect("a producer");
+    for _ in 0..10 {
+        writer.send(BaseRecord::<str, str>::to("late").payload("record")).expect("sent");
+    }
+    writer.flush().expect("acknowledged");
+    admin::delete_records(&bridge.east, "late", 0, 4).expect("deleted");
+    let mut strait = bridge.strait("translated", "late", "");
+    let partitions = "/v1/flows/east--west/partitions";
+    strait.wait_answer(partitions, |answer| answer["partitions"][0]["position"] == 10).expect("copied");
+    strait.stop(HANG).expect("stopped");
+
+    let file = bridge.folder("check").join("check.toml");
+    for (setting, code, found) in [
+        ("replication_factor = 3", 3, "replication_factor is 3"),
+        ("topic_settings = [{ topics = ['lait'], offsets = 'same' }]", 0, "`lait` matches no topic"),
+        ("offsets = 'same'", 3, "late was copied with other offsets"),
+    ] {
+        let (east, west) = (bridge.east.address(), bridge.west.address());
+        let clusters =
+            format!("[clusters.east]\nbootstrap = '{east}'\n[clusters.west]\nbootstrap = '{west}'");
+        fs::write(&file, format!("{clusters}\n[[flows]]\nsource = 'east'\ntarget = 'west'\n{setting}"))
+            .expect("written");
+        let (exit, problems) = check(&file);
+        let problems = Value::from(problems).to_string();
+        assert!(exit == Some(code) && problems.contains(found), "{setting}: {exit:?}, {problems}");
+    }
 }

@@ -15,8 +15,8 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
         };
         for late in &alignment.late {
             let fix = format!(
-                "keep other writers out of the remote topic, and run `strait flow topic recopy {flow} {topic}`; if applications may \
-                 read these records twice, a `strait flow topic reset` to the current position accepts them"
+                "keep other writers out of the remote topic, and run `strait flow topic recopy {flow} {topic}`; if the offsets are \
+                 equal again and applications may read these records twice, a `strait flow topic reset` to the current position accepts them"
             );
             findings.failure(format!("{topic}-{partition} is shifted: {late}"), fix);
         }

@@ -52,6 +52,12 @@ impl Flow {
         self.topic_settings.iter().filter_map(|settings| Some((&settings.topics, settings.offsets?)))
     }
 
+    /// The patterns of each table of `topic_settings` that applies to none of these topics.
+    pub fn unused_topic_settings<'a>(&'a self, topics: &'a [&str]) -> impl Iterator<Item = &'a [String]> {
+        let tables = self.topic_settings.iter().map(|settings| &settings.topics);
+        tables.filter(|table| !topics.iter().any(|topic| table.includes(topic))).map(TopicPatterns::patterns)
+    }
+
     /// Whether some topic may have `offsets = "same"`.
     pub fn may_keep_offsets(&self) -> bool {
         self.offsets == Offsets::Same || self.offsets_of_topics().any(|(_, offsets)| offsets == Offsets::Same)

@@ -70,6 +70,7 @@ impl Steps {
             if !is_aborting {
                 self.finish_repair().await?;
                 settle::record_dropped(self, findings).await?;
+                self.position_new_partitions().await?;
             }
             Ok(())
         };

@@ -136,11 +136,7 @@ impl Steps {
                 leader_epoch: -1,
                 source_offset,
                 target_offset: home_ends.get(&place).copied().unwrap_or(0),
-                // The flow passes over the offsets that both sides have, and fills those of a jump.
-                sequences: match back.flow.keeps_offsets(&remote.0) {
-                    true => Alignment::default().to_names().map(|name| (name, 1)).collect(),
-                    false => Vec::new(),
-                },
+                sequences: if back.flow.keeps_offsets(&remote.0) { equal_offsets() } else { Vec::new() },
                 ..StoredPosition::default()
             };
             let (flow, source_cluster_id, (topic, partition)) =
@@ -157,4 +153,49 @@ impl Steps {
             None => Ok(()),
         }
     }
+
+    /// Gives the flow first positions for the partitions with equal offsets that were created while the target was active. The reverse
+    /// flow has copied them to the source, and without a position the flow would refuse a remote partition that has records.
+    pub(super) async fn position_new_partitions(&self) -> Result<(), NotDone> {
+        if !self.flow()?.may_keep_offsets() {
+            return Ok(());
+        }
+        let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
+        let (topics, begun, returned) =
+            (forward.topics().await?, forward.stored().await?, back.stored().await?);
+        let (metadata, generation) = (forward.source.metadata().await, forward.next_generation().await?);
+        let source_cluster_id = forward.source.cluster_id().unwrap_or_default();
+        let mut records = Vec::new();
+        for name in topics.into_iter().filter(|topic| forward.flow.keeps_offsets(topic)) {
+            let Some(topic) = metadata.topics.get(&name) else { continue };
+            let remote = forward.remote_topic(&name);
+            for &partition in
+                topic.partitions.keys().filter(|index| !begun.contains_key(&(name.clone(), **index)))
+            {
+                let copied = returned.get(&(remote.clone(), partition)).filter(|copied| {
+                    copied.source_offset == copied.target_offset
+                        && copied.alignment().is_some_and(|alignment| alignment.late.is_empty())
+                });
+                let Some(copied) = copied else { continue };
+                let position = StoredPosition {
+                    generation,
+                    source_topic_id: topic.id,
+                    leader_epoch: -1,
+                    source_offset: copied.target_offset,
+                    target_offset: copied.source_offset,
+                    sequences: equal_offsets(),
+                    ..StoredPosition::default()
+                };
+                let (flow, source_cluster_id) = (forward.flow.id(), source_cluster_id.clone());
+                let key = Key::Position { flow, source_cluster_id, topic: name.clone(), partition };
+                records.push((key, Value::Position(position)));
+            }
+        }
+        forward.write_state(records, &[]).await
+    }
+}
+
+/// The sequences of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
+fn equal_offsets() -> Vec<(String, i32)> {
+    Alignment::default().to_names().map(|name| (name, 1)).collect()
 }

@@ -65,3 +65,25 @@ fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
     assert_eq!((after_tail(east).len(), after_tail(east)), (60, after_tail(west)));
     wait_for_check(&mut strait, "ok");
 }
+
+#[test]
+fn a_topic_that_is_created_at_the_active_target_keeps_its_offsets_after_the_failback() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let (east, west) = (&*bridge.east, &*bridge.west);
+    topic::create(east, "orders", 1, &[]).expect("a topic");
+    write_now(east, "orders", 0..5);
+    let settings = "rename = \"identity\"\ntopic_settings = [{ topics = ['orders.*'], offsets = \"same\" }]";
+    let mut strait = bridge.strait("new", "orders.*", settings);
+    assert_equal(&mut strait, [east, west], "orders");
+    wait_for_check(&mut strait, "ok");
+    strait.operate(FLOW, "promote", &json!({})).expect("promoted");
+
+    topic::create(west, "orders-new", 1, &[]).expect("a topic");
+    write_transactions(west, "orders-new", 0..2);
+    let report = strait.operate(FLOW, "failback", &json!({})).expect("failed back");
+    assert_eq!(report["operation"]["state"], "done", "{report:#}");
+    write_now(east, "orders-new", 100..110);
+    wait_for_bounds(&mut strait, [east, west], "orders-new", wait::HANG);
+    assert_eq!(committed(east, "orders-new"), committed(west, "orders-new"));
+    wait_for_check(&mut strait, "ok");
+}

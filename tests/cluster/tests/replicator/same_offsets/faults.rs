@@ -58,6 +58,39 @@ fn a_foreign_record_shifts_the_records_up_to_the_next_gap() {
 }
 
 #[test]
+fn a_reset_accepts_a_shift_only_when_the_offsets_are_equal_again() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let (east, west) = (&*bridge.east, &*bridge.west);
+    topic::create(east, "orders", 1, &[]).expect("a topic");
+    write_now(east, "orders", 0..10);
+    let mut strait = bridge.strait("accept", "orders", SAME);
+    assert_equal(&mut strait, [east, west], "orders");
+    write_now(west, "orders", 900..901);
+    let reset_at_end = |strait: &mut Strait| {
+        let end = topic::ends(east, "orders").expect("the end")[&0];
+        let partitions = format!("/v1/flows/{FLOW}/partitions");
+        strait.wait_answer(&partitions, |answer| answer["partitions"][0]["position"] == end).expect("copied");
+        strait
+            .change("POST", &format!("/v1/flows/{FLOW}/topics/orders/reset"), &json!({ "to": end }))
+            .expect("reset");
+    };
+    write_now(east, "orders", 10..15);
+    reset_at_end(&mut strait);
+
+    // The transaction's marker absorbs the shift. The range still begins at the first late record.
+    let mut writer = Writer::transactional(&east.address(), "checkout", &[]).expect("a producer");
+    writer.begin().expect("begun");
+    write(&mut writer, "orders", 15..17, Duration::ZERO);
+    writer.commit().expect("committed");
+    write_now(east, "orders", 17..20);
+    wait_for_bounds(&mut strait, [east, west], "orders", wait::HANG);
+    let found = wait_for_check(&mut strait, "failure");
+    assert!(found.contains("source offsets 10 to"), "{found}");
+    reset_at_end(&mut strait);
+    wait_for_check(&mut strait, "ok");
+}
+
+#[test]
 fn markers_do_not_take_the_offsets_of_a_refused_batch() {
     let bridge = Bridge::shared();
     let (east, west, name) = (&*bridge.east, &*bridge.west, "same-refused");

@@ -131,9 +131,11 @@ impl PartitionReplicator {
         self.change_alignment(|alignment| _ = alignment.last_copy.take_if(|last| *last == offset));
     }
 
-    /// Forgets the late records below a source offset: the source has deleted them, or an operator has accepted them.
+    /// Forgets the late records below a source offset: the source has deleted them, or an operator has accepted them. Nothing is
+    /// forgotten while the next record would be late too.
     pub fn forget_late_below(&mut self, source_offset: i64) {
-        let is_forgotten = |late: &LateRange| late.last_offset < source_offset;
+        let is_equal_again = self.position.target_offset <= self.position.source_offset;
+        let is_forgotten = |late: &LateRange| is_equal_again && late.last_offset < source_offset;
         if self.position.alignment.as_ref().is_some_and(|alignment| alignment.late.iter().any(is_forgotten)) {
             self.change_alignment(|alignment| alignment.late.retain(|late| !is_forgotten(late)));
         }
