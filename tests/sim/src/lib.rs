@@ -54,8 +54,8 @@ pub fn run(seed: u64, bug: Option<Bug>, with_events: bool) -> Outcome {
 }
 
 /// The same for a single flow with `offsets = "same"`.
-pub fn run_with_same_offsets(seed: u64, with_events: bool) -> Outcome {
-    live(seed, None, with_events, true)
+pub fn run_with_same_offsets(seed: u64, bug: Option<Bug>, with_events: bool) -> Outcome {
+    live(seed, bug, with_events, true)
 }
 
 fn live(seed: u64, bug: Option<Bug>, with_events: bool, keeps_offsets: bool) -> Outcome {

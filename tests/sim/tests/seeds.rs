@@ -37,21 +37,22 @@ fn no_seed_breaks_a_promise() {
 
 #[test]
 fn no_seed_breaks_equal_offsets() {
-    assert_seeds_pass("no_seed_breaks_equal_offsets", SEEDS, run_with_same_offsets);
+    assert_seeds_pass("no_seed_breaks_equal_offsets", SEEDS, |seed, with_events| {
+        run_with_same_offsets(seed, None, with_events)
+    });
 }
 
-/// Some faults make it impossible to tell what the target has. A change of the model or of a rule leads seeds elsewhere, so the test
-/// searches for one that meets such a fault.
+/// A daemon dies, and retention has deleted records that it copied after its last stored position. The partition stops, and a person
+/// resets it. Few seeds get there, and a change of the model or of a rule can lead one elsewhere, so the search begins with a known one.
 #[test]
 fn records_come_twice_only_with_a_warning() {
-    let without_warning = |seed| {
-        Some(run(seed, Some(Bug::RepeatsInSilence), false).violations).filter(|found| !found.is_empty())
-    };
-    let (seed, silent) =
-        (0..SEEDS).find_map(|seed| Some((seed, without_warning(seed)?))).expect("a seed with repeats");
+    const KNOWN: u64 = 1091;
+    let mut runs = (KNOWN..KNOWN + 4 * SEEDS)
+        .map(|seed| (seed, run_with_same_offsets(seed, Some(Bug::RepeatsInSilence), false).violations));
+    let (seed, silent) = runs.find(|(_, violations)| !violations.is_empty()).expect("a seed with repeats");
     println!("seed {seed}, without the warning: {silent:?}");
     assert!(silent.iter().all(|text| text.contains("doubled") || text.contains("skips")), "{silent:?}");
-    let warned = run(seed, None, false);
+    let warned = run_with_same_offsets(seed, None, false);
     assert!(warned.has_warned_of_repeats && warned.violations.is_empty(), "{:?}", warned.violations);
 }
 

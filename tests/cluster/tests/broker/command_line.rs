@@ -225,7 +225,11 @@ fn a_clients_properties_say_where_reading_begins() {
     assert_eq!(count(&consume(&["--group", "g", "--max-messages", "1"])), 1);
     assert_eq!(count(&consume(&["--group", "g"])), 5);
     let from_end = run(&["consume", "orders", "--timeout-ms", "500"], &kafka);
-    assert!(said(&from_end).contains("reading orders from its end; add --from beginning"), "{}", said(&from_end));
+    assert!(
+        said(&from_end).contains("reading orders from its end; add --from beginning"),
+        "{}",
+        said(&from_end)
+    );
 }
 
 #[test]

@@ -80,7 +80,7 @@ fn chosen_steps(strait: &Strait, most: usize) -> Left {
 
 /// The step that was stored last as begun, by the log from a place on; none after the operation's end.
 fn current_step(log: &str) -> Option<&str> {
-    let (_, last) = log.rsplit_once("step of an operation begins").filter(|_| !log.contains(ENDED))?;
+    let (_, last) = log.rsplit_once("step of the operation begins").filter(|_| !log.contains(ENDED))?;
     last.split_once("step=\"")?.1.split('"').next()
 }
 

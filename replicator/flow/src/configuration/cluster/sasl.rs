@@ -22,11 +22,11 @@ keys! {
         }
 
         "Mechanism and password" {
-            /// User name, or the id of a delegation token.
-            username: Option<String> = None, allowed: "a name, with PLAIN or SCRAM", example: "\"strait\"";
-            /// Password of the user, or the HMAC of a delegation token in Base64.
+            /// User name, or the id of a delegation token. Only PLAIN and SCRAM use it.
+            username: Option<String> = None, allowed: "a name; none with OAUTHBEARER", example: "\"strait\"";
+            /// Password of the user, or the HMAC of a delegation token in Base64. Only PLAIN and SCRAM use it.
             password: Option<Secret> = None,
-                allowed: "the secret itself or `${env:NAME}`, with PLAIN or SCRAM", example: "\"${env:EAST_PASSWORD}\"";
+                allowed: "the secret itself or `${env:NAME}`; none with OAUTHBEARER", example: "\"${env:EAST_PASSWORD}\"";
             /// File with the password of the user.
             password_file: Option<PathBuf> = None, allowed: FILE, example: "\"east.password\"";
             /// With SCRAM, `username` and `password` are those of a delegation token.

@@ -6,6 +6,8 @@ read=N requires exactly the records of the generations 1 to N.
 
 import json
 import sys
+from collections.abc import Callable
+from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
@@ -15,42 +17,48 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
+Json = dict[str, Any]
+# A serializer or deserializer, which takes a value and its context.
+Codec = Callable[[Any, Any], Any]
+
 RECORDS = 50
 bootstrap, url, prefix, *actions = sys.argv[1:]
 registry = SchemaRegistryClient({"url": url})
 
 
-def fields(generation):
+def fields(generation: int) -> list[str]:
     return [f"field{number}" for number in range(generation)]
 
 
-def record(generation, number):
+def record(generation: int, number: int) -> Json:
     return {"price": {"currency": "EUR"}} | {name: f"{generation}/{number}" for name in fields(generation)}
 
 
-def referencing(kind, schema, name, shared):
+def referencing(kind: str, schema: Json, name: str, shared: Json) -> Any:
     subject = f"shared-{kind.lower()}-money"
     registry.register_schema(subject, Schema(json.dumps(shared), kind))
     version = registry.get_latest_version(subject).version
     return Schema(json.dumps(schema), kind, [SchemaReference(name, subject, version)])
 
 
-def avro_serializer(generation):
+def avro_serializer(generation: int) -> Codec:
     money = {"type": "record", "name": "Money", "fields": [{"name": "currency", "type": "string"}]}
     own = [{"name": name, "type": "string", "default": ""} for name in fields(generation)]
     order = {"type": "record", "name": "Order", "fields": [{"name": "price", "type": "Money"}, *own]}
-    return AvroSerializer(registry, referencing("AVRO", order, "Money", money))
+    serialize: Codec = AvroSerializer(registry, referencing("AVRO", order, "Money", money))
+    return serialize
 
 
-def json_serializer(generation):
+def json_serializer(generation: int) -> Codec:
     money = {"type": "object", "properties": {"currency": {"type": "string"}}}
     own = {name: {"type": "string"} for name in fields(generation)}
     order = {"title": "Order", "type": "object", "properties": {"price": {"$ref": "money.json"}} | own}
     schema = referencing("JSON", order | {"additionalProperties": False}, "money.json", money)
-    return JSONSerializer(schema, registry)
+    serialize: Codec = JSONSerializer(schema, registry)
+    return serialize
 
 
-def protobuf_class(generation):
+def protobuf_class(generation: int) -> Any:
     field, pool = descriptor_pb2.FieldDescriptorProto, descriptor_pool.DescriptorPool()
     money = descriptor_pb2.FileDescriptorProto(name="shared/money.proto", syntax="proto3")
     money.message_type.add(name="Money").field.add(name="currency", number=1, type=field.TYPE_STRING)
@@ -64,18 +72,18 @@ def protobuf_class(generation):
     return message_factory.GetMessageClass(pool.FindMessageTypeByName("Order"))
 
 
-def protobuf_serializer(generation):
+def protobuf_serializer(generation: int) -> Codec:
     order = protobuf_class(generation)
     serialize = ProtobufSerializer(order, registry)
     return lambda value, context: serialize(json_format.ParseDict(value, order()), context)
 
 
-def protobuf_deserializer(generation):
+def protobuf_deserializer(generation: int) -> Codec:
     deserialize = ProtobufDeserializer(protobuf_class(generation), {}, registry)
     return lambda data, context: json_format.MessageToDict(deserialize(data, context))
 
 
-def write(generation):
+def write(generation: int) -> None:
     producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
     for name, make in [("avro", avro_serializer), ("protobuf", protobuf_serializer), ("json", json_serializer)]:
         topic, serialize = prefix + name, make(generation)
@@ -86,7 +94,7 @@ def write(generation):
     assert producer.flush(60) == 0
 
 
-def read(generation):
+def read(generation: int) -> None:
     expected = [record(one, number) for one in range(1, generation + 1) for number in range(RECORDS)]
     for name, deserialize in [
         ("avro", AvroDeserializer(registry)),
