@@ -115,6 +115,14 @@ fn prepare(address: &str) -> Result<()> {
     set(&mut wire, ("client-id", "maker"), "controller_mutation_rate", 2.0)?;
     set(&mut wire, ("client-id", "busy"), "request_percentage", 0.000_001)?;
     settle(&mut wire, "orders")?;
+    // Kafka lists a partition in its metadata a moment before it leads that partition.
+    wait::until("the partition is served", LIMIT, || {
+        let answer = fetch(&mut wire)?;
+        Ok(match answer.responses[0].partitions[0].error_code {
+            0 => Attempt::Done(()),
+            error => Attempt::NotYet(error.to_string()),
+        })
+    })?;
     let every = ComponentData { entity_type: "client-id".to_owned(), match_type: 2, match_: None };
     let told = wire.ask(&DescribeClientQuotasRequest { components: vec![every], strict: true }, 1)?;
     assert_eq!(told.entries.map(|entries| entries.len()), Some(4));
