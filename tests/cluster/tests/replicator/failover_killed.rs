@@ -91,11 +91,14 @@ fn operate(strait: &mut Strait, verb: &str, left: &mut Vec<String>) {
     file.seek(SeekFrom::End(0)).expect("its end");
     let options = json!({ "unsent": "drop", "quiet_ms": 200, "force": true });
     let id = strait.begin_operation(FLOW, verb, &options).expect("begun");
-    let mut deadline = Instant::now() + LIMIT;
+    let (mut deadline, mut last_step) = (Instant::now() + LIMIT, None);
     while !left.is_empty() && !log.contains(ENDED) {
         assert!(Instant::now() < deadline, "{verb} does not continue");
         std::thread::sleep(Duration::from_micros(100));
         file.read_to_string(&mut log).expect("the log");
+        if current_step(&log) != last_step.as_deref() {
+            (deadline, last_step) = (Instant::now() + LIMIT, current_step(&log).map(str::to_owned));
+        }
         if current_step(&log).is_some_and(|step| left.iter().any(|wanted| wanted == step)) {
             strait.kill().expect("killed");
             file.read_to_string(&mut log).expect("the log");
