@@ -84,7 +84,7 @@ impl PartitionReplicator {
             (self.adopt_sequences, self.position_changed) = (false, true);
             self.map = OffsetMap::new(self.position.source_offset, self.position.source_offset);
             self.on_counted(&[], tail);
-        } else if tail.log_end > self.position.target_offset && !tail.sequences.is_empty() {
+        } else if tail.log_end > self.position.target_offset {
             // Records that the map does not know may follow the old position, and those beyond the padding are written again.
             let source_offset = self.position.source_offset;
             self.repeated += (tail.log_end - source_offset).max(0).unsigned_abs();
