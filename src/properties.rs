@@ -16,9 +16,9 @@ pub(crate) struct Entry {
 /// Why a file can't be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum PropertiesError {
-    /// A `\u` that is not followed by four hexadecimal digits.
-    #[error("line {line}: `\\u{found}` needs four hexadecimal digits")]
-    Escape { line: usize, found: String },
+    /// A `\u` that is not followed by four hexadecimal digits. What follows it is not shown, because it may be part of a secret.
+    #[error("line {line}: `\\u` needs four hexadecimal digits; write a backslash as `\\\\`")]
+    Escape { line: usize },
     #[error(transparent)]
     Encoding(#[from] EncodingError),
 }
@@ -128,7 +128,7 @@ fn code_unit(letters: &mut std::str::Chars<'_>, line: usize) -> Result<u16, Prop
     let digits: String = letters.take(4).collect();
     let all_digits = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
     let unit = u16::from_str_radix(&digits, 16).ok().filter(|_| all_digits);
-    unit.ok_or(PropertiesError::Escape { line, found: digits })
+    unit.ok_or(PropertiesError::Escape { line })
 }
 
 #[cfg(test)]
@@ -194,9 +194,9 @@ mod tests {
     #[test]
     fn a_broken_escape_is_named_with_its_line() {
         let error = parse(b"a = b\nc = \\u12g4").expect_err("no escape");
-        assert_eq!(error, PropertiesError::Escape { line: 2, found: "12g4".to_owned() });
+        assert_eq!(error, PropertiesError::Escape { line: 2 });
         let error = parse(b"a = \\u12").expect_err("too short");
-        assert_eq!(error, PropertiesError::Escape { line: 1, found: "12".to_owned() });
+        assert_eq!(error, PropertiesError::Escape { line: 1 });
     }
 
     #[test]

@@ -61,6 +61,10 @@ impl Report {
         let mut text =
             format!("error: {}: {} {values} can't be honoured", path.display(), self.refusals.len());
         for Refusal { key, value, reason } in &self.refusals {
+            // A stray backslash joins the next line to a value, and that line may set a secret.
+            let is_joined = value.contains('=') && is_secret(&value.to_lowercase());
+            let value =
+                if is_joined { "(hidden, because it may contain a secret of the next line)" } else { value };
             let _ = write!(text, "\n  {key} = {value}: {reason}");
         }
         text
@@ -82,4 +86,21 @@ impl Report {
 
 fn is_secret(key: &str) -> bool {
     ["password", "jaas", "secret", "passphrase", "ssl.keystore.key"].iter().any(|word| key.contains(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_that_was_joined_to_another_value_is_not_shown() {
+        let refusal = |value: &str| Refusal {
+            key: "sasl.mechanism".to_owned(),
+            value: value.to_owned(),
+            reason: "unknown".to_owned(),
+        };
+        let refusals = vec![refusal("PLAIN sasl.jaas.config=Module password=\"canary\";"), refusal("PLANE")];
+        let text = Report { refusals, ..Report::default() }.refused(Path::new("client.properties"));
+        assert!(!text.contains("canary") && text.contains("sasl.mechanism = PLANE"), "{text}");
+    }
 }
