@@ -134,6 +134,9 @@ fn problem_of(flow: &Value, readiness: Option<&Value>) -> Option<String> {
     if !WITHOUT_PROBLEM.contains(&state) {
         return Some(format!("{id} is {state}. See `strait flow describe {id}`."));
     }
+    if let Some(error) = flow["schemas"]["error"].as_str().filter(|_| state != "paused") {
+        return Some(format!("{id} does not copy schemas: {error}. See `strait flow readiness {id}`."));
+    }
     let checks = list(&readiness.filter(|_| state != "paused")?["checks"]);
     let failed: Vec<&str> =
         checks.filter(|check| check["level"] == "failure").map(|check| word(check, "check")).collect();
@@ -165,4 +168,17 @@ fn text(status: &Value) -> String {
         preview(&FLOWS, &rows_of(status, "flows", &FLOWS)),
         lines("notes", "").concat(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_running_flow_needs_attention_while_its_registry_fails() {
+        let flow = |error: Option<&str>| json!({ "id": "east--west", "state": "running", "schemas": { "error": error } });
+        assert_eq!(problem_of(&flow(None), None), None);
+        let problem = problem_of(&flow(Some("connection refused")), None).expect("a problem");
+        assert!(problem.starts_with("east--west does not copy schemas: connection refused"), "{problem}");
+    }
 }
