@@ -41,24 +41,29 @@ pub(super) async fn check(
     let tenths_of_bytes = if padding_codec(flow) == Compression::None { 89 } else { 9 };
     let rate =
         Some(flow.padding_rate_limit).filter(|limit| *limit > 0).unwrap_or(u64::MAX).min(FILLERS_PER_SECOND);
-    let (seconds, megabytes) = (padding.div_ceil(rate), (padding * tenths_of_bytes).div_ceil(10_000_000));
+    let offsets = padding.unwrap_or(0);
+    let (seconds, megabytes) = (offsets.div_ceil(rate), (offsets * tenths_of_bytes).div_ceil(10_000_000));
     let fillers = match abilities.fillers {
-        Ok(()) if padding == 0 => {
+        Ok(()) if padding.is_none() => finding(
+            Level::Warning,
+            "the target can pad partitions, but the amount is unknown, because the source did not report every start offset".to_owned(),
+        ),
+        Ok(()) if offsets == 0 => {
             finding(Level::Ok, "the target can pad partitions, and none needs it now".to_owned())
         }
         Ok(()) => finding(
             Level::Ok,
             format!(
-                "padding would write {padding} fillers: about {seconds} s, and {megabytes} MB for each replica until they are deleted"
+                "padding would write {offsets} fillers: about {seconds} s, and {megabytes} MB for each replica until they are deleted"
             ),
         ),
         Err(reason) => finding(
-            if padding > 0 { Level::Failure } else { Level::Warning },
+            if padding == Some(0) { Level::Warning } else { Level::Failure },
             format!("partitions that do not begin at offset 0 cannot be copied, because {reason}"),
         ),
     };
     let markers = match (abilities.markers, transactional) {
-        (Ok(()), _) => finding(Level::Ok, "the target takes the markers that transactions need".to_owned()),
+        (Ok(()), _) => finding(Level::Ok, "the target accepts the markers that transactions need".to_owned()),
         (Err(reason), Some(topic)) => finding(
             Level::Failure,
             format!("{topic} has transactions and cannot be copied, because {reason}"),
@@ -113,11 +118,12 @@ async fn translated_topics(
 }
 
 /// The offsets between the end of each remote partition and the start of its source, and a topic that is known to have transactions.
+/// The offsets are `None` if the start of a partition could not be read.
 async fn needs(
     source: &Cluster,
     target: &Cluster,
     topics: &[&MatchingTopic],
-) -> Result<(u64, Option<String>), ClientError> {
+) -> Result<(Option<u64>, Option<String>), ClientError> {
     let existing = target.refresh(None).await?;
     let (mut places, mut remote_places) = (Vec::new(), Vec::new());
     for one in topics {
@@ -136,13 +142,14 @@ async fn needs(
     let ends: BTreeMap<_, _> =
         ends.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect();
     let remote_names: BTreeMap<_, _> = topics.iter().map(|one| (&one.topic, &one.remote_topic)).collect();
-    let mut padding = 0;
+    let mut padding = Some(0);
     for ((topic, partition), start) in
         source.list_offsets(&places, ListOffsetsAt::Earliest, isolation).await?
     {
         let end = remote_names.get(&topic).and_then(|remote| ends.get(&((*remote).clone(), partition)));
-        padding +=
-            u64::try_from(start.map_or(0, |start| start.offset) - end.copied().unwrap_or(0)).unwrap_or(0);
+        let missing =
+            start.ok().map(|start| (start.offset - end.copied().unwrap_or(0)).max(0).unsigned_abs());
+        padding = padding.zip(missing).map(|(sum, missing)| sum + missing);
     }
     let mut transactional = None;
     for (topic, partition) in places.into_iter().filter(|(_, partition)| *partition == 0) {
