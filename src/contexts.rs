@@ -150,7 +150,9 @@ fn change(change: impl FnOnce(&mut DocumentMut) -> Result<(), String>) -> Result
     };
     let path = path().ok_or_else(no_home)?;
     let text = changed(&text(&path)?, change).map_err(|reason| load::wrong(&path, &reason))?;
-    let failed = |error| anyhow::Error::new(error).context(format!("{} can't be written", path.display()));
+    let failed = |error| {
+        anyhow::Error::new(error).context(format!("failed to write the man pages to {}", path.display()))
+    };
     write(&path, &text).map_err(|error| Failure::Failed(failed(error)))
 }
 

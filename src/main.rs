@@ -63,7 +63,7 @@ static VERSION: LazyLock<String> =
 #[derive(Parser)]
 #[command(name = "strait", version = VERSION.as_str())]
 struct Arguments {
-    /// Log level, or filters such as `strait_replicator=debug`.
+    /// Log level, such as `debug`, or levels per module, such as `strait_replicator=debug`.
     #[arg(long, global = true, env = "STRAIT_LOG_LEVEL", default_value = "info")]
     log_level: String,
     /// Format of the log.
@@ -77,9 +77,9 @@ struct Arguments {
 // Made once, at the start.
 #[allow(clippy::large_enum_variant)]
 enum Command {
-    /// Run a demo: two clusters and a flow between them.
+    /// Run a local demo: two clusters, with replication from one to the other.
     Demo(command::demo::Arguments),
-    /// Ask for two clusters, write a short configuration, and check it.
+    /// Create a configuration file: ask for the source and target clusters, write the file, and test it.
     Init(command::init::Arguments),
     /// Test the connections, logins, topics and permissions of a configuration, and print the fix for each problem.
     Check(command::check::Arguments),
@@ -93,9 +93,10 @@ enum Command {
     Cluster(command::cluster::Arguments),
     /// Back up, verify, show and restore the metadata of an Apache Kafka 4.x cluster.
     Metadata(command::metadata::Arguments),
-    /// Run a bootstrap address that sends clients to the active cluster.
+    /// Run a bootstrap server that directs Kafka clients to the active cluster, so that they keep one address across failovers.
     Bootstrap(command::bootstrap::Arguments),
-    /// Show, create, change, verify and fail over the flows of a running replicator.
+    /// Show, create, change, verify and fail over the flows of a running replicator. A flow replicates topics from one cluster to
+    /// another.
     Flow(command::flow::Arguments),
     /// Translate offsets between the source and the target of a flow.
     Offsets(command::offsets::Arguments),
@@ -107,7 +108,7 @@ enum Command {
     Consume(command::consume::Arguments),
     /// List, describe, reset and delete consumer groups of any Kafka cluster.
     Group(command::group::Arguments),
-    /// List and drain the workers that share flows.
+    /// List and drain workers, the replicator processes that divide the partitions of flows among themselves.
     Worker(command::worker::Arguments),
     /// Check that a replicator or a broker is healthy, for example in a container's health check.
     Health(command::health::Arguments),
@@ -125,11 +126,11 @@ enum Command {
     Context(command::context::Arguments),
     /// Preview a migration from MirrorMaker 2 (dry run).
     Migrate(command::migrate::Arguments),
-    /// Benchmark Strait against MirrorMaker 2, Apache Kafka and a baseline copier.
+    /// Benchmark Strait against MirrorMaker 2, Apache Kafka and a minimal reference replicator.
     Bench(command::bench::Arguments),
     /// Print completions for a shell.
     Completions(command::shell::CompletionsArguments),
-    /// Print the manual page, or write the pages of all commands.
+    /// Print Strait's man page, or write the man pages of all commands into a folder.
     Man(command::shell::ManArguments),
 }
 

@@ -8,24 +8,24 @@ use crate::Failure;
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Show only the last COUNT entries.
+    /// Show only the last COUNT entries of the audit log.
     #[arg(long, value_name = "COUNT")]
     last: Option<usize>,
-    /// Show only calls that concern this flow.
+    /// Show only the REST calls that concern this flow, such as east--west.
     #[arg(long, value_parser = flow)]
     flow: Option<String>,
-    /// Show only calls that were made with the token or certificate of this name.
+    /// Show only the REST calls of this caller, which is the name of its token or client certificate.
     #[arg(long, value_name = "NAME")]
     caller: Option<String>,
-    /// Show only calls from this time on, such as 2026-01-31T08:00:00Z.
+    /// Show only the REST calls from this time on, such as 2026-01-31T08:00:00Z.
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<i64>,
-    /// Leave out dry runs, plans and refused calls.
+    /// Show only calls that changed something: leave out dry runs, plans and refused calls.
     #[arg(long)]
     changes_only: bool,
     #[command(flatten)]
     watch: WatchArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(flatten)]

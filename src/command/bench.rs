@@ -35,24 +35,26 @@ pub(crate) struct Arguments {
 enum Action {
     /// Measure the rate, CPU time and memory of copying a backlog.
     Replicate(replicate::Arguments),
-    /// Measure the sustained rate, latency, CPU time and memory with small batches in thousands of partitions, TLS, a distant
-    /// source and a slow target.
+    /// Measure the sustained rate, latency, CPU time and memory of replication under production-like conditions: small batches in
+    /// thousands of partitions, TLS, a distant source and a slow target.
     Production(production::Arguments),
     /// Measure the copy rate and latency with a simulated network delay to one cluster.
     Distance(distance::Arguments),
-    /// Measure the latency that replication adds, and its CPU time, at a fixed rate of records.
+    /// Measure the latency that replication adds, and the CPU time that it uses, while records are produced at a fixed rate.
     Latency(steady::LatencyArguments),
-    /// Measure CPU time and memory while there is nothing to copy.
+    /// Measure the replicator's CPU time and memory while there is nothing to copy.
     Idle(steady::IdleArguments),
     /// Measure the throughput, CPU time and memory of the broker.
     Broker(broker::Arguments),
-    /// Measure how long offsets that groups commit at the source take to reach the target.
+    /// Measure how long consumer group offsets that are committed on the source take to reach the target.
     Groups(groups::Arguments),
-    /// Measure the disk space, memory and lookup time of a large offset map. This needs no cluster.
+    /// Measure the disk space, memory and lookup time of a large offset map, which is Strait's mapping from source offsets to
+    /// target offsets. This needs no cluster.
     OffsetMap(offset_map::Arguments),
     /// Measure how long a restarted replicator takes to copy its first record.
     Start(steady::StartArguments),
-    /// Run the baseline copier, which forwards batches unchanged until it is killed. `strait bench replicate` starts it for you.
+    /// Run a minimal replicator that only forwards batches unchanged, as a reference for benchmarks. It runs until it is killed.
+    /// `strait bench replicate` starts it for you.
     #[command(hide = true)]
     Floor(FloorArguments),
 }
@@ -108,7 +110,8 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
 fn complete<T>(benchmark: impl Future<Output = Result<T, BenchError>>) -> Result<T, Failure> {
     let mut result = None;
     run_boxed(Box::pin(async { result = Some(benchmark.await) }))?;
-    let result = result.ok_or_else(|| Failure::Failed(anyhow::anyhow!("the benchmark has no result")))?;
+    let result =
+        result.ok_or_else(|| Failure::Failed(anyhow::anyhow!("the benchmark ended without a result")))?;
     result.map_err(|error| Failure::Failed(error.into()))
 }
 

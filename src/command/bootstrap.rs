@@ -26,18 +26,19 @@ pub(crate) struct Arguments {
     /// Address to listen on. Clients use it as their `bootstrap.servers`.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:9092")]
     listen: String,
-    /// A cluster's name and the broker addresses that clients use, such as `west=w1:9092,w2:9092`. Repeat it for each cluster.
-    /// With --flow, the default is the addresses in the replicator's configuration.
+    /// A cluster to which clients can be sent: its name and its broker addresses, such as `west=w1:9092,w2:9092`. Repeat the
+    /// option for each cluster. With --flow, the addresses default to those in the replicator's configuration.
     #[arg(long = "cluster", value_name = "NAME=HOST:PORT,..", value_parser = cluster)]
     clusters: Vec<(String, Vec<String>)>,
-    /// Send clients to the active side of this flow, as the replicator reports it. While the replicator is unreachable, its last
-    /// answer applies.
+    /// Send clients to whichever cluster of this flow is active: the source normally, and the target after a failover. The
+    /// replicator reports which one it is; while the replicator is unreachable, its last answer applies.
     #[arg(long, value_name = "FLOW", value_parser = flow)]
     flow: Option<String>,
-    /// Send clients to this cluster.
+    /// Always send clients to the cluster with this name, as given in --cluster.
     #[arg(long, value_name = "NAME")]
     active: Option<String>,
-    /// Send clients to the cluster that this file names. If the file is empty, no client is served. SIGHUP rereads the file.
+    /// Send clients to the cluster whose name is written in this file. If the file is empty, clients are sent to no cluster.
+    /// SIGHUP rereads the file.
     #[arg(long, value_name = "FILE")]
     active_file: Option<PathBuf>,
     /// Maximum number of concurrent clients.
@@ -45,7 +46,7 @@ pub(crate) struct Arguments {
     max_connections: usize,
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// Stop after this time, such as `30s`; also --duration.
+    /// Exit after running for this long, such as `30s`. Alias: --duration.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
 }
@@ -92,7 +93,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
         output::print_line(&format!("bootstrap address {}", server.address()?))?;
         let on_hangup = match &arguments.active_file {
             Some(_) => "rereading the name of the active cluster",
-            None => "ignored, only --active-file is read again",
+            None => "ignored, because SIGHUP only rereads --active-file, which is not set",
         };
         tokio::select! {
             () = server.serve(active) => {}
@@ -110,9 +111,15 @@ fn send_to(sender: &watch::Sender<Active>, active: Option<ActiveCluster>) {
         if is_other {
             match &active {
                 Some(ActiveCluster { name, bootstrap }) => {
-                    tracing::info!(cluster = name, ?bootstrap, "clients are sent to this cluster")
+                    tracing::info!(
+                        cluster = name,
+                        ?bootstrap,
+                        "the active cluster has changed, and clients are now sent to it"
+                    )
                 }
-                None => tracing::info!("no cluster is active, clients have to ask again"),
+                None => tracing::info!(
+                    "no cluster is active, so clients get no broker addresses and have to retry"
+                ),
             }
             *now = active.map(Arc::new);
         }
@@ -125,7 +132,7 @@ fn named(clusters: &Clusters, name: &str) -> Result<ActiveCluster, String> {
         let known: Vec<&str> = clusters.keys().map(String::as_str).collect();
         match known.is_empty() {
             true => format!("cluster `{name}` has no addresses: give --cluster {name}=HOST:PORT"),
-            false => format!("cluster `{name}` has no addresses: --cluster names {}", known.join(", ")),
+            false => format!("cluster `{name}` has no addresses: --cluster names only {}", known.join(", ")),
         }
     })?;
     Ok(ActiveCluster { name: name.to_owned(), bootstrap })
@@ -172,7 +179,7 @@ fn follow_flow(daemon: &DaemonArguments, flow: &str, clusters: &Clusters, sender
                 tracing::warn!(
                     flow,
                     error,
-                    "the active side is not known, so clients are still sent to the previous cluster"
+                    "the replicator did not say which cluster is active, so clients are still sent to the previous cluster"
                 );
                 was_answered = false;
             }
@@ -247,6 +254,6 @@ mod tests {
         let clusters = Clusters::from([("west".to_owned(), vec!["w1:9092".to_owned()])]);
         assert_eq!(named(&clusters, "west"), Ok(west("w1:9092")));
         let error = named(&clusters, "east").expect_err("no such cluster");
-        assert_eq!(error, "cluster `east` has no addresses: --cluster names west");
+        assert_eq!(error, "cluster `east` has no addresses: --cluster names only west");
     }
 }

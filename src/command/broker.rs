@@ -25,10 +25,10 @@ enum Detail {
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Data folder; created and formatted if it is missing or empty.
+    /// Folder for the broker's data. It is created and formatted if it is missing or empty.
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Address of a plaintext listener, instead of `listeners`; port 0 takes any free port. Default:
+    /// Address on which to listen for plaintext connections; it overrides `listeners`. Port 0 picks any free port. Default:
     /// 127.0.0.1:9092.
     #[arg(long, value_name = "HOST:PORT")]
     listen: Option<String>,
@@ -48,22 +48,22 @@ pub(crate) struct Arguments {
     /// Do not create topics automatically (`auto.create.topics.enable=false`).
     #[arg(long)]
     no_auto_create: bool,
-    /// Address for health and metrics over HTTP.
+    /// Address on which to serve health checks and metrics over HTTP.
     #[arg(long, value_name = "HOST:PORT")]
     http: Option<String>,
-    /// Level of detail of metrics.
+    /// Whether to report metrics only for the whole broker, also for each topic, or also for each partition.
     #[arg(long, value_name = "LEVEL", value_enum, default_value_t = Detail::Topic)]
     metrics_detail: Detail,
     #[command(flatten)]
     otlp: otlp::OtlpArguments,
-    /// Kafka's `server.properties`; the options above take precedence.
+    /// Path of a Kafka `server.properties` file. Command-line options override its settings.
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Read environment variables as Kafka's container images do, such as `KAFKA_NUM_PARTITIONS=3`. They take precedence
-    /// over the file.
+    /// Read broker settings from environment variables, as Kafka's container images do, such as `KAFKA_NUM_PARTITIONS=3`. They
+    /// override the file of --config.
     #[arg(long)]
     environment: bool,
-    /// Stop after this time, such as `30s`; also --duration.
+    /// Exit after running for this long, such as `30s`. Alias: --duration.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
 }

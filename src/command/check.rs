@@ -18,20 +18,20 @@ const COLUMNS: Columns = Columns::few(&["level", "subject", "check", "found", "f
 #[derive(clap::Args)]
 #[command(after_help = "The check writes nothing. Its exit code is 3 if it finds a failure.")]
 pub(crate) struct Arguments {
-    /// Configuration in TOML or YAML.
+    /// Strait configuration file to check, in TOML or YAML.
     #[arg(default_value = "strait.toml")]
     file: PathBuf,
-    /// MirrorMaker 2's properties file, instead of FILE.
+    /// Check this MirrorMaker 2 properties file instead of a Strait configuration file.
     #[arg(long, value_name = "FILE", conflicts_with = "file")]
     mm2: Option<PathBuf>,
     /// Do not check the permissions that only a failover needs.
     #[arg(long)]
     no_failover: bool,
-    /// Strait's principal on a cluster, such as west=User:CN=strait, to use in the printed ACL commands; can be repeated.
-    /// Default: the SASL user.
+    /// The principal that Strait logs in as on a cluster, such as west=User:CN=strait. It is used in the kafka-acls.sh commands
+    /// that the check prints; can be repeated. Default: the SASL user.
     #[arg(long, value_name = "ALIAS=PRINCIPAL", value_parser = principal)]
     principal: Vec<(String, String)>,
-    /// `wide` lists all topics, `jsonl` prints one JSON object per finding.
+    /// Output format. `wide` lists every topic, and `jsonl` prints one JSON object per finding.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }

@@ -30,12 +30,12 @@ enum Command {
     Check {
         #[command(flatten)]
         broker: broker::Arguments,
-        /// `wide` shows all columns, `jsonl` one JSON object per line.
+        /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
         #[arg(short, long, value_enum, default_value_t = Output::Table)]
         output: Output,
     },
-    /// Export the metadata of a stopped standalone broker as a backup for `strait metadata restore`. Afterwards that broker
-    /// starts only with --join.
+    /// Export the metadata of a stopped standalone Strait broker, so that `strait metadata restore` can load it into Kafka
+    /// controllers. After the export, that broker can be started only with --join.
     #[command(
         mut_arg("data", |data| data.help("The node's data folder")),
         mut_arg("join", |unused| unused.hide(true)),
@@ -44,7 +44,7 @@ enum Command {
     Export {
         #[command(flatten)]
         broker: broker::Arguments,
-        /// The backup folder; created if it is missing.
+        /// Folder to write the backup to. It is created if it is missing.
         #[arg(long, value_name = "FOLDER")]
         to: PathBuf,
     },

@@ -26,32 +26,42 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Print a commented configuration.
+    /// Print a template of the configuration file, with a comment on every key.
     Template,
-    /// List all errors of a file without connecting to its clusters. The exit code is 2 if there are any.
-    Validate { file: PathBuf },
-    /// Convert a MirrorMaker 2 configuration: a properties file, Connect's JSON or Strimzi's YAML. If the connectors are in
-    /// separate files, name all of the files.
+    /// List all errors in a configuration file, without connecting to its clusters. The exit code is 2 if there are any.
+    Validate {
+        /// Configuration file to validate, in TOML or YAML.
+        file: PathBuf,
+    },
+    /// Convert a MirrorMaker 2 configuration into a Strait configuration. It can be a properties file, Kafka Connect's JSON or
+    /// Strimzi's YAML. If the connectors are in separate files, name all of the files.
     Import {
+        /// MirrorMaker 2's configuration files to convert.
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
         /// File to write, which must not exist yet. Default: standard output.
         #[arg(long)]
         output: Option<PathBuf>,
     },
-    /// Explain a key or a table: type, default, allowed values and an example. Without a key, list all keys in Markdown.
-    Explain { key: Option<String> },
-    /// Show the configuration of a running replicator and the origin of each value. Secrets are hidden.
+    /// Explain a configuration key or section: its type, default and allowed values, with an example. Without a key, list all
+    /// keys in Markdown.
+    Explain {
+        /// The configuration key or section to explain, such as limits.memory_bytes.
+        key: Option<String>,
+    },
+    /// Show the configuration of a running replicator, and where each value comes from. Secrets are hidden.
     Show(ShowArguments),
-    /// Show what a reload would change, and which values of the file are overridden by REST.
+    /// Show what reloading the configuration file would change, and which of the file's values are overridden by changes made
+    /// through the REST API or the CLI.
     Plan(PlanArguments),
     /// Make a running replicator read its configuration file again and apply the differences.
     Reload(ReloadArguments),
-    /// List the settings that were changed by REST or by command and now override the configuration file.
+    /// List the settings that were changed through the REST API or the CLI and now override the configuration file.
     Drift(drift::DriftArguments),
-    /// Print the running flows as TOML, or a configuration file with the overrides written into it.
+    /// Print the current settings of the running flows as TOML, including changes made through the REST API or the CLI. If you
+    /// name the configuration file, print that file with these changes merged in.
     Export(export::ExportArguments),
-    /// Discard the changes that were made by REST or by command, so that the configuration file applies again.
+    /// Discard the changes that were made through the REST API or the CLI, so that the configuration file applies again.
     Reset(drift::ResetArguments),
 }
 

@@ -51,9 +51,10 @@ pub(crate) struct Arguments {
     /// Exit after this time without a record.
     #[arg(long, value_name = "MILLISECONDS")]
     timeout_ms: Option<u64>,
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t = Output::Text)]
     output: Output,
-    /// Output format: %t topic, %p partition, %o offset, %T time in milliseconds, %k key, %v value, %h headers. %% is a percent
+    /// Template for printing each record: %t topic, %p partition, %o offset, %T time in milliseconds, %k key, %v value, %h headers. %% is a percent
     /// sign, \n a line break and \t a tab.
     #[arg(long, default_value = "%v\\n", value_parser = format::parse)]
     format: Format,

@@ -18,14 +18,15 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Save a replicator's address and credentials under a name.
+    /// Save a replicator's address and credentials as a named context.
     Add {
+        /// Name under which to save the replicator's address.
         #[arg(value_parser = name)]
         name: String,
         /// Address of the replicator's HTTP server.
         #[arg(long)]
         address: String,
-        /// File with a token for the replicator's HTTP server.
+        /// File that contains the bearer token for the replicator's REST API.
         #[arg(long, value_name = "FILE")]
         token_file: Option<PathBuf>,
         /// PEM file with the CA certificates to trust for the replicator's HTTP server.
@@ -34,26 +35,30 @@ enum Action {
         /// Replace the context if there is one with this name.
         #[arg(long)]
         replace: bool,
-        /// Make the new context the current one.
+        /// Also make the new context the current one, which commands use by default.
         #[arg(long = "use")]
         is_used: bool,
     },
-    /// Choose the current context. Commands use it unless you give --address or --context.
+    /// Choose the current context: the saved replicator that commands connect to unless you give --address or --context.
     Use {
+        /// Name of the context, as `strait context list` shows it.
         #[arg(required_unless_present = "none")]
         name: Option<String>,
-        /// Unset the current context.
+        /// Unset the current context, so that commands no longer use a saved replicator address by default.
         #[arg(long, conflicts_with = "name")]
         none: bool,
     },
-    /// List all contexts.
+    /// List all contexts (saved replicator addresses).
     List {
-        /// `wide` shows all columns, `jsonl` one JSON object per line.
+        /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
         #[arg(short, long, value_enum, default_value_t = Output::Table)]
         output: Output,
     },
-    /// Remove a context.
-    Remove { name: String },
+    /// Remove a context (a saved replicator address).
+    Remove {
+        /// Name of the context, as `strait context list` shows it.
+        name: String,
+    },
 }
 
 const COLUMNS: Columns = Columns {

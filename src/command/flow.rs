@@ -42,7 +42,7 @@ use crate::Failure;
 pub(crate) struct Arguments {
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(subcommand)]
@@ -60,7 +60,8 @@ enum Action {
     /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exits with 3 if the flow is not
     /// ready.
     Readiness(readiness::Arguments),
-    /// Add, remove, pause, resume, reset, recopy and prune single topics, and skip records.
+    /// Control single topics of a flow: add, remove, pause, resume or recopy a topic, reset its position, skip records, or delete
+    /// copies of deleted topics.
     Topic(topic::Arguments),
     /// Compare the source and the target of a running flow record by record.
     Verify(verify::VerifyArguments),

@@ -7,8 +7,8 @@ use crate::{Failure, output};
 pub(crate) struct Arguments {
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// Also require that every flow reaches its clusters (`/readyz` instead of `/livez`). Do not use it in a check that restarts
-    /// the container, because a restart does not repair a cluster.
+    /// Also require that every flow can reach its clusters (checks `/readyz` instead of `/livez`). Do not use this in a liveness
+    /// probe, because restarting the container does not fix an unreachable cluster.
     #[arg(long)]
     ready: bool,
 }

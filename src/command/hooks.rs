@@ -16,11 +16,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(clap::Args)]
 pub(super) struct HookArguments {
-    /// Run this program when a failover operation closes or opens a cluster for writes, or moves the groups. Its arguments are
-    /// the event, the flow and the cluster, and STRAIT_EVENT holds the whole event as JSON. Can be repeated.
+    /// Run this program whenever a failover operation blocks or allows writes on a cluster, or moves the consumer groups. Its
+    /// arguments are the event, the flow and the cluster, and the variable STRAIT_EVENT holds the whole event as JSON. Can be
+    /// repeated.
     #[arg(long, value_name = "FILE")]
     hook_command: Vec<PathBuf>,
-    /// POST each event that --hook-command describes to this URL, as JSON. Can be repeated.
+    /// POST a JSON event to this URL whenever a failover operation blocks or allows writes on a cluster, or moves the consumer
+    /// groups. Can be repeated.
     #[arg(long, value_name = "URL")]
     hook_url: Vec<String>,
 }

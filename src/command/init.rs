@@ -32,7 +32,7 @@ pub(crate) struct Arguments {
     /// A topic to copy, by name or pattern; can be repeated. Default: all.
     #[arg(long = "topic", value_name = "PATTERN")]
     topics: Vec<String>,
-    /// Give remote topics the same names as their source topics, without the source's alias as a prefix.
+    /// Give topics the same names on the target as on the source, without the source cluster's alias as a prefix.
     #[arg(long)]
     keep_names: bool,
     /// Do not check the permissions that only a failover needs.

@@ -34,7 +34,7 @@ struct Shown;
 impl Drop for Shown {
     fn drop(&mut self) {
         if let Err(error) = screen::show("") {
-            tracing::debug!(%error, "the table can't be cleared");
+            tracing::debug!(%error, "failed to clear the status table from the terminal");
         }
     }
 }

@@ -10,7 +10,8 @@ use crate::Failure;
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// A level such as debug, or filters such as info,strait_client=debug. If you omit it, the command shows the current level.
+    /// The new log level, such as debug, or levels per module, such as info,strait_client=debug. If you omit it, the command
+    /// shows the current level.
     filter: Option<String>,
     /// Return to the startup log level after this time, which can be at most 7 days. Default: 15m.
     #[arg(long = "for", value_name = "DURATION", requires = "filter", value_parser = humantime::parse_duration)]
@@ -20,7 +21,7 @@ pub(crate) struct Arguments {
     reset: bool,
     #[command(flatten)]
     change: ChangeArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(flatten)]

@@ -33,10 +33,10 @@ pub(crate) struct Arguments {
 
 #[derive(clap::Subcommand)]
 enum Command {
-    /// Copy the controllers' metadata into a folder, once or continuously. Only reads from the cluster.
+    /// Back up the KRaft metadata of a cluster into a folder, once or continuously. The command only reads from the cluster.
     Backup(BackupArguments),
-    /// Check the files, records and metadata image of a backup. --bootstrap also compares it with the cluster, and --kafka runs a
-    /// test restore.
+    /// Check that the files and records of a metadata backup are intact and consistent. With --bootstrap, also compare the backup
+    /// with the running cluster. With --kafka, also run a test restore.
     Verify(VerifyArguments),
     /// Print the metadata of a backup or of a running cluster.
     Show(ShowArguments),
@@ -77,7 +77,7 @@ impl UntilArguments {
 
 #[derive(clap::Args)]
 struct BackupArguments {
-    /// The backup folder; created if it is missing.
+    /// Folder to write the backup to. It is created if it is missing.
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
     #[command(flatten)]
@@ -85,61 +85,63 @@ struct BackupArguments {
     /// Read the metadata.log.dir of a stopped broker or controller instead of a running cluster.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["follow", "cluster_id", "keep"])]
     log_dir: Option<PathBuf>,
-    /// How many generations of the backup to keep.
+    /// How many generations to keep in the backup folder. Each generation is a complete backup that begins with a snapshot.
     #[arg(long, value_name = "COUNT", default_value_t = 24, value_parser = clap::value_parser!(u16).range(1..))]
     keep: u16,
     /// Keep running, and append every metadata change to the backup.
     #[arg(long)]
     follow: bool,
-    /// How often changes are flushed to disk.
+    /// With --follow: how often to flush metadata changes to disk.
     #[arg(long, value_name = "TIME", requires = "follow", default_value = "1s", value_parser = humantime::parse_duration)]
     interval: Duration,
-    /// How often a new generation begins with a snapshot.
+    /// With --follow: how often to take a new snapshot, which begins a new generation (a complete, self-contained backup).
     #[arg(long, value_name = "TIME", requires = "follow", default_value = "1h", value_parser = humantime::parse_duration)]
     snapshot_interval: Duration,
-    /// Address for health and metrics over HTTP.
+    /// Address on which to serve health checks and metrics over HTTP.
     #[arg(long, value_name = "HOST:PORT", requires = "follow")]
     http: Option<String>,
-    /// Stop after this time, such as `30s`.
+    /// Exit after running for this long, such as `30s`.
     #[arg(long = "for", value_name = "TIME", requires = "follow", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
 }
 
 #[derive(clap::Args)]
 struct VerifyArguments {
-    /// The backup folder, or one generation in it.
+    /// The backup folder, or the subfolder of one generation (one complete backup) in it.
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// Folder of an Apache Kafka installation. Strait starts it from the backup, on loopback, as a test. Needs `java`.
+    /// Folder of an Apache Kafka installation. As a test, Strait restores the backup and starts this Kafka from it, listening on
+    /// localhost only. Requires `java`.
     #[arg(long, value_name = "DIR")]
     kafka: Option<PathBuf>,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }
 
 #[derive(clap::Args)]
 struct ShowArguments {
-    /// What to print.
+    /// Which part of the metadata to print.
     #[arg(default_value = "summary", value_parser = PossibleValuesParser::new(Section::NAMES).try_map(|name| name.parse::<Section>()))]
     section: Section,
-    /// The backup folder, or one generation in it. If you omit it, the command reads the cluster at --bootstrap.
+    /// The backup folder, or the subfolder of one generation (one complete backup) in it. If you omit it, the command reads the
+    /// cluster at --bootstrap.
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     #[command(flatten)]
     until: UntilArguments,
     #[command(flatten)]
     cluster: ClusterArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }
 
 #[derive(clap::Args)]
 struct RestoreArguments {
-    /// The backup folder, or one generation in it.
+    /// The backup folder, or the subfolder of one generation (one complete backup) in it.
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
     #[command(flatten)]
@@ -150,12 +152,12 @@ struct RestoreArguments {
     /// The controller's node.id.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
     node_id: i32,
-    /// Add this number to each leader epoch. Strait also adds 100,000 times this number to the next producer id and to the
-    /// metadata offset. This prevents the reuse of values that were assigned after the backup.
+    /// Safety margin that prevents the reuse of values that the cluster assigned after the backup. Each leader epoch is raised by
+    /// this number, and the next producer id and the metadata offset by 100,000 times this number.
     #[arg(long, value_name = "EPOCHS", default_value_t = Restore::DEFAULT_MARGIN, value_parser = clap::value_parser!(i32).range(1..=10_000_000))]
     margin: i32,
-    /// Restore even if nodes of the cluster are still listening, the metadata is inconsistent, or a dynamic quorum would become
-    /// static.
+    /// Restore even if nodes of the cluster are still running, the backed-up metadata is inconsistent, or the restore would turn
+    /// a dynamic controller quorum into a static one.
     #[arg(long)]
     force: bool,
 }
@@ -239,7 +241,10 @@ async fn verify(arguments: &VerifyArguments, backup: Backup) -> Result<(), Failu
     match verdicts.iter().rfind(|verdict| verdict.outcome == Outcome::Failed) {
         Some(failed) => Err(Failure::known(
             Cause::NotReady,
-            format!("generation {} failed at level {}", failed.generation, failed.level as u8),
+            format!(
+                "generation {} of the metadata backup failed at level {} of the verification",
+                failed.generation, failed.level as u8
+            ),
         )),
         None => Ok(()),
     }

@@ -14,7 +14,7 @@ use crate::{Failure, load};
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(subcommand)]
@@ -23,15 +23,16 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Show where each partition would resume after a migration. Takes MirrorMaker 2's properties file, Connect's JSON, Strimzi's
-    /// YAML or Strait's TOML. To migrate, run `strait replicate`.
+    /// Show the offset at which Strait would resume each partition when it takes over from MirrorMaker 2. Reads MirrorMaker 2's
+    /// properties file, Kafka Connect's JSON, Strimzi's YAML or Strait's TOML. To really migrate, run `strait replicate`.
     Mm2 {
+        /// MirrorMaker 2's configuration files, or Strait's.
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
-        /// Show only flows whose target is one of these aliases.
+        /// Show only flows whose target cluster has one of these aliases.
         #[arg(long, value_name = "ALIAS", value_delimiter = ',', num_args = 1..)]
         clusters: Vec<String>,
-        /// Only show what would be done. This command has no other mode.
+        /// Required, as a reminder that this command only shows the plan and changes nothing.
         #[arg(long, required = true)]
         dry_run: bool,
     },

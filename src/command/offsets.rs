@@ -11,7 +11,7 @@ use crate::Failure;
 pub(crate) struct Arguments {
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(subcommand)]
@@ -20,7 +20,8 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Translate committed offsets of groups, given offsets, or a time.
+    /// Translate source offsets into target offsets: the committed offsets of consumer groups, offsets that you name, or the
+    /// offsets at a point in time.
     Translate(TranslateArguments),
 }
 
@@ -34,8 +35,8 @@ struct TranslateArguments {
     /// With --time: translate only these topics. Default: all copied topics.
     #[arg(long, value_name = "TOPIC", requires = "time")]
     topic: Vec<String>,
-    /// Translate from the target to the source; also --reverse. The groups, topics and offsets that you name are then the
-    /// target's.
+    /// Translate in the opposite direction, from the target to the source. The groups, topics and offsets that you name are then
+    /// those of the target. Alias: --reverse.
     #[arg(long, alias = "reverse")]
     back: bool,
 }

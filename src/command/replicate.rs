@@ -18,20 +18,20 @@ use crate::{Failure, load};
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Configuration in TOML or YAML; `strait config template` prints one.
+    /// Strait's configuration file, in TOML or YAML. `strait config template` prints an example.
     #[arg(long, required_unless_present = "mm2")]
     config: Option<PathBuf>,
-    /// MirrorMaker 2's properties file, instead of `--config`.
+    /// Run from this MirrorMaker 2 properties file, instead of a Strait configuration file (`--config`).
     #[arg(long, value_name = "FILE", conflicts_with = "config")]
     mm2: Option<PathBuf>,
-    /// With `--mm2`: run only flows whose target is one of these aliases.
+    /// With `--mm2`: run only flows whose target cluster has one of these aliases.
     #[arg(long, value_name = "ALIAS", value_delimiter = ',', num_args = 1.., requires = "mm2")]
     clusters: Vec<String>,
-    /// Let the configuration file take precedence: refuse changes to flows by REST, and ignore such changes that were stored
-    /// earlier. Failovers still work.
+    /// Use only the configuration file for flow settings: refuse changes through the REST API or the CLI, and ignore such changes
+    /// that were stored earlier. Failovers still work.
     #[arg(long)]
     file_wins: bool,
-    /// Stop after this time, such as `30s`; also --duration.
+    /// Exit after running for this long, such as `30s`. Alias: --duration.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
     #[command(flatten)]

@@ -9,6 +9,7 @@ use crate::{Failure, output};
 
 #[derive(clap::Args)]
 pub(crate) struct CompletionsArguments {
+    /// The shell for which to print completions.
     #[arg(value_enum)]
     shell: ShellName,
 }
@@ -52,6 +53,9 @@ pub(crate) fn man(arguments: &ManArguments, program: Command) -> Result<(), Fail
 fn pages(folder: &Path, program: Command) -> Result<(), Failure> {
     let written = std::fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(program, folder));
     written.map_err(|error| {
-        Failure::Failed(anyhow::Error::new(error).context(format!("{} can't be written", folder.display())))
+        Failure::Failed(
+            anyhow::Error::new(error)
+                .context(format!("failed to write the man pages to {}", folder.display())),
+        )
     })
 }

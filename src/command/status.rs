@@ -13,7 +13,7 @@ pub(crate) struct Arguments {
     check: bool,
     #[command(flatten)]
     watch: WatchArguments,
-    /// `json` and `yaml` print everything; `wide`, `jsonl` and `csv` print the flows with all columns.
+    /// Output format. `json` and `yaml` print the whole status. `wide`, `jsonl` and `csv` print the flows with all columns.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(flatten)]
@@ -45,7 +45,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             other => print(other, &FLOWS, rows_of(&status, "flows", &FLOWS))?,
         }
         match arguments.check && list(&status["attention"]).next().is_some() {
-            true => Err(Failure::known(Cause::NotReady, "something needs attention".to_owned())),
+            true => Err(Failure::known(
+                Cause::NotReady,
+                "something needs attention; the status output lists the problems".to_owned(),
+            )),
             false => Ok(()),
         }
     })
@@ -87,7 +90,7 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
                     std::time::UNIX_EPOCH + std::time::Duration::from_millis(ms),
                 )
             });
-            notes.push(end.map_or(format!("{id} is paused without an end."), |end| {
+            notes.push(end.map_or(format!("{id} is paused indefinitely."), |end| {
                 format!("{id} is paused until {end}.")
             }));
         }
@@ -102,7 +105,8 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
     let overrides = list(&drift["overrides"]).count();
     if overrides > 0 {
         notes.push(format!(
-            "Changes by REST that are not in the configuration file: {overrides}. See `strait config drift`."
+            "Changes made through the REST API or the CLI that are not in the \
+             configuration file: {overrides}. See `strait config drift`."
         ));
     }
     Ok(

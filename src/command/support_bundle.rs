@@ -84,7 +84,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     write().map_err(|error| load::wrong(&file, &format!("can't be written: {error}")))?;
     for (path, reason) in &missing {
-        output::tell(&format!("the bundle lacks {path}: {}", reason.as_str().unwrap_or_default()));
+        output::tell(&format!("the support bundle lacks {path}: {}", reason.as_str().unwrap_or_default()));
     }
     Ok(output::print_line(&file.display().to_string())?)
 }

@@ -51,7 +51,7 @@ pub(super) async fn keep_watchdog(hanging: impl Fn() -> Vec<String>) {
             threads => tracing::error!(
                 code = "thread_hangs",
                 threads = threads.join(", "),
-                "threads hang: systemd restarts the daemon if they do not respond for {limit:?}"
+                "some threads have stopped responding; systemd restarts the daemon if they do not respond for {limit:?}"
             ),
         }
         tokio::time::sleep((limit / 2).max(SHORTEST)).await;
@@ -60,6 +60,6 @@ pub(super) async fn keep_watchdog(hanging: impl Fn() -> Vec<String>) {
 
 fn send(state: &[NotifyState<'_>]) {
     if let Err(error) = sd_notify::notify(state) {
-        tracing::warn!(%error, "systemd can't be notified");
+        tracing::warn!(%error, "failed to send a status notification to systemd");
     }
 }

@@ -9,7 +9,7 @@ use crate::{Failure, output};
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(flatten)]
@@ -20,19 +20,21 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// List all workers and the shards that each one runs.
+    /// List all workers (replicator processes that share flows) and the shards (subsets of a flow's partitions) that each one
+    /// copies.
     List,
-    /// Move a worker's shards to the other workers, so that you can stop it. After a restart, the worker takes shards again.
+    /// Move all of a worker's partitions to the other workers, so that you can stop it. After a restart, the worker is assigned
+    /// partitions again.
     Drain {
-        /// The worker's `instance_id`.
+        /// The worker to drain, named by the `instance_id` in its configuration.
         worker: String,
-        /// Let the worker take shards again; also --resume.
+        /// Undo the drain, so that the worker is assigned partitions again. Alias: --resume.
         #[arg(long, alias = "resume")]
         undo: bool,
         /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
-        /// Only show which shards the worker runs.
+        /// Only show which shards (subsets of a flow's partitions) the worker copies, without draining it.
         #[arg(long)]
         dry_run: bool,
     },
@@ -55,7 +57,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
     };
     if answer["workers"].as_array().is_some_and(Vec::is_empty) {
-        output::tell("flows are shared by workers only where the configuration has `worker_group`");
+        output::tell("there are no workers, because the configuration does not set `worker_group`");
     }
     show(arguments.output, &answer, "workers", &COLUMNS)
 }

@@ -70,7 +70,8 @@ fn join(plan: &mut Plan, mut beside: Vec<Beside>, report: &mut Report) {
                     flow.connector.insert(switch.to_owned(), off(class));
                     if class == CHECKPOINT {
                         let reason = format!(
-                            "none is given for {source}->{target}, so offsets of groups are not translated"
+                            "no such connector is configured for {source}->{target}, so the offsets \
+                             of consumer groups are not translated"
                         );
                         report.note(class, reason);
                     }

@@ -217,7 +217,10 @@ fn refresh(reader: &mut Reader<'_>, draft: &mut Draft) {
             if seconds > LONGEST_REFRESH_SECONDS {
                 reader.note(
                     NAME,
-                    format!("topics are listed at least every {LONGEST_REFRESH_SECONDS} seconds"),
+                    format!(
+                        "Strait refreshes the topic list at least every {LONGEST_REFRESH_SECONDS} \
+                         seconds, so this longer interval is shortened"
+                    ),
                 );
             }
             let milliseconds = json!(seconds.min(LONGEST_REFRESH_SECONDS) * 1_000);

@@ -13,8 +13,7 @@ use super::settings::{Reader, Setting, Settings, declared_providers, of_file};
 const NOT_ENABLED: &str = "the flow is not enabled";
 const NOT_USED: &str = "no flow that runs here uses the cluster";
 const NO_SUCH_CLUSTER: &str = "it names a cluster that is not in `clusters`";
-const DROPPED: &str =
-    "MirrorMaker 2 drops it at the top of the file; it takes effect only as SOURCE->TARGET.KEY or ALIAS.KEY";
+const DROPPED: &str = "MirrorMaker 2 ignores this key without a prefix; it takes effect only as SOURCE->TARGET.KEY or ALIAS.KEY";
 const POSITIONS: &str = "offset.storage.topic";
 /// What remote names and MirrorMaker 2's records call the clusters of a flow.
 const ALIASES: [&str; 2] = ["source.cluster.alias", "target.cluster.alias"];
@@ -136,7 +135,8 @@ impl File<'_> {
                     report.refuse(
                         key,
                         &setting.value,
-                        "a cluster is the same for all its flows: set it for the cluster",
+                        "Strait uses the same connection settings for all flows of a cluster, so set \
+                         this key for the cluster and not for one flow",
                     );
                 }
                 name => judge_connector(name, setting, report),

@@ -4,8 +4,8 @@
 /// Why a list is none that MirrorMaker 2 can read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the comma splits it, and MirrorMaker 2 fails at `{part}`: write what is repeated without a comma, such as \
-     x{{2}}|x{{3}}"
+    "MirrorMaker 2 splits this pattern at the comma and then fails at `{part}`; write \
+     the repetition without a comma, such as x{{2}}|x{{3}}"
 )]
 pub(super) struct PartedError {
     part: String,

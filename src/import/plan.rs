@@ -151,11 +151,11 @@ pub(super) fn judge_client(role: &str, name: &str, is_used: bool, setting: &Sett
         Some(Effect::Taken) if !is_used && role == "producer" => {
             report.note(
                 &setting.key,
-                "for copied records set it as `producer.override.KEY` of the flow or connector",
+                "to apply this setting to copied records, set it as `producer.override.KEY` of the flow or connector",
             );
         }
         Some(Effect::Taken) if !is_used => {
-            report.note(&setting.key, "Strait uses no client of this kind at a source")
+            report.note(&setting.key, "Strait does not use this kind of client on a source cluster")
         }
         Some(effect) => judge(effect, setting, report),
         None => judge_unknown(setting, name, report),
@@ -184,7 +184,9 @@ pub(super) fn judge(effect: Effect, setting: &Setting, report: &mut Report) {
 
 pub(super) fn judge_unknown(setting: &Setting, name: &str, report: &mut Report) {
     match keys::nearest(name, names::all()) {
-        Some(nearest) if nearest == name => report.note(&setting.key, "it has no effect in this place"),
+        Some(nearest) if nearest == name => {
+            report.note(&setting.key, "this key has no effect at this place in the file")
+        }
         Some(nearest) => report.note(&setting.key, format!("unknown; the nearest known key is `{nearest}`")),
         None => report.note(&setting.key, "unknown"),
     }

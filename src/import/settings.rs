@@ -59,7 +59,7 @@ pub(super) fn take_over(settings: &mut Settings, beside: Settings, report: &mut 
         {
             report.note(
                 &setting.key,
-                "it differs from the source connector's setting or default, which applies",
+                "it differs from the setting or default of the MirrorSourceConnector, which Strait uses instead",
             );
         }
     }

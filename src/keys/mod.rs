@@ -107,8 +107,10 @@ pub(crate) fn misspelled<'a>(word: &str, words: impl IntoIterator<Item = &'a str
 /// Warns of an unknown key in a file, with the one that was perhaps meant.
 pub(crate) fn tell_meaningless(key: &str, line: Option<usize>, meant: Option<&str>) {
     match meant {
-        Some(meant) => tracing::warn!(key, line, "this key means nothing here, did you mean {meant}?"),
-        None => tracing::warn!(key, line, "this key means nothing here"),
+        Some(meant) => {
+            tracing::warn!(key, line, "this key means nothing here and is ignored; did you mean {meant}?")
+        }
+        None => tracing::warn!(key, line, "this key means nothing here and is ignored"),
     }
 }
 

@@ -217,7 +217,7 @@ fn exit_codes_tell_what_failed() {
         (&["flow", "delete", "east--west", "--yes", "--wait", "--timeout", "1ms"], 7, "east--west is paused"),
         (&["flow", "restart", "east--west"], 0, "restarted"),
         (&["config", "plan"], 0, "rate_limit_bytes"),
-        (&["config", "plan", "--check"], 8, "another configuration"),
+        (&["config", "plan", "--check"], 8, "differs from this file"),
         (&["config", "plan", file], 2, "flows[0].topcs = unknown key: expected topics"),
         (&["config", "reload"], 0, "topic added"),
         (

@@ -54,7 +54,7 @@ fn nothing_is_killed_where_no_demo_runs() {
     let folder = tempfile::tempdir().expect("a folder");
     let killed = demo(folder.path(), &["kill", "east"]).output().expect("it ends");
     assert_eq!(killed.status.code(), Some(2));
-    assert!(said(&killed).contains("no demo runs"), "{}", said(&killed));
+    assert!(said(&killed).contains("no demo is running"), "{}", said(&killed));
 }
 
 #[test]

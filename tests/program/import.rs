@@ -102,8 +102,8 @@ fn two_way_flows_with_keys_at_every_level() {
     assert_has(
         &said,
         &[
-            "consumer.isolation.level, use.defaults.from: MirrorMaker 2 drops it at the top",
-            "us-west->us-west.2.target.consumer.isolation.level: Strait uses no client of this kind at a source",
+            "consumer.isolation.level, use.defaults.from: MirrorMaker 2 ignores this key without a prefix",
+            "us-west->us-west.2.target.consumer.isolation.level: Strait does not use this kind of client on a source cluster",
             "us-west->us-west.2.topcis: unknown; the nearest known key is `topics`",
             "emit.heartbeat.enabled: unknown; the nearest known key is `emit.heartbeats.enabled`",
             "us-west->us-east.enabled: it names a cluster that is not in `clusters`",
@@ -219,7 +219,10 @@ fn what_cannot_be_honoured_is_refused() {
             "a.consumer.security.protocol = SSL",
             "a.consumer.security.protocol = SSL: all clients of a cluster",
         ),
-        ("a->b.source.cluster.bootstrap.servers = c:1", "a cluster is the same for all its flows"),
+        (
+            "a->b.source.cluster.bootstrap.servers = c:1",
+            "the same connection settings for all flows of a cluster",
+        ),
         ("a->b.replication.factor = 0", "a->b.replication.factor = 0: expected -1"),
         ("a->b.replication.factor = two", "a->b.replication.factor = two: expected an integer"),
         ("a->b.sync.topic.configs.enabled = yes", "sync.topic.configs.enabled = yes: expected true or false"),
@@ -370,7 +373,7 @@ fn patterns_that_match_no_topic_are_named() {
         ("orders;payments", "no name has `;`"),
         ("orders payments", "no name has ` `"),
         ("${TOPICS}", "no name has `{`"),
-        ("[a-z]{2,8}-events", "the comma splits it"),
+        ("[a-z]{2,8}-events", "splits this pattern at the comma"),
     ] {
         for key in ["a->b.topics", "a->b.topics.exclude"] {
             assert_refused_with(&format!("{key} = {value}"), &[key, value, part]);
@@ -413,7 +416,12 @@ fn connectors_of_several_files_belong_together() {
     );
     let (configuration, said) = imported(&files[1..2]);
     assert!(!configuration.flows[0].checkpoints);
-    assert_has(&said, &["MirrorCheckpointConnector: none is given for a->b, so offsets of groups are not"]);
+    assert_has(
+        &said,
+        &[
+            "MirrorCheckpointConnector: no such connector is configured for a->b, so the offsets of consumer groups are not",
+        ],
+    );
     let (_, said) = import_text("cpc.json", &checkpoint);
     assert_has(&said, &["no enabled org.apache.kafka.connect.mirror.MirrorSourceConnector is in the file"]);
     let properties = TWO.replace("a:1", "elsewhere:1");

@@ -16,8 +16,8 @@ const DEADLINE: Duration = Duration::from_secs(120);
 const FLOW: &str = "/v1/flows/east--west";
 /// The daemon logs one of these before it answers a change that its other routes do not show, such as a restart.
 const LOGGED_CHANGES: [&str; 5] = [
-    "flow is changed",
-    "partitions are changed",
+    "flow was changed on request",
+    "partitions were changed on request",
     "configuration reloaded",
     "remote topic is deleted",
     "log filter is changed",

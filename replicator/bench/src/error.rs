@@ -15,7 +15,7 @@ use strait_wire::codec::{DecodeError, EncodeError};
 pub enum BenchError {
     #[error("{}: {source}", .path.display())]
     File { path: PathBuf, source: io::Error },
-    #[error("{program}: can't be started: {source}")]
+    #[error("failed to start {program}: {source}")]
     Spawn { program: String, source: io::Error },
     #[error("{command} failed: {output}")]
     Script { command: String, output: String },
@@ -33,39 +33,43 @@ pub enum BenchError {
     Decode(#[from] DecodeError),
     #[error("{address}: {source}")]
     RawConnection { address: String, source: io::Error },
-    #[error("the delay line can't be started: {0}")]
+    #[error("failed to start the proxy that simulates the network delay: {0}")]
     DelayLine(io::Error),
-    #[error("the proxy that delays acknowledgements cannot be started: {0}")]
+    #[error("failed to start the proxy that delays acknowledgements: {0}")]
     SlowAcknowledgements(io::Error),
     #[error(transparent)]
     Security(#[from] SecurityError),
     #[error("TLS: {0}")]
     Tls(#[from] rustls::Error),
     #[error(
-        "--source and --target allow only plain text without delays, because TLS, --rtt and --acknowledgement need \
-         brokers that the benchmark starts itself"
+        "--source and --target work only with plaintext connections and without simulated delays, because TLS, \
+         --rtt and --acknowledgement need brokers that the benchmark starts itself"
     )]
     NeedsOwnBrokers,
-    #[error("a driver ended early")]
+    #[error("a load generator of the benchmark exited before it had finished")]
     DriverEnded,
     #[error("{api} of {topic}: {error}")]
     Broker { api: ApiKey, topic: String, error: BrokerError },
-    #[error("{topic}: its partitions have several leaders ({leaders:?}); a benchmark needs one broker")]
+    #[error(
+        "the partitions of topic {topic} have several leaders ({leaders:?}), but the benchmark needs a cluster with a single broker"
+    )]
     SeveralLeaders { topic: String, leaders: Vec<i32> },
-    #[error("{what}: not within {after:?}, last seen: {seen}")]
+    #[error("timed out after {after:?} while waiting for {what}; last seen: {seen}")]
     Deadline { what: String, after: Duration, seen: String },
-    #[error("process {pid}: `{field}` is not in /proc")]
+    #[error("failed to measure the resource usage of process {pid}: /proc does not report `{field}`")]
     Usage { pid: u32, field: &'static str },
-    #[error("{copier} ended early; its log ends with:\n{log}")]
+    #[error("the replicator {copier} exited before the benchmark had finished; its log ends with:\n{log}")]
     CopierEnded { copier: String, log: String },
-    #[error("{copier} left {found} records at the target, {expected} were expected")]
+    #[error("the replicator {copier} wrote {found} records to the target, but {expected} were expected")]
     RecordsMissing { copier: String, found: u64, expected: u64 },
-    #[error("no record can be measured: {reason}")]
+    #[error("the benchmark measured nothing: {reason}")]
     NothingMeasured { reason: &'static str },
     #[error(transparent)]
     Chunk(#[from] ChunkError),
     #[error(transparent)]
     RunOrder(#[from] RunOrderError),
-    #[error("the offset map says that source offset {source_offset} is target offset {target_offset}")]
+    #[error(
+        "the offset map under test returned a wrong translation: source offset {source_offset} to target offset {target_offset}"
+    )]
     WrongOffset { source_offset: i64, target_offset: i64 },
 }

@@ -94,6 +94,6 @@ async fn measure_copier(
         source_broker_cpu_percent: broker_percent(source.cpu_seconds()?, brokers.0),
         target_broker_cpu_percent: broker_percent(target.cpu_seconds()?, brokers.1),
     };
-    info!(copier = %job.kind, cpu_percent = run.cpu_percent, resident_bytes = run.resident_bytes, "idle");
+    info!(copier = %job.kind, cpu_percent = run.cpu_percent, resident_bytes = run.resident_bytes, "measured the idle replicator's CPU and memory usage");
     Ok(run)
 }

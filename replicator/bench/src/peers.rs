@@ -152,7 +152,7 @@ impl Peer<'_> {
 impl Drop for Peer<'_> {
     fn drop(&mut self) {
         if let Err(error) = self.peers.ask(&["wipe", &self.name]) {
-            tracing::warn!(name = %self.name, %error, "a process of the benchmark may still run");
+            tracing::warn!(name = %self.name, %error, "failed to stop a process that the benchmark started, so it may still be running");
         }
     }
 }

@@ -76,7 +76,7 @@ async fn measure_copier(session: &Session<'_>, job: &Job<'_>, rounds: u32) -> Re
         running.stop()?;
         let last = samples[samples.len() - 1];
         let start = Start { copier: job.kind, seconds: last.at.as_secs_f64(), cpu_seconds: last.cpu_seconds };
-        info!(copier = %job.kind, seconds = start.seconds, cpu_seconds = start.cpu_seconds, "started");
+        info!(copier = %job.kind, seconds = start.seconds, cpu_seconds = start.cpu_seconds, "measured the replicator's startup time");
         starts.push(start);
     }
     Ok(starts)

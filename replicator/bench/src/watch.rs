@@ -76,7 +76,7 @@ impl Watcher {
                 return Ok(samples);
             }
             if begun.elapsed() > limit {
-                let what = format!("{total} records copied by {}", running.name());
+                let what = format!("{total} records to be copied by {}", running.name());
                 return Err(BenchError::Deadline { what, after: limit, seen: format!("{records} records") });
             }
             sleep(INTERVAL).await;

@@ -58,7 +58,7 @@ fn known(state: &str) -> Known {
         "draining" | "rebalancing" => (Tone::Busy, "", ""),
         "waiting" => (
             Tone::Busy,
-            "Waits for topics, partition leaders or answers.",
+            "Waiting for topics, partition leaders or broker responses.",
             "If it lasts, look at the errors.",
         ),
         "padding" => (
@@ -78,7 +78,7 @@ fn known(state: &str) -> Known {
         ),
         "blocked_by_transaction" => (
             Tone::Warning,
-            "An open transaction holds the copy up.",
+            "An open transaction is blocking replication.",
             "Find a hanging transaction with kafka-transactions.sh find-hanging.",
         ),
         "retention_gap" => (
@@ -98,7 +98,7 @@ fn known(state: &str) -> Known {
         ),
         "diverged" => (
             Tone::Bad,
-            "The source's log changed before the position, or the position can't be proved.",
+            "The source's log changed below the offset that was already copied, or Strait cannot confirm how far it had copied.",
             "See the losses. Set on_diverged to continue to accept them.",
         ),
         "refused" => (
@@ -119,7 +119,7 @@ fn known(state: &str) -> Known {
         "fenced" => {
             (Tone::Bad, "Another instance took the flow over.", "Restart this process to make it a standby.")
         }
-        "skipped" => (Tone::Off, "A person had records left out.", ""),
+        "skipped" => (Tone::Off, "An operator chose to skip these records.", ""),
         "missed_tombstones" => (
             Tone::Bad,
             "The source may have removed tombstones before the flow read them.",
@@ -134,7 +134,7 @@ fn known(state: &str) -> Known {
         "inactive" => {
             (Tone::Off, "Clients work at this flow's target. The next promote or failover resumes it.", "")
         }
-        "paused" => (Tone::Warning, "Paused by a person.", "Resume it when the reason is gone."),
+        "paused" => (Tone::Warning, "Paused by a person.", "Resume it when the pause is no longer needed."),
         "failed" | "conflict" | "failure" | "not_ready" => (Tone::Bad, "", ""),
         "warning" | "aborted" | "aborting" | "awaiting_approval" | "incomplete" => (Tone::Warning, "", ""),
         "ahead_at_target" | "no_mapping" | "no_offset" | "not_copied" => (Tone::Warning, "", ""),

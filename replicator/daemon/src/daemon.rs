@@ -37,15 +37,15 @@ const STORE_BACKOFF: Duration = Duration::from_millis(100);
 /// Why the daemon can't run.
 #[derive(Debug, thiserror::Error)]
 pub enum DaemonError {
-    #[error("http.listen {listen}: {source}")]
+    #[error("failed to listen on {listen} (http.listen): {source}")]
     Listen { listen: String, source: io::Error },
     #[error("http: {0}")]
     Access(#[from] AccessError),
     #[error("failed to start the thread of flow {flow}: {source}")]
     Thread { flow: String, source: io::Error },
-    #[error("metrics: {reason}")]
+    #[error("failed to set up the export of metrics: {reason}")]
     Metrics { reason: String },
-    #[error("flow {flow} ended in a panic")]
+    #[error("flow {flow} ended in a panic; please report this bug")]
     Panicked { flow: String },
 }
 
@@ -184,7 +184,9 @@ async fn reload_on_signal(control: &Control) {
                 control.reload_and_log().await;
             }
         }
-        Err(error) => warn!(%error, "the SIGHUP handler can't be installed"),
+        Err(error) => {
+            warn!(%error, "failed to install the SIGHUP handler, so SIGHUP will not reload the configuration")
+        }
     }
     std::future::pending().await
 }
@@ -319,7 +321,8 @@ async fn open_store(folder: &Path) -> Option<Store> {
             Ok(store) => return Some(store),
             Err(_) if Instant::now() < deadline => tokio::time::sleep(STORE_BACKOFF).await,
             Err(error) => {
-                warn!(%error, "the cache is unavailable, state topics are read in full");
+                warn!(%error, "failed to open the local cache (cache_dir), so Strait reads its state topics \
+                     from the beginning, which makes the start slower");
                 return None;
             }
         }

@@ -189,7 +189,11 @@ fn resources() -> Vec<OpenApiRouter<Sources>> {
 /// Live while no thread hangs: only a restart would help.
 fn is_live(status: &DaemonStatus) -> Result<(), String> {
     let hanging = status.hanging_threads();
-    if hanging.is_empty() { Ok(()) } else { Err(format!("threads hang: {}", hanging.join(", "))) }
+    if hanging.is_empty() {
+        Ok(())
+    } else {
+        Err(format!("these threads have stopped responding: {}", hanging.join(", ")))
+    }
 }
 
 /// Ready while every flow reaches its clusters.
@@ -204,7 +208,8 @@ fn handle(flows: &FlowRegistry, flow: &str) -> Result<FlowHandle, Problem> {
 }
 
 fn not_running(flow: &str) -> Problem {
-    let detail = format!("flow {flow} does not run here, so it can't be asked");
+    let detail =
+        format!("flow {flow} is not running on this instance; send the request to the instance that runs it");
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, "flow-not-running", "The flow is not running", detail)
 }
 

@@ -43,11 +43,13 @@ pub enum StoredRecord {
 /// Why nobody can say where clients work.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownSide {
-    #[error("{0} has not answered since this daemon started, and it may have taken over")]
+    #[error(
+        "cluster {0} has not answered since this daemon started, so Strait cannot tell whether clients have failed over to it"
+    )]
     Unread(String),
-    #[error("the record of the active side at {0} cannot be parsed")]
+    #[error("the record on cluster {0} that says which cluster is active cannot be parsed")]
     Damaged(String),
-    #[error("the stored operation of flow {0} cannot be parsed")]
+    #[error("the stored failover operation of flow {0} cannot be parsed")]
     DamagedOperation(String),
 }
 

@@ -27,7 +27,7 @@ const LEADER_PAUSE: Duration = Duration::from_millis(100);
 pub enum InternalTopicError {
     #[error(transparent)]
     Partition(#[from] PartitionError),
-    #[error("{topic} can't be created: {source}")]
+    #[error("failed to create the internal topic {topic}: {source}")]
     Create { topic: String, source: BrokerError },
     #[error("failed to write to {topic}: {reason}")]
     NotWritten { topic: String, reason: String },
@@ -125,7 +125,7 @@ impl InternalTopic {
                 }
                 None if self.batch_limit.lower(records) => {}
                 None => {
-                    let reason = format!("it refuses a record of {} bytes", batch.size());
+                    let reason = format!("the broker refuses a record of {} bytes", batch.size());
                     return Err(InternalTopicError::NotWritten { topic: self.name.clone(), reason });
                 }
             }
@@ -195,7 +195,7 @@ impl InternalTopic {
         let created = create_topic(&self.reader.cluster, &topic, &[&[("cleanup.policy", "compact")]]).await;
         let created = created.map_err(|source| self.reader.client(source))?;
         created.map_err(|source| InternalTopicError::Create { topic: self.name.clone(), source })?;
-        info!(topic = self.name, "internal topic is created");
+        info!(topic = self.name, "created an internal topic");
         for _ in 0..LEADER_ATTEMPTS {
             if let Some(leaders) = self.reader.leaders().await? {
                 return Ok(leaders);

@@ -42,7 +42,7 @@ impl LastFailure {
         }
         self.news.clone_from(&text);
         if unsaid > 0 {
-            self.news = format!("{text} ({unsaid} more failures since this was logged last)");
+            self.news = format!("{text} ({unsaid} more failures since this was last logged)");
         }
         self.said.push(text);
         Some(&self.news)
@@ -79,6 +79,6 @@ mod tests {
         };
         let lines: Vec<String> = (0..=1_200).filter_map(|tenths| said(&mut last, tenths)).collect();
         assert_eq!(lines.len(), 7, "{lines:?}");
-        assert_eq!(lines[3], "try 600 (597 more failures since this was logged last)");
+        assert_eq!(lines[3], "try 600 (597 more failures since this was last logged)");
     }
 }

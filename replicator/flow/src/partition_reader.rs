@@ -28,11 +28,11 @@ pub enum PartitionError {
     Unsupported { topic: String, partition: i32, source: UnsupportedApiError },
     #[error("{topic}-{partition} has no leader")]
     NoLeader { topic: String, partition: i32 },
-    #[error("{topic}-{partition}: the cluster answers {code}")]
+    #[error("the broker returned {code} for {topic}-{partition}")]
     Refused { topic: String, partition: i32, code: ErrorCode },
-    #[error("{topic}-{partition}, batch after offset {offset}: {source}")]
+    #[error("failed to decode the batch after offset {offset} of {topic}-{partition}: {source}")]
     Batch { topic: String, partition: i32, offset: i64, source: BatchError },
-    #[error("{topic}-{partition}, batch after offset {offset}: {source}")]
+    #[error("failed to decode the batch after offset {offset} of {topic}-{partition}: {source}")]
     Unreadable { topic: String, partition: i32, offset: i64, source: Poison },
 }
 
@@ -233,7 +233,13 @@ impl PartitionReader {
             }
             if offset == before {
                 let (topic, partition) = (&self.topic, self.partition);
-                warn!(topic, partition, offset, end, "failed to continue reading a partition");
+                warn!(
+                    topic,
+                    partition,
+                    offset,
+                    end,
+                    "stopped reading a partition before its end, because a fetch made no progress"
+                );
                 return Ok(());
             }
         }

@@ -22,11 +22,11 @@ const CACHE_BYTES: u64 = 1 << 20;
 pub enum StoreError {
     #[error("cache_dir {}: {source}", folder.display())]
     Open { folder: PathBuf, source: sled::Error },
-    #[error("data folder: {0}")]
+    #[error("failed to access the local cache in cache_dir: {0}")]
     Database(#[from] sled::Error),
-    #[error("cache_dir has an invalid record: {0}")]
+    #[error("the local cache in cache_dir has an invalid record: {0}")]
     Record(#[from] StateRecordError),
-    #[error("cache_dir has an invalid end marker of {found} bytes, expected 12 or 13")]
+    #[error("the local cache in cache_dir is corrupt: its end marker has {found} bytes, expected 12 or 13")]
     Progress { found: usize },
 }
 

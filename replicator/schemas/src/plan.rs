@@ -55,7 +55,8 @@ impl Plan {
             let is_live = match target.get(&copy.place()) {
                 Some(present) if present.id == copy.id => !present.is_deleted,
                 Some(other) => {
-                    let reason = format!("the target has id {} as this version", other.id);
+                    let reason =
+                        format!("at the target, this version of the subject has the schema id {}", other.id);
                     plan.conflicts.push(Conflict { is_readable: true, ..Conflict::unreadable(copy, reason) });
                     if target.with_id(&copy.subject.context, copy.id).is_none() {
                         let subject = Subject::new(&copy.subject.context, DISPLACED);

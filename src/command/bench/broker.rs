@@ -17,13 +17,14 @@ use crate::Failure;
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Brokers to compare.
+    /// Broker implementations to benchmark, separated by commas.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,kafka")]
     brokers: Vec<Broker>,
-    /// Clients that generate the load. `encoded` sends requests that were encoded in advance.
+    /// Clients that generate the load. `encoded` is the benchmark's built-in client, which sends requests that it has encoded in
+    /// advance.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "encoded,java")]
     drivers: Vec<Driver>,
-    /// librdkafka's program rdkafka_performance, for `--drivers librdkafka`.
+    /// Path of librdkafka's load generator rdkafka_performance, which `--drivers librdkafka` runs.
     #[arg(long, value_name = "PROGRAM", default_value = "rdkafka_performance")]
     rdkafka_performance: PathBuf,
     /// Size of each record's value, in bytes.
@@ -35,25 +36,28 @@ pub(super) struct Arguments {
     /// Number of partitions.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// Size of each batch before compression, in bytes, for the driver `encoded`.
+    /// Size in bytes, before compression, of each batch that the built-in load generator (`--drivers encoded`) produces.
     #[arg(long, default_value_t = 16_384)]
     batch_bytes: usize,
-    /// Number of connections on which the driver `encoded` produces.
+    /// Number of producer connections of the built-in load generator (`--drivers encoded`).
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..))]
     senders: u16,
-    /// Number of connections on which the driver `encoded` fetches.
+    /// Number of consumer connections of the built-in load generator (`--drivers encoded`).
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..))]
     readers: u16,
-    /// MiB of batches that the driver `encoded` produces in each task. Default: 1024, or 128 with --quick.
+    /// MiB of batches that the built-in load generator (`--drivers encoded`) produces in each measurement. Default: 1024, or 128
+    /// with --quick.
     #[arg(long)]
     mebibytes: Option<u64>,
-    /// MiB of record values that the other drivers produce in each task. Default: 256, or 32 with --quick.
+    /// MiB of record values that the external load generators, such as librdkafka's, produce in each measurement. Default: 256,
+    /// or 32 with --quick.
     #[arg(long)]
     tool_mebibytes: Option<u64>,
-    /// How many times each task runs on each broker. Default: 6, or 2 with --quick.
+    /// How many times each measurement is repeated on each broker. Default: 6, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
-    /// How many times each broker is started on an empty folder. Default: 5, or 1 with --quick.
+    /// How many times each broker is started with an empty data folder, to measure its startup time. Default: 5, or 1 with
+    /// --quick.
     #[arg(long)]
     starts: Option<u32>,
 }

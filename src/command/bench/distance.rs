@@ -18,17 +18,18 @@ pub(super) struct Arguments {
     /// Simulated round-trip time to the distant cluster, at most 2s.
     #[arg(long, default_value = "100ms", value_parser = round_trip)]
     rtt: Duration,
-    /// Maximum bytes that one connection carries in a round trip. Kafka's default socket buffers allow about 100KiB.
+    /// Simulated TCP window: the most bytes that one connection can carry per round trip. Kafka's default socket buffers allow
+    /// about 100KiB.
     #[arg(long, default_value = "64MiB", value_parser = window)]
     window: usize,
-    /// Which cluster gets the simulated delay.
+    /// Which cluster gets the simulated network delay.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "source,target")]
     far: Vec<Far>,
-    /// Number of partitions in each backlog. While it copies a single partition, the benchmark also measures the latency of 99
-    /// additional partitions with little traffic.
+    /// Number of partitions of the topic to copy; each number is measured separately. With a single partition, the benchmark also
+    /// measures the latency of 99 other partitions that have little traffic.
     #[arg(long, value_delimiter = ',', default_value = "6,30,1", value_parser = clap::value_parser!(i32).range(1..))]
     partitions: Vec<i32>,
-    /// Number of records in each backlog. Default: 400000, or 40000 with --quick.
+    /// Number of records to copy in each measurement. Default: 400000, or 40000 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     records: Option<u64>,
     /// Size of each record's value, in bytes.
@@ -40,16 +41,16 @@ pub(super) struct Arguments {
     /// Compression codec of the produced batches.
     #[arg(long, value_enum, default_value_t = Codec::None)]
     codec: Codec,
-    /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
+    /// A flow setting for Strait to use in the benchmark, written as in the TOML file, such as 'compression="zstd"'.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     settings: Vec<String>,
-    /// End each copy this long after its first record.
+    /// Stop each measurement this long after the first record was copied, even if records remain.
     #[arg(long = "for", default_value = "10s", value_parser = humantime::parse_duration)]
     duration: Duration,
-    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
+    /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
-    /// How many times Strait copies the backlog, with and without the delay. Default: 3, or 1 with --quick.
+    /// How many times Strait copies the records, both with and without the network delay. Default: 3, or 1 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
 }
@@ -80,7 +81,8 @@ fn round_trip(text: &str) -> Result<Duration, &'static str> {
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let setup = arguments.setup.setup(&arguments.copiers)?;
     if setup.site.running.is_some() {
-        let message = "error: --source and --target can't be used: this benchmark starts brokers that advertise its delay line";
+        let message = "error: --source and --target can't be used, because this benchmark must start its own \
+             brokers behind a proxy that simulates the network delay";
         return Err(Failure::WrongInput(message.to_owned()));
     }
     let side = |far: &Far| match far {
@@ -116,8 +118,8 @@ fn text(report: &DistanceReport) -> String {
     table.set_header(COLUMNS).add_rows(report.cases.iter().map(row));
     let Some(run) = &report.latency else { return table.to_string() };
     format!(
-        "{table}\n99 small partitions beside one that catches up, from producer to target: p50 {:.0} ms, p99 {:.0} ms \
-         ({} records, peak RSS {} MiB)",
+        "{table}\nlatency from producer to target of 99 low-traffic partitions while another partition \
+         catches up: p50 {:.0} ms, p99 {:.0} ms ({} records, peak RSS {} MiB)",
         run.target.p50,
         run.target.p99,
         run.records,

@@ -22,10 +22,10 @@ pub(super) struct Arguments {
     /// How many times all groups commit new offsets. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
-    /// How long to measure while no group commits. Default: 30s, or 5s with --quick.
+    /// How long to measure the idle CPU usage, while no group commits offsets. Default: 30s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     idle: Option<Duration>,
-    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
+    /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }

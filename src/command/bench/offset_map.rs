@@ -25,9 +25,9 @@ pub(super) struct Arguments {
 #[derive(Clone, Copy, ValueEnum)]
 enum Topic {
     Ordinary,
-    /// One transaction marker in 100 offsets.
+    /// One in every 100 source offsets is a transaction marker.
     Transactional,
-    /// Compaction has left 10 % of the records.
+    /// Compaction has left 10 % of the source's records.
     Compacted,
 }
 

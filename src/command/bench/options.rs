@@ -12,19 +12,19 @@ use crate::Failure;
 
 #[derive(clap::Args)]
 pub(super) struct SetupArguments {
-    /// Script that starts Apache Kafka and MirrorMaker 2.
+    /// Path of the script that the benchmark uses to start Apache Kafka and MirrorMaker 2.
     #[arg(long, default_value = "tests/peers/kafka")]
     peers: PathBuf,
-    /// Address of a running source cluster with one broker.
+    /// Address of a running single-broker cluster to use as the source, instead of one that the benchmark starts.
     #[arg(long, requires = "target")]
     source: Option<String>,
-    /// Address of a running target cluster with one broker.
+    /// Address of a running single-broker cluster to use as the target, instead of one that the benchmark starts.
     #[arg(long, requires = "source")]
     target: Option<String>,
-    /// Path of another build of Strait to compare with. It appears as the copier or broker `baseline`.
+    /// Path of another Strait binary to compare with. The results list it as `baseline`.
     #[arg(long, value_name = "PROGRAM", default_value = "strait")]
     pub(super) baseline: PathBuf,
-    /// Time limit for each copy.
+    /// Fail if a replicator takes longer than this to copy the records.
     #[arg(long, default_value = "10m", value_parser = humantime::parse_duration)]
     timeout: Duration,
     /// Run fewer and shorter rounds, for a rough figure.

@@ -14,7 +14,7 @@ use crate::Failure;
 pub(super) struct Arguments {
     #[command(flatten)]
     setup: SetupArguments,
-    /// Rates to try, in records per second. Each copier runs at one rate after the other until it falls behind.
+    /// Produce rates to test, in records per second. Each replicator is tested at one rate after another, until it falls behind.
     #[arg(long, value_delimiter = ',', default_value = "2000,5000,10000,20000,40000,80000", value_parser = value_parser!(u32).range(1..))]
     rates: Vec<u32>,
     /// How long to measure at each rate. Default: 30s, or 5s with --quick.
@@ -29,10 +29,10 @@ pub(super) struct Arguments {
     /// Number of partitions in each topic.
     #[arg(long, default_value_t = 20, value_parser = value_parser!(i32).range(1..=10_000))]
     partitions: i32,
-    /// How many of the topics are compacted; by default a tenth.
+    /// How many of the topics are compacted. Default: a tenth of them.
     #[arg(long)]
     compacted_topics: Option<u16>,
-    /// How many of the topics are written in transactions; by default a tenth.
+    /// How many of the topics are written in transactions. Default: a tenth of them.
     #[arg(long)]
     transactional_topics: Option<u16>,
     /// Maximum number of records in a source batch; the minimum is one.
@@ -41,25 +41,26 @@ pub(super) struct Arguments {
     /// Size of each record's value, in bytes.
     #[arg(long, default_value_t = 245)]
     record_size: usize,
-    /// Time that the target takes for each produce request, as if it waited for its followers.
+    /// Simulated delay before the target acknowledges each produce request, as if it waited for its followers.
     #[arg(long, default_value = "20ms", value_parser = humantime::parse_duration)]
     acknowledgement: Duration,
-    /// Round-trip time to the source.
+    /// Simulated network round-trip time to the source cluster.
     #[arg(long, default_value = "60ms", value_parser = humantime::parse_duration)]
     rtt: Duration,
-    /// Bytes that one connection to the source carries in a round trip; the default imitates Kafka's socket buffers.
+    /// Simulated TCP window: the most bytes that one connection to the source can carry per round trip. The default imitates
+    /// Kafka's socket buffers.
     #[arg(long, default_value = "100KiB", value_parser = window)]
     window: usize,
-    /// Connect the copiers without TLS.
+    /// Connect the replicators to the clusters without TLS.
     #[arg(long)]
     plaintext: bool,
-    /// `tasks.max` of the tuned MirrorMaker 2.
+    /// `tasks.max` for the MirrorMaker 2 variant with tuned settings (`mm2-tuned`).
     #[arg(long, default_value_t = 8, value_parser = value_parser!(u32).range(1..))]
     mm2_tasks: u32,
     /// Random seed for generating records and choosing their partitions.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Copiers to compare.
+    /// Replicators to compare, separated by commas.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "floor,strait,mm2-tuned")]
     copiers: Vec<Copier>,
 }
@@ -113,7 +114,9 @@ fn table(report: &ProductionReport) -> Table {
             let outcome = match step.outcome {
                 StepOutcome::KeptUp => "kept up".to_owned(),
                 StepOutcome::FellBehind => "fell behind".to_owned(),
-                StepOutcome::SourceTooSlow => format!("the source took only {:.0}", step.produced_rate),
+                StepOutcome::SourceTooSlow => {
+                    format!("the source accepted only {:.0} records/s", step.produced_rate)
+                }
             };
             table.add_row([
                 run.copier.to_string(),

@@ -39,19 +39,20 @@ pub(super) struct Arguments {
     /// Random seed for the generated records.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Age of the newest record. Strait uses transactions for records that are older than 12 hours.
+    /// How far in the past the timestamp of the newest generated record lies. This affects the result, because Strait copies
+    /// records that are older than 12 hours in transactions.
     #[arg(long, default_value = "0s")]
     age: humantime::Duration,
-    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
+    /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
-    /// Connect the copiers to both clusters with TLS.
+    /// Connect the replicators to both clusters with TLS.
     #[arg(long)]
     tls: bool,
-    /// A setting of Strait's flow in TOML, such as 'compression="zstd"'.
+    /// A flow setting for Strait to use in the benchmark, written as in the TOML file, such as 'compression="zstd"'.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     settings: Vec<String>,
-    /// How many times each copier copies the backlog. Default: 5, or 2 with --quick.
+    /// How many times each replicator copies the records. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
 }

@@ -34,7 +34,7 @@ pub(super) struct LatencyArguments {
     /// Random seed for the generated records.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
+    /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }
@@ -89,10 +89,10 @@ pub(super) struct IdleArguments {
     /// How long to measure. Default: 60s, or 10s with --quick.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     duration: Option<Duration>,
-    /// How long to wait between the last record and the measurement. Default: 20s, or 5s with --quick.
+    /// How long to wait after the last record before measuring the idle replicator. Default: 20s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     settle: Option<Duration>,
-    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
+    /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }
@@ -139,10 +139,10 @@ pub(super) struct StartArguments {
     /// Number of partitions.
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// How many times each copier is started. Default: 5, or 2 with --quick.
+    /// How many times each replicator is started. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
-    /// Copiers to compare. `floor` is a baseline that only forwards batches, and `mm2` is MirrorMaker 2.
+    /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
 }

@@ -12,17 +12,17 @@ pub(super) struct OtlpArguments {
     /// Push metrics to this OpenTelemetry receiver by OTLP/HTTP, such as http://127.0.0.1:4318.
     #[arg(long, value_name = "URL")]
     otlp_endpoint: Option<String>,
-    /// Interval of OTLP exports.
+    /// How often to push metrics to the OpenTelemetry receiver, in milliseconds.
     #[arg(long, value_name = "MS", requires = "otlp_endpoint", default_value_t = Metrics::default().otlp_interval_ms)]
     #[arg(value_parser = clap::value_parser!(u64).range(100..=3_600_000))]
     otlp_interval_ms: u64,
-    /// File with HTTP headers to send to the receiver, one `Name: value` per line.
+    /// File with HTTP headers to send to the OpenTelemetry receiver, one `Name: value` per line.
     #[arg(long, value_name = "FILE", requires = "otlp_endpoint")]
     otlp_headers_file: Option<PathBuf>,
     /// PEM file with the CA certificates to trust for an https receiver. Default: the system's certificates.
     #[arg(long, value_name = "FILE", requires = "otlp_endpoint")]
     otlp_ca_file: Option<PathBuf>,
-    /// Resource attributes of exports, separated by commas.
+    /// OpenTelemetry resource attributes to attach to the pushed metrics, as KEY=VALUE pairs separated by commas.
     #[arg(long, value_name = "K=V", requires = "otlp_endpoint", value_delimiter = ',')]
     otlp_resource_attributes: Vec<String>,
 }

@@ -65,7 +65,10 @@ fn take(entries: Vec<Entry>, settings: &mut Settings, listens_by_option: bool) -
         }
     }
     if !taking.unused.is_empty() {
-        tracing::info!(keys = taking.unused.join(", "), "keys of Kafka that have no effect in this broker");
+        tracing::info!(
+            keys = taking.unused.join(", "),
+            "these Kafka broker settings have no effect in Strait's broker and are ignored"
+        );
     }
     match wrong.len() {
         0 => Ok(()),
@@ -100,7 +103,10 @@ impl Taking<'_> {
             return Ok(());
         }
         if DATA_KEYS.contains(&key.as_str()) {
-            tracing::info!(line, "records are in the folder of --data, not in {key}");
+            tracing::info!(
+                line,
+                "{key} is ignored: the broker stores its records in the folder given by --data"
+            );
         } else if Settings::knows(key) {
             self.unused.push(key.clone());
         } else {

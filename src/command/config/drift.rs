@@ -11,12 +11,12 @@ use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
 pub(super) struct DriftArguments {
-    /// Exit with code 8 if any change overrides the file.
+    /// Exit with code 8 if any change made through the REST API or the CLI overrides the configuration file.
     #[arg(long)]
     check: bool,
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }
@@ -33,7 +33,7 @@ pub(super) struct ResetArguments {
     change: ChangeArguments,
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }
@@ -65,9 +65,10 @@ pub(super) fn show(arguments: &DriftArguments) -> Result<(), Failure> {
         "To keep these changes, write them into the file with `strait config export FILE`. To drop them, run `strait config reset`.",
     );
     match arguments.check {
-        true => {
-            Err(Failure::known(Cause::Differs, "changes by REST override the configuration file".to_owned()))
-        }
+        true => Err(Failure::known(
+            Cause::Differs,
+            "changes made through the REST API or the CLI override the configuration file".to_owned(),
+        )),
         false => Ok(()),
     }
 }
@@ -79,9 +80,11 @@ pub(super) fn reset(arguments: &ResetArguments) -> Result<(), Failure> {
         arguments.change.call(&arguments.daemon, request, is_dry)
     };
     let changes = |answer: &Value| answer["changes"].as_array().cloned().unwrap_or_default();
-    arguments.change.confirmed(arguments.yes, "return these flows to the configuration file", &|| {
-        Ok(change_rows(&changes(&call(true)?)))
-    })?;
+    arguments.change.confirmed(
+        arguments.yes,
+        "discard these changes, so that the configuration file applies again",
+        &|| Ok(change_rows(&changes(&call(true)?))),
+    )?;
     let answer = call(false)?;
     if changes(&answer).is_empty() {
         output::tell("no overrides");

@@ -14,8 +14,8 @@ use crate::{Failure, import, load, output};
 
 #[derive(clap::Args)]
 pub(super) struct ExportArguments {
-    /// The replicator's TOML file. It is printed with the overrides applied, and keeps its comments and references. Without it, only
-    /// the flows are printed.
+    /// The replicator's TOML configuration file. It is printed with the changes made through the REST API or the CLI merged in;
+    /// comments and references such as ${env:NAME} are kept. Without a file, only the flows are printed.
     file: Option<PathBuf>,
     #[command(flatten)]
     daemon: DaemonArguments,
@@ -62,7 +62,7 @@ fn with_overrides(file: &Path, overrides: &[Override]) -> Result<String, Failure
         apply(flows, one).ok_or_else(|| {
             load::wrong(
                 file,
-                &format!("it has no flow {}; give the file that the replicator runs with", one.flow),
+                &format!("the file has no flow {}; give the file that the replicator runs with", one.flow),
             )
         })?;
     }

@@ -14,7 +14,7 @@ use crate::{Cause, Failure, load, output};
 struct Asked {
     #[command(flatten)]
     daemon: DaemonArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }
@@ -33,9 +33,11 @@ pub(super) struct ShowArguments {
 
 #[derive(clap::Args)]
 pub(super) struct PlanArguments {
-    /// Configuration in TOML or YAML. Default: the current contents of the replicator's own file.
+    /// Configuration file to compare with the running configuration, in TOML or YAML. Default: the file that the replicator was
+    /// started with, as it is now.
     file: Option<PathBuf>,
-    /// Exit with code 8 if anything would change, or if a change by REST overrides a value of the file.
+    /// Exit with code 8 if a reload would change anything, or if a change made through the REST API or the CLI overrides a value
+    /// of the file.
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -65,9 +67,10 @@ pub(super) fn plan(arguments: &PlanArguments) -> Result<(), Failure> {
     let answer = arguments.asked.daemon.call(&request)?.body;
     let count = show_changes(arguments.asked.output, &answer)?;
     match arguments.check && count > 0 {
-        true => {
-            Err(Failure::known(Cause::Differs, "the replicator runs with another configuration".to_owned()))
-        }
+        true => Err(Failure::known(
+            Cause::Differs,
+            "the running configuration of the replicator differs from this file".to_owned(),
+        )),
         false => Ok(()),
     }
 }
@@ -93,7 +96,7 @@ fn show_changes(output: Output, answer: &Value) -> Result<usize, Failure> {
         output::tell(if hidden.is_empty() {
             "nothing changes"
         } else {
-            "no flow changes, because changes by REST override the file"
+            "no flow changes, because changes made through the REST API or the CLI override the file"
         });
     }
     show_change(output, answer, &changes)?;

@@ -40,7 +40,7 @@ impl From {
 
     /// Where Kafka's setting `auto.offset.reset` begins, for who is in no group.
     pub(super) fn by_policy(policy: AutoOffsetReset) -> Result<Self, Failure> {
-        let none = "error: auto.offset.reset is none: --from must be given";
+        let none = "error: auto.offset.reset is none, so you must give a start position with --from";
         Ok(match policy {
             AutoOffsetReset::Earliest => Self::Beginning,
             AutoOffsetReset::Latest => Self::End,

@@ -44,7 +44,7 @@ fn use_group(config: &mut ConsumerConfig, group: Option<&str>) {
     match (group, of_file.0) {
         (None, Some(id)) => {
             output::tell(&format!(
-                "group.id of the client's properties is not used: --group {id} reads as a member of it"
+                "group.id in the client's properties is ignored; to read as a member of that group, add --group {id}"
             ));
         }
         (Some(group), Some(id)) if group != id => {

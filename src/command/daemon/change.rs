@@ -10,7 +10,7 @@ use crate::{Failure, output};
 
 #[derive(clap::Args)]
 pub(in crate::command) struct ChangeArguments {
-    /// Why you make this change. The audit log records it.
+    /// Your reason for this change, which is recorded in the audit log.
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     /// Show what the command would do, and change nothing.

@@ -14,7 +14,7 @@ use crate::contexts::Context;
 
 #[derive(clap::Args)]
 pub(super) struct Credentials {
-    /// File with a token for the replicator's HTTP server.
+    /// File that contains the bearer token for the replicator's REST API.
     #[arg(long, global = true, env = "STRAIT_TOKEN_FILE", value_name = "FILE")]
     token_file: Option<PathBuf>,
     /// PEM file with the CA certificates to trust for https. Default: the system's certificates.

@@ -47,7 +47,10 @@ impl WaitArguments {
             };
             if begun.elapsed() >= self.timeout {
                 let limit = humantime::format_duration(self.timeout);
-                return Err(Failure::known(Cause::TimedOut, format!("not done after {limit}: {still}")));
+                return Err(Failure::known(
+                    Cause::TimedOut,
+                    format!("timed out after waiting {limit}: {still}"),
+                ));
             }
             std::thread::sleep(INTERVAL.min(self.timeout));
         }
@@ -82,7 +85,8 @@ pub(super) fn operation(server: &Server, location: &str) -> Result<Answer, Failu
 
 /// The error of an operation: problem details, or a text.
 fn failed(id: &str, error: &Value) -> Failure {
-    let detail = error["detail"].as_str().or(error.as_str()).unwrap_or("it failed without a reason");
+    let detail =
+        error["detail"].as_str().or(error.as_str()).unwrap_or("the operation failed without giving a reason");
     let status = error["status"].as_u64().and_then(|status| u16::try_from(status).ok());
     failure(status.unwrap_or_default(), format!("operation {id}: {detail}"), error)
 }

@@ -44,8 +44,9 @@ impl Folder {
     pub(super) fn claim(&self) -> Result<(), Failure> {
         if let Some(running) = self.running().filter(|running| is_running(running.demo)) {
             let (path, id) = (self.path.display(), running.demo);
-            let message =
-                format!("error: a demo runs in {path} already (process {id}); --keep names another folder");
+            let message = format!(
+                "error: a demo is already running in {path} (process {id}); stop it, or name another folder with --keep"
+            );
             return Err(Failure::WrongInput(message));
         }
         if !self.is_kept {
@@ -71,7 +72,7 @@ impl Folder {
         if let Err(error) = removed
             && error.kind() != std::io::ErrorKind::NotFound
         {
-            tracing::warn!(folder = %self.path.display(), %error, "the demo's folder can't be cleaned");
+            tracing::warn!(folder = %self.path.display(), %error, "failed to clean up the demo's folder");
         }
     }
 
@@ -89,8 +90,10 @@ impl Folder {
     pub(super) fn kill(&self, name: &str) -> Result<(), Failure> {
         let running = self.running().filter(|running| is_running(running.demo));
         let Some(running) = running else {
-            let message =
-                format!("error: no demo runs in {}; --keep names another folder", self.path.display());
+            let message = format!(
+                "error: no demo is running in {}; if it uses another folder, name that folder with --keep",
+                self.path.display()
+            );
             return Err(Failure::WrongInput(message));
         };
         let Some(id) = running.processes.get(name) else {

@@ -27,13 +27,13 @@ use report::Report;
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Stop after this time and print a summary; also --duration. Default: run until Ctrl+C.
+    /// Stop the demo after this long and print a summary. Alias: --duration. Default: run until Ctrl+C.
     #[arg(long = "for", alias = "duration", value_parser = humantime::parse_duration)]
     stop_after: Option<Duration>,
-    /// Keep all data in this folder. Default: a temporary folder.
+    /// Store the demo's data in this folder, and keep it afterwards. Default: a temporary folder.
     #[arg(long, global = true, value_name = "DIR")]
     keep: Option<PathBuf>,
-    /// Orders produced each second.
+    /// Number of sample records (orders) that the demo produces per second.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rate: u32,
     #[command(subcommand)]
@@ -44,7 +44,7 @@ pub(crate) struct Arguments {
 enum Action {
     /// Kill a process of the running demo. The demo restarts it after a few seconds.
     Kill {
-        /// Which process: east, west or strait.
+        /// The process to kill: east (the source broker), west (the target broker) or strait (the replicator).
         name: String,
     },
 }

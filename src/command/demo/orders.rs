@@ -51,7 +51,7 @@ async fn write(cluster: ClientConfig, rate: u32, mut stopped: watch::Receiver<bo
                 producer.close(CLOSE_LIMIT).await;
             }
             Err(error) => {
-                tracing::debug!(%error, "orders can't be written, retrying");
+                tracing::debug!(%error, "the demo failed to start producing its sample orders, retrying");
                 sleep(RETRY).await;
             }
         }
@@ -73,7 +73,7 @@ async fn write_until_stopped(producer: &Producer, rate: u32, stopped: &mut watch
             number += 1;
             // Its delivery is not waited for: a broker that is away gets it later.
             if let Err(error) = producer.send(order(number)).await {
-                tracing::debug!(%error, "an order is not written");
+                tracing::debug!(%error, "the demo failed to produce a sample order");
                 sleep(RETRY).await;
                 return;
             }
@@ -90,7 +90,7 @@ fn order(number: u64) -> ProducerRecord {
 async fn read(cluster: ClientConfig, mut stopped: watch::Receiver<bool>) {
     while !*stopped.borrow() {
         if let Err(error) = read_until_stopped(cluster.clone(), &mut stopped).await {
-            tracing::debug!(error, "orders can't be read, retrying");
+            tracing::debug!(error, "the demo failed to consume its sample orders, retrying");
             sleep(RETRY).await;
         }
     }

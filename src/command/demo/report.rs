@@ -171,9 +171,13 @@ impl Summary {
 
     /// An error where something is missing at west.
     pub(super) fn verdict(&self) -> anyhow::Result<()> {
-        let at_east = self.at_east.context("east did not report its orders, so the copy was not compared")?;
-        let at_west = self.at_west.context("west did not report its orders, so the copy was not compared")?;
-        ensure!(at_east > 0, "no order was written");
+        let at_east = self.at_east.context(
+            "the cluster east did not report how many sample orders it has, so the copy was not compared",
+        )?;
+        let at_west = self.at_west.context(
+            "the cluster west did not report how many sample orders it has, so the copy was not compared",
+        )?;
+        ensure!(at_east > 0, "the demo produced no sample orders");
         ensure!(at_west == at_east, "{at_west} of {at_east} orders are at west");
         ensure!(self.is_group_there(), "group {GROUP} is not at west: {}", self.group_state);
         Ok(())

@@ -16,20 +16,20 @@ use crate::command::kafka::{Output, confirm, time};
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// Show the settings of a flow and the origin of each.
+    /// Show the settings of a flow, and where each value comes from.
     Config {
-        /// Flow id, such as east--west; east->west is the same.
+        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
         flow: String,
         /// Show only settings that differ from the default.
         #[arg(long)]
         changed: bool,
     },
-    /// Create a flow between two clusters of the configuration.
+    /// Create a replication flow between two clusters that are defined in the configuration file.
     Create {
         #[command(flatten)]
         of: Changed,
-        /// Settings as in the configuration file, such as topics=orders.*
+        /// Flow settings as KEY=VALUE, with the keys of the configuration file, such as topics=orders.*
         #[arg(value_name = "KEY=VALUE", value_parser = setting)]
         settings: Vec<Setting>,
     },
@@ -40,7 +40,7 @@ pub(super) enum Action {
     Update {
         #[command(flatten)]
         of: Changed,
-        /// Settings as in the configuration file, such as rate_limit_bytes=1048576
+        /// Flow settings to change, as KEY=VALUE with the keys of the configuration file, such as rate_limit_bytes=1048576
         #[arg(value_name = "KEY=VALUE", value_parser = setting, required_unless_present = "unset")]
         settings: Vec<Setting>,
         /// Return this setting to its value in the configuration file; can be repeated.
@@ -50,16 +50,16 @@ pub(super) enum Action {
         #[arg(long, value_name = "ETAG")]
         if_match: Option<String>,
     },
-    /// Limit how fast a flow reads. Without a limit, show the current limits.
+    /// Limit how many bytes per second a flow reads from the source. If you give no limit, show the current limits.
     Limit(LimitArguments),
     /// Pause a flow, so that it neither reads nor writes. If you give a duration or an end time, the flow resumes automatically.
     Pause {
         #[command(flatten)]
         of: Changed,
-        /// Resume after this time, such as 2h. The alerts about lag stay quiet until then.
+        /// Resume the flow automatically after this long, such as 2h. Lag alerts are suppressed until then.
         #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
         duration: Option<Duration>,
-        /// Resume at this time, such as 2026-01-31T08:00:00Z.
+        /// Resume the flow automatically at this time, such as 2026-01-31T08:00:00Z.
         #[arg(long, value_name = "TIME", value_parser = time, conflicts_with = "duration")]
         until: Option<i64>,
     },
@@ -67,7 +67,7 @@ pub(super) enum Action {
     Resume(Changed),
     /// Restart a flow, which resumes where it stopped.
     Restart(Changed),
-    /// Delete a flow. Its remote topics are kept.
+    /// Delete a flow. The topics that it has copied to the target are kept.
     Delete {
         #[command(flatten)]
         of: Changed,
@@ -165,7 +165,7 @@ fn warn_if_inactive(daemon: &DaemonArguments, flow: &str) -> bool {
         return false;
     };
     crate::output::tell(&format!(
-        "warning: clients work at {target}, and this command does not move them. Next step: {next_step}"
+        "warning: clients have moved to {target}, and this command does not move them back. Next step: {next_step}"
     ));
     true
 }

@@ -9,7 +9,7 @@ use crate::command::kafka::Output;
 
 #[derive(clap::Args)]
 pub(super) struct Changed {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     pub(super) flow: String,
     #[command(flatten)]

@@ -22,14 +22,16 @@ const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// Move clients to the target without losing records, while the source is up. Exits with 3 if the result is not `passed`.
+    /// Do a planned switchover: move clients to the target cluster without losing records. The source must be up. Exits with code
+    /// 3 if the result is not `passed`.
     Promote(Moved),
-    /// Fail over to the target when the source is down. Records that are not yet copied will be missing there. This supersedes
-    /// any running operation.
+    /// Fail over to the target cluster when the source is down. Records that have not been copied yet will be missing on the
+    /// target. This replaces any promote, reverse or failback in progress.
     Failover(Moved),
-    /// Replicate back to the old source after it has recovered from a failover, and refill it if it has lost records.
+    /// After a failover, start replicating from the target back to the recovered source. Records that the source has lost are
+    /// restored from the target.
     Reverse(Begun),
-    /// Move clients back to the source.
+    /// Move clients back to the source cluster after a promote or failover.
     Failback {
         #[command(flatten)]
         moved: Moved,
@@ -39,22 +41,23 @@ pub(super) enum Action {
     },
     /// Show the latest promote, failover, reverse or failback of a flow, with its steps.
     Operation {
-        /// Flow id, such as east--west; east->west is the same.
+        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
         flow: String,
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Approve an operation that somebody else has requested.
+    /// Approve a promote, failover, reverse or failback that somebody else has requested.
     Approve(Told),
-    /// Roll back an operation. You can abort only before the step that lets clients move.
+    /// Abort a running promote, failover, reverse or failback, and roll it back. This is possible only before the step that lets
+    /// clients move to the other cluster.
     Abort(Told),
-    /// Show the report of an operation as text, or with all details with -o json.
+    /// Show the report of a promote, failover, reverse or failback. Use -o json for all details.
     Report {
-        /// Flow id, such as east--west; east->west is the same.
+        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
         flow: String,
-        /// Id of the operation.
+        /// Id of the promote, failover, reverse or failback.
         #[arg(default_value = "latest")]
         id: String,
     },
@@ -62,21 +65,21 @@ pub(super) enum Action {
     Rehearse(Told),
     /// Run a failover drill and show its report. Exits with 3 if the drill fails.
     RunDrill(DrillArguments),
-    /// Show the report of a drill.
+    /// Show the report of a failover drill.
     Drill {
-        /// Flow id, such as east--west; east->west is the same.
+        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
         flow: String,
-        /// Id of the drill.
+        /// Id of the failover drill.
         #[arg(default_value = "latest")]
         id: String,
     },
-    /// Show which cluster clients of a flow should use.
+    /// Show which of a flow's two clusters is active, that is, which one clients should use.
     Active {
-        /// Flow id, such as east--west; east->west is the same.
+        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
         flow: String,
-        /// Show the cluster for the clients of this topic. Use the topic's name at the source.
+        /// Show which cluster the clients of this topic should use. Give the topic's name on the source.
         #[arg(long)]
         topic: Option<String>,
     },
@@ -85,7 +88,7 @@ pub(super) enum Action {
 /// An operation that is told something.
 #[derive(clap::Args)]
 pub(super) struct Told {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
     #[command(flatten)]
@@ -95,7 +98,7 @@ pub(super) struct Told {
 /// An operation that is asked for.
 #[derive(clap::Args)]
 pub(super) struct Begun {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
     #[command(flatten)]
@@ -103,21 +106,22 @@ pub(super) struct Begun {
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Start even if a readiness check has failed. With `reverse`, accept a rebuilt source that already has records.
+    /// Start even if a failover readiness check has failed. With `reverse`, also accept a rebuilt source cluster whose topics are
+    /// not empty.
     #[arg(long)]
     force: bool,
     /// Do not create ACLs that deny writes on the cluster that clients leave. You must then stop the producers yourself.
     #[arg(long)]
     no_deny_writes: bool,
-    /// If the cluster that clients leave is `strait broker`: when it tells them to bootstrap again. With `always`, Java consumers
-    /// may miss records.
+    /// When to disconnect clients from the old cluster and make them bootstrap again. This works only if that cluster runs
+    /// `strait broker`. With `always`, it happens even while consumer groups are active, so Java consumers may miss records.
     #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
     send_clients_away: String,
     /// Treat the producers as stopped once no record has been written for this long.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     quiet: Option<Duration>,
-    /// How long a step may take without progress. After this time, Strait aborts the operation. If clients may already have
-    /// moved, it skips the step instead.
+    /// How long a step of the operation may run without progress. After this time, Strait aborts the operation, or skips the step
+    /// if clients may already have moved.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     step_timeout: Option<Duration>,
     /// Return as soon as the operation has started.
@@ -130,7 +134,7 @@ pub(super) struct Begun {
 pub(super) struct Moved {
     #[command(flatten)]
     begun: Begun,
-    /// Move only the source topics that match this pattern, and the groups that read them; can be repeated.
+    /// Move only the clients of the source topics that match this pattern, including their consumer groups; can be repeated.
     #[arg(long, value_name = "PATTERN")]
     topics: Vec<String>,
 }
@@ -140,14 +144,14 @@ pub(super) struct Moved {
 pub(super) struct DrillArguments {
     #[command(flatten)]
     begun: Begun,
-    /// `rehearse` runs checks and sends canary records, and `isolate` also pauses the flow for a while. The other modes move real
-    /// clients.
+    /// The kind of drill. `rehearse` runs checks and sends test records, and `isolate` also pauses replication for a while. The
+    /// other modes move real clients to the other cluster.
     #[arg(value_parser = ["rehearse", "isolate", "switchover", "failover", "failback"])]
     mode: String,
-    /// With `isolate`: how long the flow is paused. Default: 2m.
+    /// How long an `isolate` drill pauses replication. Default: 2m.
     #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
     isolate_for: Option<Duration>,
-    /// With `failback`: what to do with records that the source accepted before the failover and Strait had not yet copied.
+    /// In a `failback` drill: what to do with records that the source accepted before the failover and Strait had not yet copied.
     #[arg(long, value_parser = ["drop", "export", "replay"])]
     unsent: Option<String>,
 }
@@ -177,7 +181,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
                 topic.iter().map(|topic| ("topic", topic.as_str())).collect(),
             );
             let answer = daemon.call(&Request { query, ..Request::get(&path) })?.body;
-            tell_list("these topics have moved to the other side", &answer["moved_topics"]);
+            tell_list("the clients of these topics have moved to the other cluster", &answer["moved_topics"]);
             if !answer["split_brain_at_ms"].is_null() {
                 output::tell(
                     "warning: applications have written at the cluster that clients left; the daemon's log names the partitions",
@@ -340,7 +344,7 @@ fn show_drill(daemon: &DaemonArguments, output: Output, flow: &str, answer: &Val
         .flatten()
         .any(|step| step["has_passed"] == false)
     {
-        true => Err(Failure::known(Cause::NotReady, "the drill has failed".to_owned())),
+        true => Err(Failure::known(Cause::NotReady, "the failover drill has failed".to_owned())),
         false => Ok(()),
     }
 }
@@ -365,7 +369,7 @@ fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
         return Ok(());
     }
     for gap in report["findings"]["gaps"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-        output::tell(&format!("not done or not proved: {gap}"));
+        output::tell(&format!("not done or not confirmed: {gap}"));
     }
     Err(Failure::known(
         Cause::NotReady,
@@ -386,15 +390,17 @@ fn tell_warnings(plan: &Value) {
         output::tell(&format!("warning: {warning}"));
     }
     tell_list(
-        "warning: these groups also read topics that stay, and would have to run at both sides",
+        "warning: these groups also read topics that do not move, so they would have to run on both clusters",
         &plan["split_groups"],
     );
     output::tell(match plan["way_back"].as_str() {
         Some("two_way") => {
-            "two-way pair: producers use the SOURCE name at both sides, and consumers at the target read both names:"
+            "the clusters replicate in both directions: producers use the SOURCE name on both \
+             clusters, and consumers at the target read both names:"
         }
         _ => {
-            "clients use the name of the side at which they work; what they write at the target returns to the source's topic:"
+            "clients use the topic name of the cluster that they are connected to; what they write \
+             at the target is replicated back to the source's topic:"
         }
     });
 }
@@ -449,12 +455,12 @@ fn show_plan(output: Output, plan: &Value) -> Result<(), Failure> {
         return print_answer(output, plan);
     }
     if let Some(refused) = plan["refused"].as_str() {
-        output::tell(&format!("it would not begin: {refused}"));
+        output::tell(&format!("the operation would be refused: {refused}"));
     }
     let steps: Vec<&str> = plan["steps"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
     output::tell(&format!("steps: {}", steps.join(", ")));
     if let Some(last) = plan["can_abort_before"].as_str() {
-        output::tell(&format!("can be aborted until {last}"));
+        output::tell(&format!("can be aborted until the step {last} begins"));
     }
     tell_warnings(plan);
     print(output, &TOPIC_COLUMNS, rows_of(plan, "topics", &TOPIC_COLUMNS))

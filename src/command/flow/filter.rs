@@ -10,7 +10,8 @@ pub(super) struct PartitionFilter {
     /// Show only partitions of this source topic; can be repeated.
     #[arg(long)]
     topic: Vec<String>,
-    /// Show only partitions in this state, such as refused; can be repeated.
+    /// Show only partitions in this replication state, such as `running`, or `refused` (the target rejects a record); can be
+    /// repeated.
     #[arg(long)]
     state: Vec<String>,
     /// Show only partitions with lag.

@@ -16,17 +16,17 @@ const KEYS: [&str; 3] = ["rate_limit_bytes", "rate_limit_hours", "topic_settings
 pub(super) struct LimitArguments {
     #[command(flatten)]
     of: Changed,
-    /// Bytes per second, such as 1048576, 10MiB or 10MB; none for no limit.
+    /// Rate limit in bytes per second, such as 1048576, 10MiB or 10MB. `none` removes the limit.
     #[arg(value_parser = rate)]
     limit: Option<u64>,
-    /// Limit only this source topic. The flow's limit still applies.
+    /// Apply the rate limit only to this source topic. The limit of the whole flow still applies too.
     #[arg(long, requires = "limit", conflicts_with_all = ["hours", "all_hours"])]
     topic: Option<String>,
     /// A different limit for some hours of the day in UTC, such as 08:00-18:00=10MiB; can be repeated. Replaces all earlier
     /// time-of-day limits.
     #[arg(long, value_name = "08:00-18:00=LIMIT", value_parser = hours)]
     hours: Vec<(String, u64)>,
-    /// Use the same limit at all hours.
+    /// Remove all time-of-day limits, so that the same rate limit applies all day.
     #[arg(long, conflicts_with = "hours")]
     all_hours: bool,
 }

@@ -8,10 +8,10 @@ use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
 pub(super) struct Arguments {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
-    /// Check both clusters now, instead of showing a result that is a few seconds old.
+    /// Run the readiness checks now, instead of showing the latest periodic result, which is a few seconds old.
     #[arg(long)]
     now: bool,
     #[command(flatten)]
@@ -92,7 +92,7 @@ fn costs(readiness: &Value) -> String {
     };
     let drain = known(&readiness["drain_seconds"], "s").unwrap_or_else(|| "not known".to_owned());
     format!(
-        "a failover now loses: {lost}; groups read again: {replayed} records{unknown}; until all is copied: {drain}"
+        "a failover now loses: {lost}; groups would read again: {replayed} records{unknown}; time until all records are copied: {drain}"
     )
 }
 
@@ -111,7 +111,7 @@ mod tests {
             "replay": [{ "records": 5 }, { "records": null }, { "records": 7 }],
             "drain_seconds": null,
         });
-        let expected = "a failover now loses: 12 records, 0.4 s; groups read again: 12 records, and an unknown number in 1 group; until all is copied: not known";
+        let expected = "a failover now loses: 12 records, 0.4 s; groups would read again: 12 records, and an unknown number in 1 group; time until all records are copied: not known";
         assert_eq!(costs(&readiness), expected);
         assert!(costs(&json!({})).starts_with("a failover now loses: not known"));
     }

@@ -13,7 +13,7 @@ use crate::{Cause, Failure};
 
 #[derive(clap::Args)]
 pub(super) struct FlowArgument {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
     #[command(flatten)]
@@ -22,7 +22,7 @@ pub(super) struct FlowArgument {
 
 #[derive(Subcommand)]
 pub(super) enum Action {
-    /// List all flows.
+    /// List all replication flows.
     List {
         #[command(flatten)]
         watch: WatchArguments,
@@ -39,7 +39,7 @@ pub(super) enum Action {
     Topics {
         #[command(flatten)]
         of: FlowArgument,
-        /// Show only topics in this state, such as copied or orphaned.
+        /// Show only topics in this state, such as `copied`, or `orphaned` (the source topic is gone, but its copy remains).
         #[arg(long)]
         state: Option<String>,
     },
@@ -53,25 +53,27 @@ pub(super) enum Action {
     /// Show ranges of source offsets that were not copied, with the reason.
     #[command(visible_alias = "ledger")]
     Losses(FlowArgument),
-    /// Show the sync state of each consumer group.
+    /// Show whether the offsets of each consumer group are synced to the target.
     Groups(FlowArgument),
-    /// Show the sync state of each ACL of copied topics.
+    /// Show whether each ACL of the copied topics is synced to the target.
     Acls(FlowArgument),
-    /// Show topic configs that differ between source and target, with the reason.
+    /// Show topic configs that differ between the source and the target, and why.
     Configs(FlowArgument),
-    /// Show the sync state of each quota of users and client ids.
+    /// Show whether each user quota and client id quota is synced to the target.
     ClientQuotas(FlowArgument),
-    /// Show the sync state of each SCRAM user.
+    /// Show whether each SCRAM user is synced to the target.
     ScramUsers(FlowArgument),
     /// Show a group's offsets at the source and at the target.
     Group {
         #[command(flatten)]
         of: FlowArgument,
+        /// The consumer group to show.
         group: String,
     },
-    /// Show the checkpoints in MirrorMaker 2's topic at the target.
+    /// Show the consumer group checkpoints in the MirrorMaker 2 checkpoints topic on the target.
     Checkpoints(FlowArgument),
-    /// Show the heartbeats that have reached the target from this flow and from upstream flows.
+    /// Show the MirrorMaker 2 heartbeats that have reached the target, from this flow and from earlier flows in a replication
+    /// chain.
     Heartbeats(FlowArgument),
 }
 
@@ -248,7 +250,7 @@ fn tell_pending_losses(answer: &Value) -> bool {
         let [topic, state, detail] = ["topic", "state", "detail"]
             .map(|field| printable(partition[field].as_str().unwrap_or_default()));
         crate::output::tell(&format!(
-            "pending loss: {topic}:{} has stopped as {state}: {detail}",
+            "pending loss: {topic}:{} has stopped in the state {state}: {detail}",
             partition["partition"]
         ));
     }

@@ -19,7 +19,7 @@ pub(super) struct Arguments {
 
 #[derive(clap::Args)]
 struct Topic {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
     /// Name of the topic at the source.
@@ -39,9 +39,9 @@ struct Partitions {
 enum Action {
     /// Start copying a topic, without changing which other topics are copied.
     Add(Topic),
-    /// Stop copying a topic. Its remote topic stays, and `add` continues the copy where it stopped.
+    /// Stop copying a topic. Its copy on the target is kept, and `strait flow topic add` resumes copying where it stopped.
     Remove(Topic),
-    /// Delete the remote topic with all its records, and copy the topic again from its beginning.
+    /// Delete the topic's copy on the target with all its records, and copy the topic again from its beginning.
     Recopy {
         #[command(flatten)]
         of: Topic,
@@ -49,12 +49,13 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Delete remote topics whose source topics no longer exist.
+    /// Delete the target's copies of topics that no longer exist on the source.
     Prune {
-        /// Flow id, such as east--west; east->west is the same.
+        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
         flow: String,
-        /// Names that the topics had at the source. Default: all topics in the state `orphaned`.
+        /// Source names of the topics whose copies to delete. Default: every copy whose source topic no longer exists (state
+        /// `orphaned`).
         topics: Vec<String>,
         #[command(flatten)]
         change: ChangeArguments,
@@ -80,7 +81,8 @@ enum Action {
         #[command(flatten)]
         wait: WaitArguments,
     },
-    /// Continue the copy at another source offset. Moving forward skips records, and moving back copies records a second time.
+    /// Reset the source offset from which a topic is copied. Moving forward skips records, and moving back copies records a
+    /// second time.
     Reset {
         #[command(flatten)]
         of: Topic,
@@ -92,7 +94,8 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Skip records of a partition, so that they are never copied. By default, skip the refused record that blocks the partition.
+    /// Skip records of a partition, so that they are never copied. By default, skip the one record that could not be copied and
+    /// is blocking the partition.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
     Skip {
         #[command(flatten)]
@@ -163,7 +166,7 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         Action::Reset { of, only, to, yes } => {
             let mut body = only.body();
             body.insert("to".to_owned(), to.value());
-            let question = format!("copy {} of {} from there", of.topic, of.flow);
+            let question = format!("reset the replication of {} in {} to these offsets", of.topic, of.flow);
             of.shift(daemon, output, ("reset", &Value::Object(body)), (*yes, &question))
         }
         Action::Skip { of, partition, first_offset, last_offset, yes, wait } => {

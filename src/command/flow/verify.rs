@@ -19,7 +19,7 @@ const NEWEST: &str = "newest";
 
 #[derive(clap::Args)]
 pub(super) struct VerifyArguments {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
     #[command(flatten)]
@@ -62,10 +62,10 @@ struct ScopeArguments {
 #[derive(clap::Args)]
 #[group(multiple = false, conflicts_with = "ScopeArguments")]
 struct Other {
-    /// List the last verifications.
+    /// List the flow's recent verifications (comparisons of the source and the target).
     #[arg(long)]
     list: bool,
-    /// Show what a verification found.
+    /// Show the results of a verification.
     #[arg(long, value_name = "ID", num_args = 0..=1, default_missing_value = NEWEST)]
     show: Option<String>,
     /// Pause a verification.

@@ -25,7 +25,7 @@ const MOVING: [&str; 8] = [
 #[derive(clap::Args)]
 #[command(after_help = "The exit code is 3 if a partition that is behind is paused or stopped.")]
 pub(super) struct Arguments {
-    /// Flow id, such as east--west; east->west is the same.
+    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
     flow: String,
     /// Stop waiting after this time, and exit with code 7. Default: no limit.

@@ -16,7 +16,7 @@ use crate::{Failure, output};
 pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(subcommand)]
@@ -29,6 +29,7 @@ enum Action {
     List,
     /// Show committed offsets and lag of groups; with --members also their members.
     Describe {
+        /// Ids of the consumer groups.
         #[arg(required = true)]
         groups: Vec<String>,
         /// Also show the members of each group.
@@ -37,11 +38,12 @@ enum Action {
     },
     /// Reset the committed offsets of a group that has no active members.
     Reset(reset::ResetArguments),
-    /// Make a running replicator sync a flow's group offsets to the target now. It never moves an offset backwards, and skips
-    /// groups that have members at the target.
+    /// Make a running replicator sync a flow's consumer group offsets to the target now. It never moves an offset backwards, and
+    /// skips groups that have active members on the target.
     Sync(sync::SyncArguments),
     /// Delete groups and their offsets. The groups must have no active members.
     Delete {
+        /// Ids of the consumer groups.
         #[arg(required = true)]
         groups: Vec<String>,
         /// Do not ask for confirmation.

@@ -13,8 +13,10 @@ use crate::command::kafka::{Columns, Output, confirm, print, refused, time};
 
 #[derive(clap::Args)]
 pub(super) struct ResetArguments {
+    /// Id of the consumer group whose offsets to reset.
     group: String,
-    /// TOPIC or TOPIC:PARTITION; can be repeated. Default: all partitions with a committed offset.
+    /// Reset only this topic or partition, given as TOPIC or TOPIC:PARTITION; can be repeated. Default: all partitions with a
+    /// committed offset.
     #[arg(long, value_name = "TOPIC[:PARTITION]")]
     topic: Vec<String>,
     #[command(flatten)]
@@ -22,7 +24,7 @@ pub(super) struct ResetArguments {
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
-    /// Only show what would be committed.
+    /// Show the offsets that would be committed, without committing them.
     #[arg(long)]
     dry_run: bool,
 }

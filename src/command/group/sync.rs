@@ -11,9 +11,9 @@ pub(super) struct SyncArguments {
     /// Flow id, such as east--west.
     #[arg(value_parser = flow)]
     flow: String,
-    /// Consumer groups to sync. Default: all groups of the flow.
+    /// Consumer group to sync. Default: all groups of the flow.
     group: Option<String>,
-    /// Only show what would be committed.
+    /// Show the offsets that would be committed, without committing them.
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]

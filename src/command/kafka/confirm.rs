@@ -10,7 +10,9 @@ pub(crate) fn confirm(what: &str, yes: bool) -> Result<(), Failure> {
         return Ok(());
     }
     if !io::stdin().is_terminal() {
-        return Err(Failure::WrongInput(format!("error: {what}: no terminal to confirm on, use --yes")));
+        return Err(Failure::WrongInput(format!(
+            "error: {what}: this needs a confirmation, but there is no terminal to ask on; add --yes to confirm"
+        )));
     }
     let mut answer = String::new();
     let asked = write!(io::stderr(), "{what}? [y/N] ").and_then(|()| io::stderr().flush());

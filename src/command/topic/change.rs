@@ -10,6 +10,7 @@ use crate::{Failure, output};
 
 #[derive(clap::Args)]
 pub(super) struct CreateArguments {
+    /// Name of the topic to create.
     topic: String,
     /// Number of partitions. Default: the broker's `num.partitions`.
     #[arg(long, default_value_t = -1, hide_default_value = true)]
@@ -17,7 +18,7 @@ pub(super) struct CreateArguments {
     /// Number of replicas of each partition. Default: the broker's `default.replication.factor`.
     #[arg(long, default_value_t = -1, hide_default_value = true)]
     replication_factor: i16,
-    /// A topic config; can be repeated.
+    /// A topic config as KEY=VALUE, such as retention.ms=86400000; can be repeated.
     #[arg(long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = pair)]
     config: Vec<(String, String)>,
     /// Only show what would be done.
@@ -27,6 +28,7 @@ pub(super) struct CreateArguments {
 
 #[derive(clap::Args)]
 pub(super) struct DeleteArguments {
+    /// Names of the topics to delete.
     #[arg(required = true)]
     topics: Vec<String>,
     /// Do not ask for confirmation.
@@ -39,11 +41,12 @@ pub(super) struct DeleteArguments {
 
 #[derive(clap::Args)]
 pub(super) struct AlterArguments {
+    /// Name of the topic to change.
     topic: String,
     /// New total number of partitions.
     #[arg(long)]
     partitions: Option<i32>,
-    /// A topic config to set; can be repeated.
+    /// A topic config to set, as KEY=VALUE; can be repeated.
     #[arg(long, visible_alias = "config", value_name = "KEY=VALUE", value_parser = pair)]
     set: Vec<(String, String)>,
     /// Reset this config to the broker's default; can be repeated.
@@ -103,7 +106,7 @@ pub(super) async fn alter(cluster: &Cluster, arguments: &AlterArguments) -> Resu
             let widened = vec![NewPartitions { topic: topic.clone(), total }];
             refused(cluster.create_partitions(widened).await.map_err(failed)?)?;
         }
-        done(*dry_run, &format!("widened: {topic} from {has} to {total} partitions"));
+        done(*dry_run, &format!("expanded: {topic} from {has} to {total} partitions"));
     }
     if !set.is_empty() || !unset.is_empty() {
         let set: BTreeMap<String, String> = set.iter().cloned().collect();

@@ -14,7 +14,7 @@ use crate::Failure;
 pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// `wide` shows all columns, `jsonl` one JSON object per line.
+    /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
     #[command(subcommand)]
@@ -33,6 +33,7 @@ enum Action {
     },
     /// Show the partitions of topics with their leaders and offsets. With --configs, show the topic configs.
     Describe {
+        /// Names of the topics to describe.
         #[arg(required = true)]
         topics: Vec<String>,
         /// Show the topic configs.
@@ -41,7 +42,7 @@ enum Action {
     },
     /// Delete topics and all their records.
     Delete(change::DeleteArguments),
-    /// Add partitions, set and delete topic configs.
+    /// Add partitions to a topic, or set and delete its configs.
     Alter(change::AlterArguments),
 }
 

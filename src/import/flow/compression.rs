@@ -32,7 +32,13 @@ fn level(reader: &mut Reader<'_>, codec: &str, draft: &mut Draft) {
     let Some(level) = reader.number(&name).filter(|level| !is_default(level)) else { return };
     let nearest = level.clamp(LEVELS.0, LEVELS.1);
     if nearest != level {
-        reader.note(&name, format!("level {nearest} is used: Strait has {} to {}", LEVELS.0, LEVELS.1));
+        reader.note(
+            &name,
+            format!(
+                "level {nearest} is used instead, because Strait supports the compression levels {} to {}",
+                LEVELS.0, LEVELS.1
+            ),
+        );
     }
     draft.set(reader, "compression_level", &name, nearest);
 }

@@ -74,7 +74,10 @@ pub(super) fn interval_ms(reader: &mut Reader<'_>, name: &str) -> Option<i64> {
         return None;
     }
     if seconds > LONGEST_SECONDS {
-        reader.note(name, format!("Strait does this at least every {LONGEST_SECONDS} seconds"));
+        reader.note(
+            name,
+            format!("Strait's longest interval is {LONGEST_SECONDS} seconds, which is used instead"),
+        );
     }
     Some(seconds.min(LONGEST_SECONDS) * 1_000)
 }

@@ -65,9 +65,12 @@ impl Chain {
             Some("InsertHeader") => {
                 let (name, value) = (required("header")?, required("value.literal")?);
                 if PLACEHOLDERS.contains(&value.as_str()) {
-                    return refusal(key("value.literal"), "`add_headers` would replace this text");
+                    return refusal(
+                        key("value.literal"),
+                        "Strait's `add_headers` would treat this value as a placeholder and replace it",
+                    );
                 }
-                reader.note(&key("value.literal"), "the header's value is this text in UTF-8");
+                reader.note(&key("value.literal"), "Strait writes the header's value as a UTF-8 string");
                 self.add_headers.push((name, value));
             }
             Some("DropHeaders") => {
@@ -115,13 +118,15 @@ impl Chain {
                 {
                     return refusal(
                         key("name"),
-                        "filters see the headers of the source, so this one must come before they are changed",
+                        "Strait's filters see only the source's original headers, so this filter must \
+                         come before any transformation that changes headers",
                     );
                 }
                 if is_negated && !self.keep_if.is_empty() {
                     return refusal(
                         predicate_key,
-                        "only one header can be required; `keep_if` keeps records that have any of its headers",
+                        "only one header can be required, because Strait's `keep_if` keeps a \
+                         record if it has any one of the listed headers",
                     );
                 }
                 // Connect treats tombstones like other records, which Strait does only if a condition names them.
@@ -132,13 +137,15 @@ impl Chain {
             Some("predicates.TopicNameMatches") if self.router.is_some() => {
                 return refusal(
                     predicate_key,
-                    "it matches names that RegexRouter has changed; use `topics.exclude`",
+                    "the predicate matches topic names that RegexRouter has changed, which is \
+                     not supported; use `topics.exclude` instead",
                 );
             }
             Some("predicates.TopicNameMatches") => {
                 let Some(pattern) = of_source_topics(&required("pattern")?, remote_prefix) else {
                     let reason = format!(
-                        "it matches remote names, and must begin with `{remote_prefix}` and have no `|`; or use `topics.exclude`"
+                        "the predicate matches the target's topic names, so its pattern must begin with \
+                         `{remote_prefix}` and contain no `|`; otherwise use `topics.exclude`"
                     );
                     return refusal(key("pattern"), reason);
                 };

@@ -2,13 +2,12 @@
 
 use super::Effect;
 
-const TUNING: &str = "it tunes Java's clients; Strait's bounds are under [limits] and clusters.ALIAS";
+const TUNING: &str = "it tunes Kafka's Java clients, which Strait does not use; Strait's own limits are under [limits] and clusters.ALIAS";
 const WORKER: &str = "it is for Connect workers; Strait runs without Kafka Connect";
 const FIXED: &str = "it is not configurable in Strait";
 const TICKETS: &str = "the Kerberos library gets and renews tickets";
 const TOKENS: &str = "only brokers validate tokens";
-const ASSERTIONS: &str =
-    "the key decides an assertion's algorithm, and it always has `jti`, and `nbf` 60 s in the past";
+const ASSERTIONS: &str = "Strait derives the JWT assertion's algorithm from the private key, always includes `jti`, and sets `nbf` to 60 s in the past";
 
 /// Who a client is and how its stream is encrypted: the same for all clients of a cluster.
 const COMMON_TAKEN: &[&str] = &[

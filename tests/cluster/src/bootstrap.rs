@@ -53,8 +53,7 @@ impl Bootstrap {
         let before = self.log().len();
         let status = Command::new("kill").arg("-HUP").arg(self.child.id().to_string()).status()?;
         ensure!(status.success(), "kill -HUP: {status}");
-        let said =
-            if cluster.is_empty() { "no cluster is active" } else { "clients are sent to this cluster" };
+        let said = if cluster.is_empty() { "no cluster is active" } else { "clients are now sent to it" };
         self.wait_for(said, before)
     }
 

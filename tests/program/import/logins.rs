@@ -102,7 +102,7 @@ fn logins_of_java_clients_are_imported() {
         let (tables, said) = tables("mm2.properties", &with_login(&lines));
         assert_eq!(tables["clusters"]["a"]["sasl"], expected, "{lines}");
         let has_unused = lines.contains(".file = a.jwt");
-        assert_eq!(said.contains("claim.iss: this login does not use it"), has_unused, "{said}");
+        assert_eq!(said.contains("claim.iss: the configured SASL login does not use this setting"), has_unused, "{said}");
         assert_eq!(said.contains("its option clientSecret has no effect"), has_unused, "{said}");
     }
 }
@@ -197,7 +197,9 @@ spec:
     assert_eq!((&tables["flows"][0]["rename"], &tables["flows"][0]["groups"]), (&Value::Null, &json!(["g"])));
     assert_has(
         &said,
-        &["checkpointConnector.config.replication.policy.class: it differs from the source connector's"],
+        &[
+            "checkpointConnector.config.replication.policy.class: it differs from the setting or default of the MirrorSourceConnector",
+        ],
     );
 }
 

@@ -38,7 +38,7 @@ pub(super) async fn write_back() -> Result<(), BenchError> {
 /// do it while they are measured nor fill the memory with it.
 pub(super) async fn wait_until_removed(folder: &Path) -> Result<(), BenchError> {
     let begun = Instant::now();
-    let what = format!("{TOPIC} is removed");
+    let what = format!("the broker to delete the files of {TOPIC}");
     loop {
         match data_of_topic(folder) {
             Ok(None) => return Ok(()),

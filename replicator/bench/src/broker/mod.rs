@@ -86,7 +86,11 @@ pub async fn measure(options: &BrokerOptions) -> Result<BrokerReport, BenchError
     for round in 0..options.starts {
         for kind in options.order(round) {
             let start = start::measure(options, &peers, kind).await?;
-            tracing::info!(broker = kind.name(), seconds = start.first_record_seconds, "started");
+            tracing::info!(
+                broker = kind.name(),
+                seconds = start.first_record_seconds,
+                "measured the broker's startup time"
+            );
             starts.push(start);
         }
     }

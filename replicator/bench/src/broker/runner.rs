@@ -82,7 +82,7 @@ impl<'a> Runner<'a> {
                             codec = compression.name(),
                             rate = figures.records_per_second,
                             cpu = figures.cpu_seconds_per_gib,
-                            "measured"
+                            "measured the broker's throughput"
                         );
                         self.runs.push(BrokerRun { round, broker: kind, task, figures });
                     }

@@ -114,7 +114,7 @@ fn wait_for_port(address: &str) -> Result<(), BenchError> {
     let begun = Instant::now();
     while TcpStream::connect(address).is_err() {
         if begun.elapsed() > START_LIMIT {
-            let (what, seen) = (format!("a broker on {address}"), "nobody listens".to_owned());
+            let (what, seen) = (format!("the broker to listen on {address}"), "nobody listens".to_owned());
             return Err(BenchError::Deadline { what, after: START_LIMIT, seen });
         }
         std::thread::sleep(LOOK_AGAIN);

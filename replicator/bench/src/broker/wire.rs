@@ -69,7 +69,9 @@ impl RawConnection {
 /// Without the timers of a congestion control that paces (BBR), so that the driver costs little.
 fn connect(address: &str) -> io::Result<TcpStream> {
     let found = address.to_socket_addrs()?.next();
-    let address = found.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "the host has no address"))?;
+    let address = found.ok_or_else(|| {
+        io::Error::new(io::ErrorKind::NotFound, "the broker's host name does not resolve to an address")
+    })?;
     let socket = Socket::new(Domain::for_address(address), Type::STREAM, None)?;
     let _ = socket.set_tcp_congestion(b"reno");
     socket.connect(&address.into())?;

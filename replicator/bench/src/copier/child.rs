@@ -50,7 +50,7 @@ impl Child {
 impl Drop for Child {
     fn drop(&mut self) {
         if let Err(error) = self.child.kill().and_then(|()| self.child.wait().map(drop)) {
-            tracing::debug!(pid = self.pid(), %error, "a copier can't be killed");
+            tracing::debug!(pid = self.pid(), %error, "failed to kill a replicator that the benchmark started");
         }
     }
 }

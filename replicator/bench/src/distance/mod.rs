@@ -113,8 +113,8 @@ impl Bench<'_> {
             }
             delayed.push(self.copy(&format!("far{round}"), copier, far, self.options.round_trip).await?);
         }
-        let delayed =
-            summary(&delayed).ok_or(BenchError::NothingMeasured { reason: "there was no round" })?;
+        let delayed = summary(&delayed)
+            .ok_or(BenchError::NothingMeasured { reason: "no round of the benchmark was run" })?;
         Ok(DistanceCase {
             far,
             partitions: self.topic.partitions,
@@ -156,7 +156,13 @@ impl Bench<'_> {
             line_ratio: (records >= self.stored.records).then_some(line_ratio),
         };
         let (mib_per_second, seconds) = (figures.bytes_per_second as u64 >> 20, begun.elapsed().as_secs());
-        info!(copy = job.alias, mib_per_second, peak_mib = peak_resident_bytes >> 20, seconds, "copied");
+        info!(
+            copy = job.alias,
+            mib_per_second,
+            peak_mib = peak_resident_bytes >> 20,
+            seconds,
+            "measured the replication rate"
+        );
         Ok(figures)
     }
 }

@@ -73,7 +73,7 @@ pub async fn measure(options: &GroupsOptions) -> Result<GroupsReport, BenchError
     let peers = Peers::new(&options.setup.site.script)?;
     let session = Session::open(&options.setup, &peers).await?;
     let (mut copiers, mut rounds) = (Vec::new(), Vec::new());
-    info!("warming the brokers");
+    info!("warming up the brokers before the measurement");
     let warm_up = GroupsOptions { rounds: WARM_UP_ROUNDS, idle: Duration::ZERO, ..options.clone() };
     copier(&session, CopierKind::Strait, "warm-up", &warm_up).await?;
     for kind in options.setup.copiers.clone() {
@@ -126,7 +126,7 @@ async fn measure_copier(
         let begun = Instant::now();
         let moved_at = moving.until_moved(total(round - 1), &mut running).await?;
         let (seconds, cpu_seconds) = ((moved_at - begun).as_secs_f64(), running.cpu_seconds()? - cpu);
-        info!(copier = %job.kind, seconds, cpu_seconds, "all groups have moved");
+        info!(copier = %job.kind, seconds, cpu_seconds, "the new offsets of all consumer groups have reached the target");
         rounds.push(GroupsRound { copier: job.kind, seconds, cpu_seconds });
     }
     let (begun, cpu) = (Instant::now(), running.cpu_seconds()?);

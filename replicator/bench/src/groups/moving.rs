@@ -74,8 +74,9 @@ impl Moving<'_> {
                 return Ok(moved_at);
             }
             if begun.elapsed() > limit {
-                let what = format!("{} groups moved by {}", self.groups, running.name());
-                let seen = format!("{} groups that have not moved", waiting.len());
+                let what =
+                    format!("the offsets of {} groups to be synced by {}", self.groups, running.name());
+                let seen = format!("{} groups whose offsets have not reached the target", waiting.len());
                 return Err(BenchError::Deadline { what, after: limit, seen });
             }
             sleep(INTERVAL).await;

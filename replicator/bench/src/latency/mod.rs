@@ -79,7 +79,7 @@ pub async fn measure(options: &LatencyOptions) -> Result<LatencyReport, BenchErr
     let mut copiers = Vec::new();
     for kind in options.setup.copiers.clone() {
         let run = measure_copier(&session, "latency", kind, options).await?;
-        info!(copier = %kind, added_p50 = run.added_p50, added_p99 = run.added_p99, "measured");
+        info!(copier = %kind, added_p50 = run.added_p50, added_p99 = run.added_p99, "measured the latency that replication adds");
         copiers.push(run);
     }
     let seconds = options.duration.as_secs_f64();
@@ -151,7 +151,8 @@ fn summary(
             .clone()
             .filter_map(|number| Some(milliseconds(at_source.seen_at(number)?, at_target.seen_at(number)?))),
     );
-    let nothing = BenchError::NothingMeasured { reason: "the time was too short" };
+    let nothing =
+        BenchError::NothingMeasured { reason: "the run was too short for any record to reach the target" };
     let ((source, target), behind) = of(at_source).zip(of(at_target)).zip(behind).ok_or(nothing)?;
     Ok(LatencyRun {
         copier: job.kind,

@@ -64,7 +64,9 @@ impl ChunkFile {
             self.order.push_back(at);
             self.evict();
         }
-        self.cache.get(&at).ok_or(BenchError::NothingMeasured { reason: "a chunk is larger than the cache" })
+        self.cache.get(&at).ok_or(BenchError::NothingMeasured {
+            reason: "a chunk of the offset map is larger than the cache",
+        })
     }
 
     fn evict(&mut self) {

@@ -79,7 +79,7 @@ fn measure_map(workload: Workload, records: i64) -> Result<MapFigures, BenchErro
     let (map, runs) = fill(workload, records, &mut file)?;
     let resident = resident_bytes(pid)?.saturating_sub(before);
     let fill_seconds = begun.elapsed().as_secs_f64();
-    info!(%workload, fill_seconds, "offset map is filled");
+    info!(%workload, fill_seconds, "filled the offset map with test data");
     let mut disk_bytes = map.open_part().len() as u64;
     for place in map.chunks() {
         disk_bytes += file.length_of(place)? + KEY_BYTES;

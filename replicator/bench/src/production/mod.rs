@@ -118,7 +118,7 @@ pub async fn measure(options: &ProductionOptions) -> Result<ProductionReport, Be
         if options.setup.site.running.is_some() {
             for name in [&job.alias, &topic] {
                 if let Err(error) = session.clusters.clean(name).await {
-                    warn!(%error, "topics with {name} in their names may be left on the clusters");
+                    warn!(%error, "failed to delete the benchmark's topics, so topics with {name} in their names may be left on the clusters");
                 }
             }
         }
@@ -143,7 +143,7 @@ async fn measure_job(
     for rate in &options.rates {
         let warm_up = if steps.is_empty() { options.warm_up } else { options.warm_up / 5 };
         let step = copy.step(*rate, warm_up, options.duration).await?;
-        info!(copier = %job.kind, rate, outcome = ?step.outcome, p99 = step.p99, cpu_percent = step.cpu_percent, "measured");
+        info!(copier = %job.kind, rate, outcome = ?step.outcome, p99 = step.p99, cpu_percent = step.cpu_percent, "measured the replicator at this produce rate");
         let has_kept_up = step.outcome == StepOutcome::KeptUp;
         steps.push(step);
         if !has_kept_up {
@@ -160,7 +160,7 @@ impl<'a> Copy<'a> {
         let (source, target) = (&session.clusters.source.cluster, &session.clusters.target.cluster);
         let names = job.topic_names();
         let remote_names: Vec<String> = names.iter().map(|name| format!("{}.{name}", job.alias)).collect();
-        info!(copier = %job.kind, topics = names.len(), "creating the topics");
+        info!(copier = %job.kind, topics = names.len(), "creating the benchmark's topics");
         let create =
             |cluster, names| Topic::create_all(cluster, names, job.partitions, traffic.compacted_topics);
         let (topics, remote) = tokio::try_join!(create(source, &names), create(target, &remote_names))?;
@@ -220,7 +220,9 @@ impl<'a> Copy<'a> {
         let produced_rate = (plain.measured + transactional.measured) as f64 / duration.as_secs_f64();
         let is_produced = produced_rate >= f64::from(rate) * LEAST_PRODUCED;
         if sampled == 0 && is_produced {
-            return Err(BenchError::NothingMeasured { reason: "the time was too short" });
+            return Err(BenchError::NothingMeasured {
+                reason: "the run was too short for any record to reach the target",
+            });
         }
         latencies.resize(sampled.max(latencies.len()), f64::INFINITY);
         let at = |percent| percentile(latencies.iter().copied(), percent).filter(|ms| ms.is_finite());

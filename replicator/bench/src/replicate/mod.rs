@@ -48,9 +48,14 @@ pub async fn measure(options: &ReplicateOptions) -> Result<ReplicateReport, Benc
     let session = Session { setup: &options.setup, peers: &peers, clusters };
     let topic = format!("bench-{}", std::process::id());
     let source = Topic::create(&session.clusters.source.cluster, &topic, options.data.partitions).await?;
-    info!(topic, records = options.data.records, "filling the source");
+    info!(topic, records = options.data.records, "producing the test records to the source cluster");
     let stored = options.data.fill(&source).await?;
-    info!(records = stored.records, batches = stored.batches, bytes = stored.bytes, "the source is full");
+    info!(
+        records = stored.records,
+        batches = stored.batches,
+        bytes = stored.bytes,
+        "finished producing the test records to the source cluster"
+    );
     let bench = Bench { options, session, topic, stored };
     let runs = bench.rounds().await;
     bench.session.clusters.clean(&bench.topic).await?;
@@ -71,10 +76,10 @@ impl Bench<'_> {
                 let run = self.copy(&format!("r{round}"), round, kind).await?;
                 info!(
                     round, copier = %kind, records_per_second = run.records_per_second.round(),
-                    cpu_seconds_per_gib = run.cpu_seconds_per_gib, "copied"
+                    cpu_seconds_per_gib = run.cpu_seconds_per_gib, "measured one round of replication"
                 );
                 if let Some(percent) = run.other_cpu_percent.filter(|percent| *percent > BUSY_PERCENT) {
-                    warn!(round, copier = %kind, percent, "other processes used the machine meanwhile");
+                    warn!(round, copier = %kind, percent, "other processes used CPU time during this round, so its result may be too slow");
                 }
                 runs.push(run);
             }

@@ -14,8 +14,9 @@ pub(crate) fn operations(flow: &Flow<'_>, failover: &Failover) -> Vec<Action> {
         };
         let approve = (current.state == "awaiting_approval")
             .then(|| told("approve", "Approve", &format!("The {} begins at once.", current.kind)));
-        let abort =
-            failover.can_abort.then(|| told("abort", "Abort", "Takes back what the operation has done."));
+        let abort = failover
+            .can_abort
+            .then(|| told("abort", "Abort", "Rolls back the changes that the operation has made."));
         return approve.into_iter().chain(abort).collect();
     }
     let operation = |name, verb, effect: &str, risk| Action {
@@ -27,7 +28,7 @@ pub(crate) fn operations(flow: &Flow<'_>, failover: &Failover) -> Vec<Action> {
     match clients(flow, failover) {
         Clients::AtSource => {
             let promote =
-                format!("Moves clients to {target} while {} answers. Nothing is lost.", flow.source);
+                format!("Moves clients to {target} while {} is still up. No record is lost.", flow.source);
             let fail_over = format!(
                 "Moves clients to {target} at once. Records that Strait has not yet copied are missing there."
             );
@@ -37,7 +38,7 @@ pub(crate) fn operations(flow: &Flow<'_>, failover: &Failover) -> Vec<Action> {
             ]
         }
         Clients::AtTarget => {
-            let reverse = format!("Closes {} for writes, and copies back to it.", flow.source);
+            let reverse = format!("Blocks writes to {}, and replicates back to it.", flow.source);
             let mut failback =
                 operation("failback", "Fail back", &format!("Moves clients back to {source}."), Risk::Move);
             failback.fields.push(unsent());

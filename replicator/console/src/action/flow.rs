@@ -12,8 +12,9 @@ pub(crate) fn controls(flow: &Flow<'_>, limit: Option<&str>) -> Vec<Action> {
             id,
             "resume",
             "Resume",
-            "Warning: clients work at this flow's target, and resuming does not move them. Records that the source \
-             accepted before a failover are then copied without a choice. To move clients back, use Fail back.",
+            "Warning: clients work at this flow's target, and resuming does not move them. Records that the source accepted \
+             before a failover are then copied, and you can no longer choose to drop or export them. To move clients back, \
+             use Fail back.",
         ),
         "paused" => Action::of_flow(id, "resume", "Resume", "The flow copies from where it stopped."),
         _ => pause(id),
@@ -78,7 +79,7 @@ pub(crate) fn of_verification(flow: &str, newest: Option<&Verification>) -> Vec<
             Field::new(
                 "topics",
                 "Topics",
-                "Names or patterns between commas. Empty: all.",
+                "Names or patterns, separated by commas. Leave it empty for all topics.",
                 Kind::Names,
                 "--topic",
             ),

@@ -30,7 +30,7 @@ pub(crate) fn all(flow: &str, topic: &str, partitions: &[Partition<'_>]) -> Vec<
     actions.push(action("reset", "Reset", effect, vec![to, chosen(), Field::reason(true)], Risk::Records));
 
     let refused = partitions.iter().find(|one| one.state == "refused").map(|one| one.partition.to_string());
-    let hint = "Empty: the refused record at which the partition stands.";
+    let hint = "Leave it empty to skip the refused record that blocks the partition.";
     let fields = vec![
         Field::new("partition", "Partition", "", Kind::Number, "--partition")
             .required(&refused.unwrap_or_default()),

@@ -15,7 +15,7 @@ pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
         return html! {
             section aria-labelledby="settings" {
                 h2 id="settings" { "Settings" }
-                p class="empty" { "The daemon does not answer what its settings are." }
+                p class="empty" { "The daemon did not return the flow's settings." }
             }
         };
     };

@@ -51,13 +51,13 @@ pub struct AclOrigin {
 /// Why an ACL of copied topics has none at the target.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LeftOut {
-    #[error("WRITE permission is not copied")]
+    #[error("Strait does not copy WRITE permissions to the target")]
     Write,
     #[error(
         "the topics under this prefix have no common prefix at the target: `{topic}` becomes `{remote_topic}`"
     )]
     NotOnePrefix { topic: String, remote_topic: String },
-    #[error("a flow copied it from the target")]
+    #[error("another flow copied it from the target to the source, so it is not copied back")]
     FromTarget,
 }
 

@@ -35,7 +35,7 @@ impl fmt::Display for LateRange {
         let direction = if *shift < 0 { "lower" } else { "higher" };
         write!(
             formatter,
-            "source offsets {first_offset} to {last_offset} are up to {} {direction} at the target",
+            "the records at source offsets {first_offset} to {last_offset} have offsets that are up to {} {direction} at the target",
             shift.abs()
         )
     }

@@ -77,7 +77,9 @@ pub enum IntakeError {
     #[error(transparent)]
     Poison(#[from] Poison),
     /// Nothing was taken in. The caller has the [`Intake::unknown_producers`] classified, and tries again.
-    #[error("the response has batches of producers that are not classified yet")]
+    #[error(
+        "the fetch response has batches from producers of which Strait does not know yet whether they are applications or other flows"
+    )]
     UnknownProducers,
 }
 

@@ -220,7 +220,7 @@ impl LossRules<'_> {
         let Some(refused) = self.replicator.refused() else { return self.report_if_stopped(CAUSE) };
         self.set_aside(
             (refused.offset, refused.offset),
-            format!("the target answers {}", refused.code),
+            format!("the target rejected the record with {}", refused.code),
             CAUSE,
         )
     }
@@ -228,7 +228,11 @@ impl LossRules<'_> {
     /// Records of the source can't be read, or can't be rewritten for the target.
     pub fn on_poison(&mut self, poison: &Poison) -> Vec<LossAction> {
         self.replicator.on_poison(poison);
-        self.set_aside(poison.range(), poison.to_string(), "records can't be copied")
+        self.set_aside(
+            poison.range(),
+            poison.to_string(),
+            "some source records cannot be read or converted for the target",
+        )
     }
 
     fn set_aside(&self, range: (i64, i64), cause: String, stop: &'static str) -> Vec<LossAction> {
@@ -305,8 +309,9 @@ fn stopped_for(Loss { reason, first_offset, last_offset }: Loss) -> PartitionSta
         return PartitionState::Truncated { side: Side::Source, first_offset, last_offset };
     }
     let from = if first_offset < 0 { "an unknown offset".to_owned() } else { first_offset.to_string() };
-    let detail =
-        format!("the source replaced records that were copied: source offsets {from} to {last_offset}");
+    let detail = format!(
+        "the source now has different records at offsets that were already copied: source offsets {from} to {last_offset}"
+    );
     PartitionState::Diverged { detail }
 }
 

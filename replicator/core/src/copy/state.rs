@@ -132,7 +132,10 @@ impl fmt::Display for PartitionState {
                 write!(formatter, "source records {first_lost} to {last_lost} were deleted by retention")
             }
             Self::Recreated { stopped_at } => {
-                write!(formatter, "the source topic was recreated; the old one was copied up to {stopped_at}")
+                write!(
+                    formatter,
+                    "the source topic was deleted and recreated; the old topic was copied up to offset {stopped_at}"
+                )
             }
             Self::Truncated { side, first_offset, last_offset } => write!(
                 formatter,
@@ -154,7 +157,10 @@ impl fmt::Display for PartitionState {
                 }
                 Ok(())
             }
-            Self::Unauthorized { code } => write!(formatter, "not allowed: {code}"),
+            Self::Unauthorized { code } => write!(
+                formatter,
+                "not allowed: the cluster rejected the request with {code}; check the ACLs of Strait's principal"
+            ),
         }
     }
 }

@@ -207,7 +207,9 @@ impl TransactionCycle {
             Phase::Draining if !publisher.begin_commit() => return None,
             // No sequence shows what a transaction has copied, so its position must stay the last one in the state topic.
             Phase::Draining if conditions.has_unanswered_position => {
-                self.phase = Phase::MustReload("an older position may still reach the state topic");
+                self.phase = Phase::MustReload(
+                    "an earlier write of the replication position may still reach the state topic",
+                );
             }
             Phase::Draining => return self.write_positions(partitions),
             Phase::ReadyToCommit { is_retry } => {
@@ -342,7 +344,7 @@ impl TransactionCycle {
                 self.phase = Phase::ReadyToCommit { is_retry: true };
             }
             TransactionEvent::CommitFailed => {
-                self.phase = Phase::MustReload("it is unknown whether a transaction was committed");
+                self.phase = Phase::MustReload("it is unknown whether the target committed a transaction");
             }
         }
         TransactionEffect::Nothing

@@ -100,9 +100,7 @@ pub enum Obstacle {
 impl fmt::Display for Obstacle {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoCommonRecord => {
-                formatter.write_str("none of its newest records equals a record of the source")
-            }
+            Self::NoCommonRecord => formatter.write_str("none of its newest records matches a source record"),
             Self::Missing { source_offset } => {
                 write!(formatter, "it lacks source offset {source_offset} although it has later records")
             }

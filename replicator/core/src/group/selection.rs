@@ -30,11 +30,11 @@ pub enum GroupChoice {
 #[non_exhaustive]
 pub enum NotSyncedReason {
     #[error(
-        "it is a share group, whose progress is not synced; at the target it starts at share.auto.offset.reset"
+        "it is a share group, and Strait does not sync the offsets of share groups; at the target it starts at share.auto.offset.reset"
     )]
     ShareGroup,
     #[error(
-        "it is named like the group of a sink connector, which `connect-.*` in groups_exclude leaves out"
+        "its name looks like that of a sink connector's group, and `connect-.*` in groups_exclude excludes such groups"
     )]
     SinkConnector,
 }

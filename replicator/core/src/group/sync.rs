@@ -229,35 +229,46 @@ fn judge(counts: &Counts, target: &TargetGroup) -> (GroupState, String) {
         TargetGroup::Unknown { reason } => because(GroupState::Failed, reason.clone()),
         _ if outside == all && without_offset > 0 => because(
             GroupState::NoOffset,
-            format!("in {without_offset} partitions it committed that it has no offset"),
+            format!(
+                "the group has committed \"no offset\" in {without_offset} partitions, so there is nothing to sync"
+            ),
         ),
-        _ if outside == all => because(GroupState::NotCopied, "no partition of it is copied".to_owned()),
+        _ if outside == all => because(
+            GroupState::NotCopied,
+            "the flow copies none of the partitions that the group reads".to_owned(),
+        ),
         TargetGroup::Active { state } => {
             because(GroupState::ActiveAtTarget, format!("it has active members at the target ({state})"))
         }
         TargetGroup::OtherProtocol { protocol_type } => because(
             GroupState::OtherProtocol,
-            format!("at the target it has the protocol type {protocol_type}"),
+            format!(
+                "the target has a group with this name that is not a consumer group (protocol type {protocol_type})"
+            ),
         ),
         TargetGroup::Idle { .. } if without_mapping > 0 => because(
             GroupState::NoMapping,
             format!(
-                "{without_mapping} partitions are at offsets that were copied before the offset map begins, or never"
+                "the group's offsets in {without_mapping} partitions cannot be translated, because those records \
+                 were never copied, or were copied before Strait began to track offsets"
             ),
         ),
         TargetGroup::Idle { .. } if behind > 0 => because(
             GroupState::NotYetCopied,
             format!(
-                "in {behind} partitions it is ahead of the copy: its offset at the target is the end of the copy"
+                "in {behind} partitions the group has consumed records that are not copied yet, so \
+                 its offset at the target is the end of the copied records"
             ),
         ),
-        TargetGroup::Idle { .. } if ahead > 0 => {
-            because(GroupState::AheadAtTarget, format!("in {ahead} partitions it is ahead at the target"))
-        }
+        TargetGroup::Idle { .. } if ahead > 0 => because(
+            GroupState::AheadAtTarget,
+            format!("in {ahead} partitions the group's committed offset is already ahead at the target"),
+        ),
         TargetGroup::Idle { .. } if rough > 0 => because(
             GroupState::Synced,
             format!(
-                "in {rough} partitions its offset is approximate, from MirrorMaker 2's offset syncs: some records are read again"
+                "in {rough} partitions the group's offset is approximate, because it comes from \
+                 MirrorMaker 2's offset syncs, so some records will be read again"
             ),
         ),
         TargetGroup::Idle { .. } => because(GroupState::Synced, String::new()),

@@ -69,8 +69,8 @@ pub enum Located<T> {
 /// Why a run does not follow the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "run of {count} records from source {source_base} to target {target_base} does not follow source \
-     {source_end}, target {target_end}"
+    "cannot add {count} records (source offset {source_base}, target offset {target_base}) to the source-to-target offset map, \
+     because they do not follow its end (source offset {source_end}, target offset {target_end})"
 )]
 pub struct RunOrderError {
     pub source_base: i64,

@@ -13,13 +13,19 @@ const HEAD: usize = 17;
 /// Why bytes are no open part.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenPartError {
-    #[error("the open part of an offset map ends early, after {length} bytes")]
+    #[error(
+        "the stored source-to-target offset map is corrupt: its newest part is truncated after {length} bytes"
+    )]
     Truncated { length: usize },
-    #[error("unknown offset map version {version}: a newer Strait wrote it, so upgrade this one")]
+    #[error(
+        "the stored source-to-target offset map has the unknown version {version}: a newer Strait wrote it, so upgrade this one"
+    )]
     UnknownVersion { version: u8 },
-    #[error("the open part of an offset map: {0}")]
+    #[error("failed to decode the newest part of the offset map: {0}")]
     Runs(#[from] ChunkError),
-    #[error("the open part of an offset map begins before the map")]
+    #[error(
+        "the stored source-to-target offset map is corrupt: its newest part begins before the start of the map"
+    )]
     Order,
 }
 

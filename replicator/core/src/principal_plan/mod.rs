@@ -72,9 +72,9 @@ pub enum Finding {
 /// Why the target is not given something that differs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LeftOut {
-    #[error("a flow copied it from the target")]
+    #[error("another flow copied it from the target to the source, so it is not copied back")]
     FromTarget,
-    #[error("flow {flow} created it at the target")]
+    #[error("another flow, {flow}, created it at the target")]
     OfOtherFlow { flow: String },
 }
 

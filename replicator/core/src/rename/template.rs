@@ -33,7 +33,7 @@ pub enum TemplateError {
     Topic { template: String, count: usize },
     #[error("template `{template}` may contain {{source}} only once, but contains it {count} times")]
     Source { template: String, count: usize },
-    #[error("template `{template}` needs a text between {{source}} and {{topic}}")]
+    #[error("template `{template}` needs a separator between {{source}} and {{topic}}")]
     NothingBetween { template: String },
     #[error("template `{template}` contains `{found}`, which is not allowed in a topic name")]
     Character { template: String, found: char },

@@ -215,7 +215,7 @@ fn texts_that_are_no_template_are_named() {
             "{source}{source}-{topic}",
             "template `{source}{source}-{topic}` may contain {source} only once, but contains it 2 times",
         ),
-        ("{source}{topic}", "template `{source}{topic}` needs a text between {source} and {topic}"),
+        ("{source}{topic}", "template `{source}{topic}` needs a separator between {source} and {topic}"),
         ("{alias}.{topic}", "template `{alias}.{topic}` contains `{`, which is not allowed in a topic name"),
     ];
     for (text, message) in table {

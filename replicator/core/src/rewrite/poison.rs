@@ -5,20 +5,29 @@ use strait_wire::batch::{BatchError, CorruptBatchError};
 /// Why copying can't continue past an offset.
 #[derive(Debug, thiserror::Error)]
 pub enum Poison {
-    #[error("source batch at {base_offset} is damaged: {source}")]
+    #[error("the source batch at offset {base_offset} is corrupt: {source}")]
     CorruptBatch { base_offset: i64, last_offset: i64, source: CorruptBatchError },
-    #[error("source batch at {base_offset} can't be opened: {source}")]
+    #[error("failed to decompress or decode the source batch at offset {base_offset}: {source}")]
     UnreadableBatch { base_offset: i64, last_offset: i64, source: BatchError },
-    #[error("source batch at {base_offset} holds records out of order or outside of its range at {offset}")]
+    #[error(
+        "the source batch at offset {base_offset} is corrupt: its record at offset {offset} \
+         is out of order, or outside the batch's offset range"
+    )]
     MisplacedRecord { base_offset: i64, last_offset: i64, offset: i64 },
     #[error(
-        "source record at {offset} needs a batch of {size} bytes, the target takes {limit} by `max.message.bytes` or its limit on requests"
+        "the source record at offset {offset} is too large: it needs a batch of {size} bytes, but the \
+         target's `max.message.bytes` or request size limit allows only {limit}"
     )]
     RecordTooLarge { offset: i64, size: usize, limit: usize },
-    #[error("source records from {offset} can't be encoded: {source}")]
+    #[error(
+        "failed to encode the source records from offset {offset} on into a batch for the target: {source}"
+    )]
     Encoding { offset: i64, source: BatchError },
     /// The record is sound, so the partition waits for the schema, whatever `on_refused` says.
-    #[error("the source record at {offset} has schema id {id}, for which no id at the target is known")]
+    #[error(
+        "the source record at offset {offset} has schema id {id}, and Strait does not know \
+         the matching id in the target's Schema Registry yet"
+    )]
     UnknownSchema { offset: i64, id: i32 },
 }
 

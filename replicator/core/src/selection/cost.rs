@@ -65,7 +65,8 @@ pub(super) fn check(pattern: &str) -> Result<(), PatternError> {
         return Ok(());
     }
     let reason = format!(
-        "it expands to about {cost} characters, and the limit is {MAX_PATTERN_COST}; use `+` or `*` instead of large counts"
+        "the pattern is too complex: it expands to about {cost} characters, and the limit is \
+         {MAX_PATTERN_COST}; use `+` or `*` instead of large repetition counts"
     );
     Err(PatternError { pattern: pattern.to_owned(), reason })
 }

@@ -49,14 +49,15 @@ pub enum Selection {
 /// Why a topic does not take part.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ExclusionReason {
-    #[error("Kafka, MirrorMaker 2 and Strait keep such names for topics of their own")]
+    #[error("its name is reserved for internal topics of Kafka, MirrorMaker 2 or Strait")]
     Internal,
-    #[error("no pattern includes it")]
+    #[error("it matches none of the flow's include patterns")]
     NotIncluded,
     #[error("excluded by `{pattern}`")]
     ExcludedBy { pattern: String },
     #[error(
-        "by its name it is a copy from the target `{target_alias}`; `topics` can name it to have it copied"
+        "its name shows that it was replicated from the target `{target_alias}`, so it is \
+         not copied back; to copy it anyway, name it in `topics`"
     )]
     Cycle { target_alias: String },
     #[error("failed to evaluate the pattern `{pattern}`: {reason}")]

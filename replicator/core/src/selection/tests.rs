@@ -58,10 +58,10 @@ fn reasons_are_said() {
         Selection::Selected => (String::new(), false),
         Selection::Excluded(reason) => (reason.to_string(), flow.is_missed(topic, &reason)),
     };
-    let internal = "Kafka, MirrorMaker 2 and Strait keep such names for topics of their own";
+    let internal = "its name is reserved for internal topics of Kafka, MirrorMaker 2 or Strait";
     assert_eq!(reason("orders"), (String::new(), false));
     assert_eq!(reason("orders-tmp-1"), ("excluded by `orders-tmp.*`".to_owned(), true));
-    assert_eq!(reason("bills"), ("no pattern includes it".to_owned(), false));
+    assert_eq!(reason("bills"), ("it matches none of the flow's include patterns".to_owned(), false));
     assert_eq!(reason("__consumer_offsets"), (internal.to_owned(), false));
     assert_eq!(reason("__app-1"), (internal.to_owned(), true));
 }

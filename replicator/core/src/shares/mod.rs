@@ -35,7 +35,7 @@ pub struct Share {
 
 /// The text names no part of a flow.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("invalid share of a flow `{text}`: expected FLOW#INDEX/COUNT")]
+#[error("invalid shard id `{text}`: expected FLOW#INDEX/COUNT")]
 pub struct ShardError {
     text: String,
 }

@@ -44,20 +44,27 @@ const KIND_SETTING: u8 = 12;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateRecordError {
     #[error(
-        "version {version} is not known (this program knows up to {POSITION_VERSION}), a newer Strait wrote it"
+        "Strait's state record has version {version}, but this program reads only versions up to \
+         {POSITION_VERSION}: a newer Strait wrote it, so upgrade this one"
     )]
     UnknownVersion { version: i16 },
-    #[error("kind {kind} is not known in version {version}")]
+    #[error(
+        "Strait's state record is of kind {kind}, which does not exist in version {version} of the format"
+    )]
     UnknownKind { kind: u8, version: i16 },
-    #[error("ends early: {needed} bytes needed at byte {at}, {remaining} left")]
+    #[error(
+        "Strait's state record is truncated: {needed} bytes are needed at byte {at}, but only {remaining} are left"
+    )]
     Truncated { at: usize, needed: u64, remaining: usize },
-    #[error("{remaining} bytes are left over at byte {at}")]
+    #[error("Strait's state record is malformed: it has {remaining} unexpected trailing bytes at byte {at}")]
     TrailingBytes { at: usize, remaining: usize },
-    #[error("the length at byte {at} is not in its shortest form")]
+    #[error(
+        "Strait's state record is malformed: the length at byte {at} is not encoded in its shortest form"
+    )]
     MalformedLength { at: usize },
-    #[error("the string at byte {at} is not UTF-8")]
+    #[error("Strait's state record is malformed: the string at byte {at} is not UTF-8")]
     NotUtf8 { at: usize },
-    #[error("the code {code} at byte {at} is not known")]
+    #[error("Strait's state record has the unknown code {code} at byte {at}")]
     UnknownCode { at: usize, code: i8 },
 }
 

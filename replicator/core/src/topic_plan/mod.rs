@@ -117,11 +117,13 @@ pub enum TopicAction {
 /// What keeps two topics from becoming one.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TopicConflict {
-    #[error("topics {} of the source have this one remote name", topics.join(", "))]
+    #[error("the source topics {} would all get the same name at the target", topics.join(", "))]
     SameRemoteName { topics: Vec<String> },
-    #[error("the remote topic has {target} partitions, its source has {source_partitions}")]
+    #[error("the remote topic has {target} partitions, but its source topic has only {source_partitions}")]
     TargetIsWider { source_partitions: i32, target: i32 },
-    #[error("the remote name has {length} characters, Kafka takes {MAX_TOPIC_NAME_LENGTH}")]
+    #[error(
+        "the topic's name at the target would have {length} characters, but Kafka allows at most {MAX_TOPIC_NAME_LENGTH}"
+    )]
     NameTooLong { length: usize },
     #[error("invalid topic name `{name}`")]
     InvalidName { name: String },

@@ -212,8 +212,8 @@ fn names_that_can_not_be_are_conflicts() {
         .collect();
     let expected = [
         "invalid topic name `a b`",
-        "topics b, c of the source have this one remote name",
-        "the remote name has 250 characters, Kafka takes 249",
+        "the source topics b, c would all get the same name at the target",
+        "the topic's name at the target would have 250 characters, but Kafka allows at most 249",
     ];
     assert_eq!(messages, expected);
 }

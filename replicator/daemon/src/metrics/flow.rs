@@ -13,28 +13,29 @@ pub(super) fn collect(flow: &FlowStatus, copied_topics: usize, families: &mut Fa
     let help = "1 for the state that the flow is in.";
     families.add("strait_flow_state", help, Kind::Gauge, &[id, ("state", flow.state.as_str())], 1.0);
     if let Some(target_ms) = flow.rpo_target_ms {
-        let help = "How much may be missing at the target by the configuration (rpo_target_ms).";
+        let help = "The configured recovery point objective (rpo_target_ms).";
         families.add("strait_flow_rpo_target_seconds", help, Kind::Gauge, &[id], target_ms as f64 / 1_000.0);
     }
-    let help = "Bytes of batches between fetch and acknowledgement.";
+    let help =
+        "Bytes of batches that were fetched from the source and are not yet acknowledged by the target.";
     families.add("strait_buffer_bytes", help, Kind::Gauge, &[id], flow.buffered_bytes as f64);
     if let Some(limit) = flow.buffer_limit_bytes {
-        let help = "Maximum of these bytes, for the flow or each of its shards (limits.memory_bytes).";
+        let help = "Limit on the bytes of fetched, unacknowledged batches, for the flow or each of its shards (limits.memory_bytes).";
         families.add("strait_buffer_limit_bytes", help, Kind::Gauge, &[id], limit as f64);
     }
     let traffic = &flow.traffic;
     for (name, help, histogram) in [
         (
             "strait_replication_latency_seconds",
-            "From the timestamp of a batch's newest record to the target's acknowledgement.",
+            "Time from the timestamp of a batch's newest record to the target's acknowledgement.",
             &traffic.latency,
         ),
         (
             "strait_fetch_duration_seconds",
-            "Time of fetch requests, with the time that the source waits for records.",
+            "Duration of fetch requests, including the time that the source waits for records.",
             &traffic.fetches,
         ),
-        ("strait_produce_duration_seconds", "Time of produce requests.", &traffic.produces),
+        ("strait_produce_duration_seconds", "Duration of produce requests.", &traffic.produces),
     ] {
         families.add_histogram(name, help, &[id], histogram);
     }
@@ -86,12 +87,12 @@ fn collect_lag(flow: &FlowStatus, families: &mut Families) {
         ),
         (
             "strait_flow_lag_seconds",
-            "For how long the partition that is behind longest has been behind, or was not measured.",
+            "How long the most delayed partition has been behind the source, or has gone without a measurement.",
             flow.lag_seconds,
         ),
         (
             "strait_flow_lag_measured_timestamp_seconds",
-            "When the ends of all partitions of the source were last known.",
+            "When the end offsets of all source partitions were last known.",
             measured_at,
         ),
     ] {
@@ -108,7 +109,7 @@ fn collect_topics(flow: &FlowStatus, copied: usize, families: &mut Families) {
             _ => flow.not_copied.iter().filter(|topic| topic.state == state).count(),
         };
         let labels = [("flow", flow.id.as_str()), ("state", state.as_str())];
-        let help = "Topics of the source that are copied, or that somebody may expect to be, by state.";
+        let help = "Source topics by state, including those that are not copied although they may be expected to be.";
         families.add("strait_topics", help, Kind::Gauge, &labels, topics as f64);
     }
 }
@@ -136,8 +137,7 @@ fn collect_same_offsets(flow: &FlowStatus, families: &mut Families) {
         "Offsets that must still be filled at the target before records can keep their source offsets.";
     families.add("strait_padding_offsets", help, Kind::Gauge, &[id], padding as f64);
     let with_copies = partitions.clone().filter(|(_, offsets)| offsets.has_copies).count();
-    let help =
-        "Compacted partitions whose holes hold copies that the target's log cleaner has not removed yet.";
+    let help = "Compacted partitions in which offset gaps are filled with duplicate records that the target's log cleaner has not removed yet.";
     families.add("strait_partitions_with_copies", help, Kind::Gauge, &[id], with_copies as f64);
     for (partition, offsets) in partitions {
         let (Some(oldest), Some(newest)) = (offsets.shifted.first(), offsets.shifted.last()) else {
@@ -165,9 +165,9 @@ fn collect_same_offsets(flow: &FlowStatus, families: &mut Families) {
 fn collect_losses(flow: &FlowStatus, families: &mut Families) {
     for count in &flow.losses.counts {
         let labels = [("flow", flow.id.as_str()), ("reason", count.reason)];
-        let help = "Ranges of the source found lost since the start.";
+        let help = "Ranges of source offsets that were found to be lost since the daemon started.";
         families.add("strait_flow_lost_ranges_total", help, Kind::Counter, &labels, count.ranges as f64);
-        let help = "Offsets in those ranges; a range with an unknown end counts none.";
+        let help = "Source offsets that were found to be lost; a range with an unknown end is not counted.";
         families.add("strait_flow_lost_offsets_total", help, Kind::Counter, &labels, count.offsets as f64);
     }
 }

@@ -51,8 +51,10 @@ pub(super) fn collect(
             at,
         );
         for (what, ms) in &drill.measured_ms {
-            let (help, labels) =
-                ("Times that the flow's last drill measured.", [id, mode, ("measurement", what.as_str())]);
+            let (help, labels) = (
+                "Durations that the flow's last drill measured.",
+                [id, mode, ("measurement", what.as_str())],
+            );
             families.add("strait_drill_measured_seconds", help, Kind::Gauge, &labels, *ms as f64 / 1_000.0);
         }
     }

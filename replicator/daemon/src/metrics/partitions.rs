@@ -66,7 +66,7 @@ fn add_partition(flow: &FlowStatus, partition: &PartitionStatus, families: &mut 
         families.add("strait_partition_lag_records", help, Kind::Gauge, &place, lag as f64);
     }
     if let Some(lag) = partition.lag_seconds {
-        let help = "For how long the partition has been behind, or was not measured.";
+        let help = "How long the partition has been behind the source, or has gone without a measurement.";
         families.add("strait_partition_lag_seconds", help, Kind::Gauge, &place, lag);
     }
     let [flow_label, topic, index] = place;

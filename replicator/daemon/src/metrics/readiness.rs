@@ -41,7 +41,7 @@ fn collect_costs(readiness: &Readiness, families: &mut Families) {
         ),
         (
             "strait_failover_loss_bytes",
-            "Bytes of these records, by the mean size of those that were copied.",
+            "Bytes that a failover would lose now, estimated from the mean size of the copied records.",
             loss.bytes.map(|bytes| bytes as f64),
         ),
         (

@@ -85,7 +85,8 @@ pub(super) fn routes(connect: Connect) -> Router {
         .route("/connector-plugins", get(list_plugins))
         .route("/connector-plugins/{plugin}/config/validate", put(validate_config))
         .method_not_allowed_fallback(async || {
-            let message = "connectors are the flows of Strait's configuration, and are changed there";
+            let message = "connectors are read-only in this API, because they represent Strait's flows; \
+                 change the flows in Strait's configuration instead";
             error(StatusCode::METHOD_NOT_ALLOWED, message)
         })
         .route_layer(from_fn(refuse_unknown_input))
@@ -286,8 +287,9 @@ async fn act(
 ) -> Result<(), ConnectError> {
     let Connector { flow, name, kind, .. } = connector;
     if *kind != Kind::Source {
-        let message =
-            format!("{name} is a part of flow {flow}, which is controlled by its MirrorSourceConnector");
+        let message = format!(
+            "{name} cannot be controlled separately, because it is part of flow {flow}; use that flow's MirrorSourceConnector instead"
+        );
         return Err(error(StatusCode::CONFLICT, message));
     }
     (connect.act)(flow.clone(), action, caller).await.map_err(|problem| {

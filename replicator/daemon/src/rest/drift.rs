@@ -104,7 +104,8 @@ fn edit_for(control: &Control, failover: &Failover, id: &str, target: &str) -> R
         .is_some_and(|flow| is_failed_over(failover, flow))
     {
         return Err(ControlError::Conflict(format!(
-            "a failover depends on the overrides of flow {id}, so nothing was reset; fail back first, reset other flows by name, or remove single keys with `strait flow update {id} --unset KEY`"
+            "nothing was reset, because a failover depends on the settings of flow {id} that override the configuration file; \
+             fail back first, reset other flows by name, or remove single keys with `strait flow update {id} --unset KEY`"
         )));
     }
     Ok(match desired {

@@ -42,8 +42,8 @@ pub(super) fn routes() -> OpenApiRouter<Sources> {
     security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The report, as that of any drill; with `dry_run` an empty object.", body = Object),
-        (status = 202, description = "It takes longer; `Location` tells where to ask.", body = Operation),
-        (status = 409, description = "A drill of the flow runs."),
+        (status = 202, description = "The rehearsal is still running; poll the URL in `Location`.", body = Operation),
+        (status = 409, description = "A drill of this flow is already running."),
         (status = 502, description = "The target can't store the report."),
     )
 )]
@@ -77,9 +77,9 @@ struct DrillRequest {
     request_body = DrillRequest,
     responses(
         (status = 200, description = "The report, or what a dry run found.", body = Object),
-        (status = 202, description = "It has begun; `Location` tells where to ask.", body = Object),
+        (status = 202, description = "The drill has started; poll the URL in `Location`.", body = Object),
         (status = 409, description = "A drill or an operation runs, or the flow is not ready."),
-        (status = 502, description = "The target can't keep the drill."),
+        (status = 502, description = "The target can't store the drill."),
     )
 )]
 async fn run_drill(
@@ -94,7 +94,7 @@ async fn run_drill(
     }
     let Some(kind) = mode.operation() else {
         if options.is_some_and(|options| options != Options::default()) {
-            return Err(not_allowed("options", &format!("none with the mode `{}`", mode.as_str())));
+            return Err(not_allowed("options", &format!("no options with the mode `{}`", mode.as_str())));
         }
         let isolation = isolates.then(|| isolate_ms.map_or(ISOLATION, Duration::from_millis));
         return without_clients(sources.failover.drills, &sources.operations, flow, isolation, how).await;
@@ -165,9 +165,12 @@ async fn get_drill(
 fn refused(error: &DrillError) -> Problem {
     match error {
         DrillError::NoFlow(flow) => Problem::not_found("flow", flow),
-        DrillError::Running(_) => {
-            Problem::new(StatusCode::CONFLICT, "drill-running", "A drill runs", error.to_string())
-        }
+        DrillError::Running(_) => Problem::new(
+            StatusCode::CONFLICT,
+            "drill-running",
+            "A drill is already running",
+            error.to_string(),
+        ),
         DrillError::NotCopying(_) => {
             Problem::new(StatusCode::CONFLICT, "flow-not-ready", "The flow is not ready", error.to_string())
         }

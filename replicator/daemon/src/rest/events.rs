@@ -172,7 +172,7 @@ fn event_of(kind: &str, data: &impl Serialize) -> Event {
     get, path = "/v1/events", tag = "daemon",
     responses(
         (status = 200, description = "Events; the schema is that of the data of `flow`.", body = FlowEvent, content_type = "text/event-stream"),
-        (status = 503, description = "There are 64 callers."),
+        (status = 503, description = "The limit of 64 event streams is reached."),
     )
 )]
 async fn follow_events(
@@ -181,7 +181,7 @@ async fn follow_events(
 ) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Problem> {
     let place = events.places.try_acquire_owned().map_err(|_| {
         let detail = format!("the limit of {MOST_CLIENTS} event streams is reached; close one and try again");
-        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too-many-followers", "Too many followers", detail)
+        Problem::new(StatusCode::SERVICE_UNAVAILABLE, "too-many-followers", "Too many event streams", detail)
     })?;
     let mut ticks = interval(INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

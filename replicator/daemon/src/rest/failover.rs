@@ -205,7 +205,7 @@ async fn get_failover_operation(
     security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The operation begins.", body = Operation),
-        (status = 409, description = "Nothing waits for an approval, or who approves asked for it."),
+        (status = 409, description = "No operation is waiting for an approval, or the caller is the one who requested it."),
         (status = 502, description = "The target can't store the operation."),
     )
 )]
@@ -335,7 +335,9 @@ fn refused(error: &OperationError) -> Problem {
         OperationError::Option { .. } => {
             (StatusCode::UNPROCESSABLE_ENTITY, "setting-not-allowed", "A value is not allowed")
         }
-        OperationError::Running { .. } => (StatusCode::CONFLICT, "operation-running", "An operation runs"),
+        OperationError::Running { .. } => {
+            (StatusCode::CONFLICT, "operation-running", "An operation is already running")
+        }
         OperationError::NotReady(_) => (StatusCode::CONFLICT, "flow-not-ready", "The flow is not ready"),
         OperationError::UnknownSide(_) => {
             (StatusCode::SERVICE_UNAVAILABLE, "active-side-unknown", "The active side is not known")

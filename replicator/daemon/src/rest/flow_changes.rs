@@ -207,7 +207,7 @@ impl PauseQuery {
     post, path = "/v1/flows/{flow}/pause", tag = "flows", params(ChangeQuery, PauseQuery), security(("token" = ["operator"])),
     responses(
         (status = 200, description = "What changed.", body = Change),
-        (status = 409, description = "The flow is already paused without an end, or the file wins."),
+        (status = 409, description = "The flow is already paused indefinitely, or the daemon runs with --file-wins."),
         (status = 412, description = "The flow was changed meanwhile."),
         (status = 502, description = "The target can't store the change."),
     )
@@ -247,7 +247,7 @@ pub(super) fn paused(is_paused: bool) -> Edit {
     post, path = "/v1/flows/{flow}/restart", tag = "flows", params(ChangeQuery), security(("token" = ["operator"])),
     responses(
         (status = 200, description = "The flow restarts, on all workers.", body = Change),
-        (status = 409, description = "The flow is fenced on this instance, which only a restart of the process ends."),
+        (status = 409, description = "Another instance has taken over the flow; only a restart of this process makes it a standby again."),
         (status = 412, description = "The flow was changed meanwhile."),
         (status = 502, description = "The target can't store the change."),
     )

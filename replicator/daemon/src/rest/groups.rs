@@ -127,7 +127,7 @@ struct SyncedPartition {
     responses(
         (status = 200, description = "What was done, or would be.", body = Synced),
         (status = 502, description = "A cluster did not answer."),
-        (status = 503, description = "The flow does not run here, so it can't be asked."),
+        (status = 503, description = "The flow is not running on this instance."),
     )
 )]
 async fn sync_groups(
@@ -147,7 +147,7 @@ async fn sync_groups(
     responses(
         (status = 200, description = "What was done, or would be.", body = Synced),
         (status = 502, description = "A cluster did not answer."),
-        (status = 503, description = "The flow does not run here, so it can't be asked."),
+        (status = 503, description = "The flow is not running on this instance."),
     )
 )]
 async fn sync_group(

@@ -46,7 +46,7 @@ impl Log {
     }
 
     fn process(&self) -> Result<Arc<dyn ProcessLog>, Problem> {
-        let detail = "the program that runs this daemon does not let it control the log".to_owned();
+        let detail = "the log level cannot be shown or changed, because the program that embeds this daemon manages the log itself".to_owned();
         self.process.clone().ok_or_else(|| {
             Problem::new(StatusCode::NOT_IMPLEMENTED, "no-log", "The log is not available", detail)
         })
@@ -69,7 +69,7 @@ impl Log {
         let mut changed = self.changed();
         *changed = None;
         match process.set_filter(&process.initial_filter()) {
-            Ok(()) => info!("the log filter is back at its initial value"),
+            Ok(()) => info!("the temporary log level has expired, so the startup log level applies again"),
             Err(error) => warn!(error, "failed to restore the log filter"),
         }
     }
@@ -132,7 +132,7 @@ async fn set_log_level(
     if !how.dry_run {
         let mut changed = log.changed();
         // Before the change, which may silence this line.
-        info!(filter, until_ms, by = how.author.name, "log filter is changed");
+        info!(filter, until_ms, by = how.author.name, "the log filter is changed on request");
         process.set_filter(&filter).map_err(wrong)?;
         if let Some(earlier) = changed.take() {
             earlier.timer.abort();

@@ -118,7 +118,7 @@ struct AskedOffset {
     responses(
         (status = 200, description = "An entry for each offset.", body = Offsets),
         (status = 502, description = "A cluster did not answer."),
-        (status = 503, description = "The flow does not run here, so it can't be asked."),
+        (status = 503, description = "The flow is not running on this instance."),
     )
 )]
 async fn translate_offsets(
@@ -160,7 +160,10 @@ async fn translate_offsets(
     };
     let places = places?;
     if places.len() > MOST_OFFSETS {
-        let detail = format!("{} offsets are asked about, {MOST_OFFSETS} are allowed", places.len());
+        let detail = format!(
+            "the request asks for {} offsets, but at most {MOST_OFFSETS} are allowed in one request",
+            places.len()
+        );
         let title = "Too many offsets";
         return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-many-offsets", title, detail));
     }
@@ -271,7 +274,7 @@ fn no_group(names: &[String], side: Side) -> Problem {
     let side = if side == Side::Source { "source" } else { "target" };
     let names = names.join("`, `");
     let detail = format!(
-        "there is no group `{names}` at the {side}, or the flow leaves it out (groups, groups_exclude)"
+        "there is no group `{names}` at the {side}, or the flow's `groups` and `groups_exclude` settings exclude it"
     );
     Problem::new(StatusCode::NOT_FOUND, "group-not-found", "No such group", detail)
 }

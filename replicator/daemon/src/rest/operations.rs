@@ -85,7 +85,9 @@ impl Operations {
         work: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Response {
         let Some(number) = self.begin(kind) else {
-            let detail = format!("{MOST_RUNNING} operations run, no more are started until one ends");
+            let detail = format!(
+                "the limit of {MOST_RUNNING} running operations is reached; try again when one has ended"
+            );
             return Problem::new(
                 StatusCode::TOO_MANY_REQUESTS,
                 "too-many-operations",

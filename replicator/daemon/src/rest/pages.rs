@@ -52,7 +52,9 @@ fn token_of(key: &impl Serialize) -> String {
 fn key_of<K: DeserializeOwned>(token: &str) -> Result<K, Problem> {
     let key = URL_SAFE_NO_PAD.decode(token).ok().and_then(|key| serde_json::from_slice(&key).ok());
     key.ok_or_else(|| {
-        let detail = format!("page_token is `{token}`; expected the next_page_token of this list");
+        let detail = format!(
+            "invalid page_token `{token}`: expected the next_page_token from the previous page of this list"
+        );
         Problem::new(StatusCode::BAD_REQUEST, "bad-parameter", "Bad parameter", detail)
     })
 }

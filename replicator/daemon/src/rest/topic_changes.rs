@@ -281,15 +281,20 @@ async fn skip_records(
     Json(skip): Json<Skip>,
 ) -> Result<Json<ChangedPartitions>, Problem> {
     if asked.0.author.reason.trim().is_empty() && !asked.0.dry_run {
-        return Err(not_allowed("reason", "a reason, since records are skipped"));
+        return Err(not_allowed("reason", "a reason for the audit log, because skipping records loses data"));
     }
     let range = match (skip.first_offset, skip.last_offset) {
         (Some(first), last) => Some((first, last.unwrap_or(first))),
-        (None, Some(_)) => return Err(not_allowed("last_offset", "nothing without first_offset")),
+        (None, Some(_)) => {
+            return Err(not_allowed("last_offset", "no last_offset unless first_offset is given too"));
+        }
         (None, None) => None,
     };
     if range.is_some_and(|(first, last)| first < 0 || last < first || last == i64::MAX) {
-        return Err(not_allowed("last_offset", "first_offset and greater"));
+        return Err(not_allowed(
+            "last_offset",
+            "an offset of at least first_offset, which must not be negative",
+        ));
     }
     let place = (topic.as_str(), Some(&[skip.partition][..]));
     edit_partitions(&control, &flow, place, PartitionEdit::Skip(range), asked).await

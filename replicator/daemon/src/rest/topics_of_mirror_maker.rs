@@ -67,7 +67,7 @@ struct HeartbeatRow {
     responses(
         (status = 200, description = "Checkpoints, sorted by group.", body = Checkpoints),
         (status = 502, description = "A cluster did not answer."),
-        (status = 503, description = "The flow does not run here, so it can't be asked."),
+        (status = 503, description = "The flow is not running on this instance."),
     )
 )]
 async fn list_checkpoints(
@@ -88,7 +88,7 @@ async fn list_checkpoints(
     responses(
         (status = 200, description = "Heartbeats, by topic.", body = Heartbeats),
         (status = 502, description = "A cluster did not answer."),
-        (status = 503, description = "The flow does not run here, so it can't be asked."),
+        (status = 503, description = "The flow is not running on this instance."),
     )
 )]
 async fn list_heartbeats(

@@ -94,7 +94,7 @@ struct DifferingRecord {
     security(("token" = ["operator"])),
     request_body = Verify,
     responses(
-        (status = 201, description = "It runs; `Location` shows how far it is.", body = Verification),
+        (status = 201, description = "The verification has started; the URL in `Location` shows its progress.", body = Verification),
         (status = 409, description = "Another verification of the flow is running."),
         (status = 502, description = "The target can't store it."),
     )
@@ -186,7 +186,9 @@ fn refused(error: VerifyError) -> Problem {
             (StatusCode::UNPROCESSABLE_ENTITY, "value-not-allowed", "A value is not allowed")
         }
         VerifyError::Busy(_) => (StatusCode::CONFLICT, "verification-running", "A verification is running"),
-        VerifyError::TooMuch => (StatusCode::TOO_MANY_REQUESTS, "too-many-verifications", "Too much at once"),
+        VerifyError::TooMuch => {
+            (StatusCode::TOO_MANY_REQUESTS, "too-many-verifications", "Too many comparisons at once")
+        }
         _ => (StatusCode::BAD_GATEWAY, "cluster-failed", "A cluster request failed"),
     };
     Problem::new(status, kind, title, error.to_string())

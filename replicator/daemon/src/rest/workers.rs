@@ -129,7 +129,7 @@ fn failed(target: &str, error: &dyn std::fmt::Display) -> Problem {
 async fn all(status: &DaemonStatus, workers: &WorkerRegistry) -> Result<Vec<(Worker, StateTopic)>, Problem> {
     let mut rows = Vec::new();
     for (target, worker) in status.workers() {
-        let not_yet = || failed(&target, &"the target was not reached yet");
+        let not_yet = || failed(&target, &"this worker has not connected to the target cluster yet");
         let handle = workers.get(&target).ok_or_else(not_yet)?;
         let found = members(&target, &worker.group, &handle).await;
         let found = found.map_err(|error| failed(&target, &error))?;

@@ -115,7 +115,7 @@ pub enum Next {
 /// Why an operation can't be aborted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AbortError {
-    #[error("it has ended")]
+    #[error("it has already ended")]
     Ended,
     #[error("clients may have begun to move at the step {}, so the operation must run to its end", .0.as_str())]
     Final(Step),

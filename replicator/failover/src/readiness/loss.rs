@@ -103,7 +103,7 @@ fn of_group(group: &GroupFacts, synced_at_ms: i64, until_ms: i64) -> Option<Grou
             let age = between(synced_at_ms, until_ms);
             let reason = match records {
                 0 => "it has not advanced since its offsets were synced".to_owned(),
-                _ => format!("it reads {rate:.0} records/s, and its offsets were synced {age} before"),
+                _ => format!("it reads {rate:.0} records/s, and its offsets were last synced {age} earlier"),
             };
             GroupReplay { group: group.id.clone(), records: Some(records), reason }
         }

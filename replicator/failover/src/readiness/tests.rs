@@ -215,13 +215,19 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::RemoteTopics, Failure, "the target has no topic east.orders", "restart", |facts| {
             facts.target_topics.as_mut().expect("known").topics.clear();
         }),
-        (Check::RemoteTopics, Failure, "has 1 of 3 partitions", "principal Alter on", |facts| {
-            facts.source_topics.as_mut().expect("known")[0].partitions = 3;
-        }),
         (
             Check::RemoteTopics,
             Failure,
-            "1 replica and min.insync.replicas 2",
+            "has only 1 of its source topic's 3 partitions",
+            "principal Alter on",
+            |facts| {
+                facts.source_topics.as_mut().expect("known")[0].partitions = 3;
+            },
+        ),
+        (
+            Check::RemoteTopics,
+            Failure,
+            "only 1 replica, but its min.insync.replicas is 2",
             "lower min.insync.replicas",
             |facts| {
                 remote(facts).partitions[0].replicas = 1;
@@ -230,7 +236,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::RemoteTopics,
             Warning,
-            "has 2 replicas, orders has 3",
+            "has only 2 replicas, but its source topic orders has 3",
             "kafka-reassign-partitions.sh",
             |facts| {
                 remote(facts).partitions[0].replicas = 2;
@@ -257,10 +263,16 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 facts.not_copied = vec![("audit".to_owned(), "two topics would have its name".to_owned())];
             },
         ),
-        (Check::Lag, Failure, "1 min 1 s would be lost, 1 min 0 s are allowed", "wait until", |facts| {
-            facts.copy.rpo_seconds = Some(61.0);
-        }),
-        (Check::Lag, Warning, "1 h 0 min would be lost", "weigh the estimated loss", |facts| {
+        (
+            Check::Lag,
+            Failure,
+            "lose 1 min 1 s of data, and rpo_target_ms allows 1 min 0 s",
+            "wait until",
+            |facts| {
+                facts.copy.rpo_seconds = Some(61.0);
+            },
+        ),
+        (Check::Lag, Warning, "would lose 1 h 0 min", "weigh the estimated loss", |facts| {
             (facts.copy.rpo_seconds, facts.source.outage) = (Some(3_600.0), Some(outage(false)));
         }),
         (Check::Lag, Warning, "not known", "strait flow describe", |facts| facts.copy.rpo_seconds = None),
@@ -332,9 +344,15 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 facts.access.still_open = Ok(Some("open".to_owned()));
             },
         ),
-        (Check::Groups, Failure, "billing has members at the target", "stop them", |facts| {
-            facts.groups.groups = vec![group(GroupState::ActiveAtTarget)];
-        }),
+        (
+            Check::Groups,
+            Failure,
+            "billing has members at the target",
+            "stop the group's consumers",
+            |facts| {
+                facts.groups.groups = vec![group(GroupState::ActiveAtTarget)];
+            },
+        ),
         (Check::Groups, Failure, "billing has no offset at the target", "groups_exclude", |facts| {
             facts.groups.groups = vec![group(GroupState::NoMapping)];
         }),
@@ -373,7 +391,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::Transactions,
             Warning,
-            "orders-0 has 7 offsets behind an open transaction, for 30 s",
+            "orders-0 has 7 offsets blocked by an open transaction, for 30 s",
             "abort",
             |facts| {
                 facts.copy.partitions[0].blocked_since_ms = Some(NOW_MS - 30_000);
@@ -383,7 +401,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::Transactions,
             Failure,
-            "behind an open transaction, for 1 min 1 s",
+            "blocked by an open transaction, for 1 min 1 s",
             "kafka-transactions.sh",
             |facts| {
                 facts.copy.partitions[0].blocked_since_ms = Some(NOW_MS - 61_000);
@@ -414,7 +432,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 summary.incomplete_topics.insert("orders".to_owned(), "gone".to_owned());
             },
         ),
-        (Check::Verification, Failure, "3 differ", "look at the differences", |facts| {
+        (Check::Verification, Failure, "3 records that differ", "look at the differences", |facts| {
             facts.verification.as_mut().expect("one").differences = 3;
         }),
         (Check::Clocks, Warning, "the clock of east is 2.0 s ahead of that of", "synchronize", |facts| {
@@ -436,9 +454,15 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Headroom, Warning, "the broker does not report it", "remove the cause", |facts| {
             facts.disks = Ok(vec![Disk { bytes: None, ..disk(50) }]);
         }),
-        (Check::Headroom, Failure, "holds the copy back, 31 s behind", "raise the quota", |facts| {
-            (facts.copy.is_throttled, facts.copy.rpo_seconds) = (true, Some(31.0));
-        }),
+        (
+            Check::Headroom,
+            Failure,
+            "throttling replication, which is 31 s behind",
+            "raise the quota",
+            |facts| {
+                (facts.copy.is_throttled, facts.copy.rpo_seconds) = (true, Some(31.0));
+            },
+        ),
         (
             Check::OtherWriters,
             Failure,
@@ -451,14 +475,20 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::SameOffsets, Failure, "have not been compared", "strait flow describe", |facts| {
             keep_offsets(facts, None);
         }),
-        (Check::SameOffsets, Failure, "source offsets 10 to 16 are up to 3 higher", "recopy", |facts| {
-            let late = vec![LateRange { first_offset: 10, last_offset: 16, shift: 3 }];
-            keep_offsets(facts, Some(Alignment { late, ..Alignment::default() }));
-        }),
+        (
+            Check::SameOffsets,
+            Failure,
+            "source offsets 10 to 16 have offsets that are up to 3 higher",
+            "recopy",
+            |facts| {
+                let late = vec![LateRange { first_offset: 10, last_offset: 16, shift: 3 }];
+                keep_offsets(facts, Some(Alignment { late, ..Alignment::default() }));
+            },
+        ),
         (Check::SameOffsets, Failure, "still being padded", "padding_rate_limit", |facts| {
             keep_offsets(facts, Some(Alignment { is_padding: true, ..Alignment::default() }));
         }),
-        (Check::SameOffsets, Failure, "hold copies", "segment.ms", |facts| {
+        (Check::SameOffsets, Failure, "filled with duplicate records", "segment.ms", |facts| {
             keep_offsets(facts, Some(Alignment { last_copy: Some(7), ..Alignment::default() }));
         }),
         (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
@@ -470,7 +500,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (
             Check::ReverseFlow,
             Failure,
-            "would not bring records back: it renames",
+            "would not replicate records back to the source: it renames",
             "`strait flow delete west--east`",
             |facts| {
                 facts.reverse.way_back = WayBack::Unfit { reason: "it renames".to_owned() };

@@ -32,7 +32,7 @@ impl Report {
             ),
             ("Records that never reached the target", self.loss()),
             ("These records were", self.fate_of_unsent().to_owned()),
-            ("Offsets that the ledger lists as not copied", self.offsets_in_ledger()),
+            ("Source offsets that are recorded as lost", self.offsets_in_ledger()),
             ("Records that groups skip", known(self.sum_of_groups(|group| group.skipped))),
             ("Records that groups read again", known(self.sum_of_groups(|group| group.replayed))),
             ("Strait", self.strait_version.clone()),
@@ -121,7 +121,7 @@ impl Report {
                 .map_or_else(|| "not ended".to_owned(), |end| seconds(end - step.started_at_ms));
             let undone = match (step.is_undone, step.is_incomplete) {
                 (true, true) => " (could not be rolled back)",
-                (true, false) => " (taken back)",
+                (true, false) => " (rolled back)",
                 (false, true) => " (given up)",
                 (false, false) => "",
             };
@@ -160,7 +160,7 @@ impl Report {
             write_rest(&mut out, unsent.len());
         }
         self.write_partitions(&mut out);
-        write_list(&mut out, "Not done or not proved", &self.gaps());
+        write_list(&mut out, "Not done or not confirmed", &self.gaps());
         write_list(&mut out, "Not covered", &findings.not_covered);
         out
     }

@@ -41,8 +41,8 @@ pub(super) fn validate(configuration: &Configuration, problems: &mut Vec<Problem
             && let Some(kept) = kept_name(flow)
         {
             let allowed = format!(
-                "exactly_once, transactions, or a rule that renames {kept}: a flow that leads back knows records under \
-                 equal names by their producer, which at_least_once leaves out"
+                "exactly_once, transactions, or a rule that renames {kept}: when topics keep their names, a flow in the \
+                 opposite direction recognizes copied records by their producer id, and at_least_once writes without one"
             );
             problems.push(problem(&format!("{key}.delivery"), "at_least_once", &allowed));
         }

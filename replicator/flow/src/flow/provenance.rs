@@ -112,7 +112,8 @@ impl Provenance {
         self.producers.learn_published(&target.state);
         if self.producers.is_full() {
             let flow = &self.producers.route().flow;
-            warn!(%flow, cluster_id, "too many origin clusters; records from further origins are treated as if they were produced at the source");
+            warn!(%flow, cluster_id, "records arrive from more origin clusters than Strait can track for cycle prevention; records from \
+                 any further cluster are treated as if they were produced at the source");
         } else if !self.producers.origins().iter().any(|origin| origin == cluster_id) {
             return Err(StateError::Lost {
                 topic: self.target_state.name(),
@@ -134,6 +135,6 @@ pub(super) async fn publish_producer_id(
     let allocated = Identity { producer_id: new.producer_id, producer_epoch: new.producer_epoch };
     let identity = allocated.set_apart(&route.target_cluster_id);
     state.write(vec![route.producer_record(origin_cluster_id, identity)]).await?;
-    debug!(flow = %route.flow, producer_id = identity.producer_id, origin_cluster_id, "producer id is published");
+    debug!(flow = %route.flow, producer_id = identity.producer_id, origin_cluster_id, "stored the flow's producer id in the state topic");
     Ok(())
 }

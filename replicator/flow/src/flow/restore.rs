@@ -177,14 +177,15 @@ fn say_unreadable_map(flow: &str, name: &TopicPartition, map: &bytes::Bytes) {
         && let Err(error) = OffsetMap::restore(map)
     {
         let TopicPartition { topic, partition } = name;
-        error!(code = "offset_map_unreadable", flow, topic, partition, %error, "the offset map can't be read, so offsets before the stored position are not translated");
+        error!(code = "offset_map_unreadable", flow, topic, partition, %error, "failed to read the source-to-target offset map, so consumer offsets below \
+             the current replication position are not translated");
     }
 }
 
 /// Copying does not need them: without them old offsets are not translated.
 async fn chunks(map_topic: &ChunkTopic, flow: &Flow) -> StoredChunks {
     map_topic.read().await.unwrap_or_else(|error| {
-        warn!(flow = %flow.id(), %error, "failed to read offset map chunks from the target, so the offsets in them are not translated");
+        warn!(flow = %flow.id(), %error, "failed to read chunks of the source-to-target offset map from the target, so the offsets in them are not translated");
         StoredChunks::new()
     })
 }

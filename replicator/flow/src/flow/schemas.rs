@@ -73,7 +73,7 @@ impl SchemaTask {
                             if let Some(problem) =
                                 last_failure.news(&problem).filter(|_| self.shard.is_first())
                             {
-                                warn!(flow = %flow.id(), problem, "not all schemas are copied");
+                                warn!(flow = %flow.id(), problem, "not all schemas are copied to the target's Schema Registry");
                             }
                         }
                     }
@@ -131,7 +131,7 @@ impl SchemaTask {
             }
         };
         if pass.copied > 0 {
-            info!(flow = %flow.id(), versions = pass.copied, "schemas are copied");
+            info!(flow = %flow.id(), versions = pass.copied, "copied schemas to the target's Schema Registry");
         }
         pass.conflicts.sort_by_key(|conflict| conflict.is_readable);
         let missing = pass.conflicts.partition_point(|conflict| !conflict.is_readable);

@@ -16,7 +16,9 @@ pub(super) enum SyncError {
     Source(ClientError),
     #[error("target: {0}")]
     Target(ClientError),
-    #[error("source: failed to read which data was copied from the target: {0}")]
+    #[error(
+        "failed to read Strait's state topic on the source, which records the data that was replicated there from the target: {0}"
+    )]
     SourceState(StateError),
     #[error(transparent)]
     State(#[from] StateError),

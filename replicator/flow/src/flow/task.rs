@@ -97,8 +97,9 @@ async fn run(parts: ShardContext, shutdown: watch::Receiver<bool>) -> Ended {
         () = too_late => {
             warn!(
                 flow = %parts.shard,
-                "a cluster did not answer within {STOP_LIMIT:?} of the stop: the last positions may not be written, and \
-                 another instance waits until this one's lease on the flow has expired"
+                "a cluster did not answer within {STOP_LIMIT:?} while the flow was stopping, so the last replication \
+                 positions may not be stored, and a standby instance can take over only after this instance's lease has \
+                 expired"
             );
             Ended::Stopped
         }
@@ -140,7 +141,7 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
                 return Ended::Fenced;
             }
             Ok(CopyTaskEnd::MustReload) => {
-                info!(flow = %shard, "flow starts again from the state topic");
+                info!(flow = %shard, "restarting the flow from the positions in its state topic");
                 parts.status.update_shard(shard, ShardStatus::restart);
             }
             Err(error) => parts.show_failure(&error),
@@ -186,7 +187,7 @@ impl ShardContext {
     fn show_failure(&self, error: &StartError) {
         self.status.update_shard(&self.shard, |shard| shard.state = error.state());
         if let Some(error) = self.status.report(&self.shard, Subject::Start, error) {
-            warn!(flow = %self.shard, error, "flow can't start, retrying every {RESTART_BACKOFF:?}");
+            warn!(flow = %self.shard, error, "failed to start the flow, retrying every {RESTART_BACKOFF:?}");
         }
     }
 }
@@ -248,11 +249,11 @@ fn follow(shard: &Shard, live: &watch::Sender<Arc<LiveFlow>>, newest: &FlowSetti
     let changed = live.borrow().with(newest);
     match changed {
         Ok(changed) => {
-            info!(flow = %shard, "settings changed");
+            info!(flow = %shard, "the flow's settings changed");
             live.send_replace(Arc::new(changed));
         }
         Err(error) => {
-            warn!(flow = %shard, %error, "new settings can't be used, the flow keeps the previous ones")
+            warn!(flow = %shard, %error, "failed to apply the new settings, so the flow keeps the previous ones")
         }
     }
 }

@@ -96,7 +96,7 @@ impl Registry {
             page.into_iter().for_each(&mut take);
         }
         Err(self.failed(format!(
-            "it lists more than {MOST_VERSIONS} versions or {} MiB of schemas",
+            "the registry has more than {MOST_VERSIONS} schema versions or {} MiB of schemas, which is Strait's limit",
             MOST_SCHEMA_BYTES >> 20
         )))
     }
@@ -141,7 +141,8 @@ impl Registry {
         let id = self.post_version(&version.subject, body).await?;
         if id != version.id {
             return Err(self.failed(format!(
-                "it gave id {id} to a schema that was imported with id {}; set `schema_ids = \"translated\"` for such a registry",
+                "the registry assigned id {id} to a schema that was imported with id {}; set `schema_ids \
+                 = \"translated\"` for a registry that does not preserve ids",
                 version.id
             )));
         }

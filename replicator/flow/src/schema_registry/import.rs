@@ -50,14 +50,14 @@ pub async fn import(
     let mut failed = BTreeSet::new();
     for version in &plan.imports {
         let reason = if version.referenced().any(|used| failed.contains(&used)) {
-            "a version that it references could not be copied".to_owned()
+            "a schema version that it references could not be copied".to_owned()
         } else {
             match in_import_mode(target, &version.subject, target.import(version)).await {
                 Ok(id) if id == version.id => {
                     pass.copied += 1;
                     continue;
                 }
-                Ok(id) => format!("the target has id {id} as this version"),
+                Ok(id) => format!("at the target, this version of the subject has the schema id {id}"),
                 Err(error) if error.is_refusal() => error.reason,
                 Err(error) => return Err(error),
             }
@@ -70,8 +70,10 @@ pub async fn import(
             match in_import_mode(target, &copy.subject, target.soft_delete(&copy.subject, copy.version)).await
             {
                 Err(error) if error.is_refusal() => {
-                    let reason =
-                        format!("it is deleted at the source, but not at the target: {}", error.reason);
+                    let reason = format!(
+                        "the version is deleted at the source, but the target refused to delete it: {}",
+                        error.reason
+                    );
                     pass.conflicts.push(Conflict { is_readable: true, ..Conflict::unreadable(copy, reason) });
                 }
                 deleted => deleted?,
@@ -113,7 +115,7 @@ async fn in_import_mode<T>(
     if before.as_deref() != Some(IMPORT) {
         target.set_mode(subject, IMPORT).await.map_err(|error| match error.is_refusal() {
             true => target.failed(format!(
-                "{}; set `schema_ids = \"translated\"` if it has no mode IMPORT",
+                "{}; if this registry does not support IMPORT mode, set `schema_ids = \"translated\"`",
                 error.reason
             )),
             false => error,

@@ -45,7 +45,7 @@ impl Translation {
             let Some(schema) = self.with_target_references(copy) else {
                 pass.conflicts.push(Conflict::unreadable(
                     copy,
-                    "a version that it references could not be copied".to_owned(),
+                    "a schema version that it references could not be copied".to_owned(),
                 ));
                 continue;
             };
@@ -67,9 +67,10 @@ impl Translation {
             };
             match found {
                 Ok(Some(registered)) => self.known.extend([(copy.place(), (copy.id, registered))]),
-                Ok(None) => {
-                    pass.conflicts.push(Conflict::unreadable(copy, "the target does not find it".to_owned()))
-                }
+                Ok(None) => pass.conflicts.push(Conflict::unreadable(
+                    copy,
+                    "the target's Schema Registry does not find this schema".to_owned(),
+                )),
                 Err(error) if error.is_refusal() => {
                     pass.conflicts.push(Conflict::unreadable(copy, error.reason))
                 }

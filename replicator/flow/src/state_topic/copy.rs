@@ -22,7 +22,11 @@ impl StateTopic {
         });
         match copy.flatten() {
             Some((state, progress)) => {
-                debug!(topic = self.name(), ?progress, "reading the topic from the end of its cache");
+                debug!(
+                    topic = self.name(),
+                    ?progress,
+                    "loaded the state topic from the local cache, and reading only newer records from the cluster"
+                );
                 StateView::copied(topic_id, state, progress)
             }
             None => StateView::new(topic_id),
@@ -52,8 +56,8 @@ impl StateTopic {
         let caught_up = self.catch_up(&mut view, Isolation::Committed);
         match tokio::time::timeout(REFRESH_LIMIT, caught_up).await {
             Ok(Ok(())) => self.keep_copy(&view),
-            Ok(Err(error)) => debug!(%error, "the copy of the state topic was not updated"),
-            Err(_) => debug!("the copy of the state topic was not updated in time"),
+            Ok(Err(error)) => debug!(%error, "failed to update the local cache of the state topic"),
+            Err(_) => debug!("timed out while updating the local cache of the state topic"),
         }
     }
 

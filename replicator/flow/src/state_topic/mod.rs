@@ -40,35 +40,41 @@ const CREATE_DEADLINE: Duration = Duration::from_secs(60);
 /// Why the state can't be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    #[error("state topic: {0}")]
+    #[error("failed to access Strait's state topic: {0}")]
     Client(#[from] ClientError),
-    #[error("state topic: {0}")]
+    #[error("failed to access Strait's state topic: {0}")]
     Connection(#[from] ConnectionError),
-    #[error("state topic: {0}")]
+    #[error("failed to access Strait's state topic: {0}")]
     Unsupported(#[from] UnsupportedApiError),
     #[error("failed to create the state topic {topic}: {0}{advice}", topic = CURRENT.state, advice = permission_advice(.0.code))]
     Create(BrokerError),
-    #[error("state topic has no leader")]
+    #[error("Strait's state topic has no leader")]
     NoLeader,
-    #[error("state topic: the target answers {code}{}", permission_advice(*.code))]
+    #[error("the broker returned {code} for Strait's state topic{}", permission_advice(*.code))]
     Refused { code: ErrorCode },
-    #[error("state topic: no answer for partition {STATE_PARTITION}")]
+    #[error("the broker's response does not include partition {STATE_PARTITION} of Strait's state topic")]
     Missing,
-    #[error("state topic {topic}-{STATE_PARTITION}, batch after offset {offset}: {source}")]
+    #[error(
+        "failed to decode the batch after offset {offset} of the state topic {topic}-{STATE_PARTITION}: {source}"
+    )]
     Batch { topic: &'static str, offset: i64, source: BatchError },
-    #[error("state topic {topic}-{STATE_PARTITION}, record at offset {offset}: {source}")]
+    #[error(
+        "failed to read the record at offset {offset} of the state topic {topic}-{STATE_PARTITION}: {source}"
+    )]
     Record { topic: &'static str, offset: i64, source: StateRecordError },
-    #[error("state topic {topic}-{STATE_PARTITION}, batch after offset {offset}: {source}")]
+    #[error(
+        "failed to decode the batch after offset {offset} of the state topic {topic}-{STATE_PARTITION}: {source}"
+    )]
     Unreadable { topic: &'static str, offset: i64, source: Poison },
     #[error("state topic {topic}-{STATE_PARTITION} has lost records that Strait had already read: {reason}")]
     Lost { topic: &'static str, reason: String },
-    #[error("state topic: an open transaction has blocked reading for {waited:?}")]
+    #[error("an open transaction has blocked the reading of Strait's state topic for {waited:?}")]
     Blocked { waited: Duration },
     #[error(
         "state topic {topic} does not accept the record of {bytes} bytes for {key}: raise its max.message.bytes"
     )]
     TooLarge { topic: &'static str, key: String, bytes: usize },
-    #[error("state topic: not written within {deadline:?}: {reason}")]
+    #[error("failed to write to Strait's state topic within {deadline:?}: {reason}")]
     NotWritten { deadline: Duration, reason: String },
 }
 

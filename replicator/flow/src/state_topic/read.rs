@@ -302,7 +302,7 @@ fn apply(
             Err(error) if error.is_of_newer_strait() => return Err(wrong(error)),
             Err(error) => {
                 let partition = STATE_PARTITION;
-                error!(code = "state_record_unreadable", topic, partition, offset, ?key, %error, "a record of the state topic can't be read, using the previous one");
+                error!(code = "state_record_unreadable", topic, partition, offset, ?key, %error, "failed to decode a record of the state topic, so the previous record with this key is used");
                 view.unreadable.insert(key, (offset, error));
             }
         }
@@ -315,11 +315,14 @@ impl StateView {
     fn leave_out(&mut self, topic: &str, offset: i64) {
         if self.foreign < SAID_RECORDS {
             let partition = STATE_PARTITION;
-            warn!(topic, partition, offset, "skipping a record with an unknown key");
+            warn!(topic, partition, offset, "skipping a record of the state topic that has an unknown key");
         }
         self.foreign = self.foreign.saturating_add(1);
         if self.foreign == SAID_RECORDS {
-            warn!(topic, "further records with unknown keys will be skipped without a log line");
+            warn!(
+                topic,
+                "further records of the state topic with unknown keys will be skipped without a log line"
+            );
         }
     }
 }

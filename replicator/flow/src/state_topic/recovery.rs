@@ -42,7 +42,12 @@ impl StateTopic {
             }
         }
         let (partition, records) = (STATE_PARTITION, lost.len());
-        warn!(topic = name, partition, records, "state that the target had lost is being written again");
+        warn!(
+            topic = name,
+            partition,
+            records,
+            "the target has lost records of Strait's state topic, so Strait is writing them again"
+        );
         self.write(lost).await?;
         without_copy.catch_up(&mut view, Isolation::OutsideTransactions).await?;
         Ok(view)
@@ -73,7 +78,10 @@ impl StateTopic {
             let (partition, records) = (STATE_PARTITION, lost.len());
             warn!(
                 topic = self.name(),
-                partition, records, has_gap, "the topic was recreated, restoring it from the cache"
+                partition,
+                records,
+                has_gap,
+                "the state topic was recreated, restoring its contents from the local cache"
             );
             self.write(lost).await?;
         }

@@ -148,7 +148,10 @@ impl StateTopic {
             if let Err(error) = self.find_leader().await
                 && let Some(error) = not_found.news(&error)
             {
-                warn!(topic = self.name(), error, "metadata of the target can't be read");
+                warn!(
+                    topic = self.name(),
+                    error, "failed to fetch the target's metadata to find the leader of the state topic"
+                );
             }
         }
         Ok(())

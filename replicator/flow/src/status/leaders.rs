@@ -63,7 +63,7 @@ pub(super) fn with_leaderless(
         let place = (name.0.as_str(), name.1);
         let unknown = || PartitionStatus::new(place, &missing.remote_topic, None, None, missing.since);
         let partition = known.get(name).map_or_else(unknown, |partition| (*partition).clone());
-        let detail = format!("the {} has no leader for it", missing.side);
+        let detail = format!("the {} has no leader for this partition", missing.side);
         let was_unreachable = partition.state == StateName::Unreachable;
         let state = if was_unreachable { StateName::Unreachable } else { missing.state() };
         partitions.push(partition.in_state(state, detail));

@@ -24,7 +24,7 @@ pub(super) fn diagnose(
             if source.get_ref().is_some_and(|inner| inner.is::<LoginError>()) =>
         {
             (
-                "the login is not possible at the moment",
+                "the login credentials cannot be obtained at the moment",
                 format!(
                     "Make the service that the message names reachable from this machine, or correct [{table}.sasl]."
                 ),
@@ -136,7 +136,7 @@ fn diagnose_tls(table: &str, error: &str) -> (&'static str, String) {
         )
     } else if has(&["expired", "Expired", "not valid yet", "NotValidYet"]) {
         (
-            "the broker's certificate is not valid at this time",
+            "the broker's certificate has expired or is not valid yet",
             "Renew the certificate, or correct this machine's clock.".to_owned(),
         )
     } else {

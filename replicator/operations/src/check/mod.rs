@@ -112,7 +112,7 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
             }
             None => {
                 let found = format!(
-                    "its topics and groups were not tested on either cluster, because {} did not answer",
+                    "the flow's topics and groups were not tested on either cluster, because {} did not answer",
                     flow.source
                 );
                 report.findings.push(Finding::new(Level::Warning, &flow.id(), "topics", found));

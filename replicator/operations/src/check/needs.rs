@@ -250,7 +250,12 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
         target.add(ResourceType::Topic, &remote, &[Read, Write, Create], "copying records");
         target.add(ResourceType::Topic, &remote, &[Alter], "adding partitions");
         if flow.keeps_offsets(&topic.text) {
-            target.add(ResourceType::Topic, &remote, &[Delete], "deleting the fillers of equal offsets");
+            target.add(
+                ResourceType::Topic,
+                &remote,
+                &[Delete],
+                "deleting the filler records that preserve offsets",
+            );
         }
         if flow.sync_topic_configs {
             target.add(ResourceType::Topic, &remote, &[DescribeConfigs, AlterConfigs], "sync_topic_configs");
@@ -262,7 +267,7 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
             ResourceType::Topic,
             &scratch,
             &[Write, Create, Delete],
-            "trying the target for equal offsets",
+            "testing whether the target can preserve offsets",
         );
     }
     if flow.delivery != Delivery::AtLeastOnce {

@@ -35,7 +35,10 @@ pub(super) async fn check(
     let (abilities, translated, (padding, transactional)) = match looked.await {
         Ok(looked) => looked,
         Err(error) => {
-            return vec![finding(Level::Failure, format!("equal offsets were not tested: {error}"))];
+            return vec![finding(
+                Level::Failure,
+                format!("failed to test whether the target can preserve source offsets: {error}"),
+            )];
         }
     };
     let tenths_of_bytes = if padding_codec(flow) == Compression::None { 89 } else { 9 };
@@ -46,15 +49,20 @@ pub(super) async fn check(
     let fillers = match abilities.fillers {
         Ok(()) if padding.is_none() => finding(
             Level::Warning,
-            "the target can pad partitions, but the amount is unknown, because the source did not report every start offset".to_owned(),
+            "the target accepts the filler records that preserve offsets, but the amount of padding is \
+             unknown, because the source did not report every start offset"
+                .to_owned(),
         ),
-        Ok(()) if offsets == 0 => {
-            finding(Level::Ok, "the target can pad partitions, and none needs it now".to_owned())
-        }
+        Ok(()) if offsets == 0 => finding(
+            Level::Ok,
+            "the target accepts the filler records that preserve offsets, and no partition needs them now"
+                .to_owned(),
+        ),
         Ok(()) => finding(
             Level::Ok,
             format!(
-                "padding would write {offsets} fillers: about {seconds} s, and {megabytes} MB for each replica until they are deleted"
+                "to preserve offsets, Strait would write {offsets} filler records, which takes about {seconds} \
+                 s and uses {megabytes} MB on each replica until they are deleted"
             ),
         ),
         Err(reason) => finding(
@@ -63,7 +71,7 @@ pub(super) async fn check(
         ),
     };
     let markers = match (abilities.markers, transactional) {
-        (Ok(()), _) => finding(Level::Ok, "the target accepts the markers that transactions need".to_owned()),
+        (Ok(()), _) => finding(Level::Ok, "the target accepts the transaction markers that Strait writes to preserve the offsets of transactional topics".to_owned()),
         (Err(reason), Some(topic)) => finding(
             Level::Failure,
             format!("{topic} has transactions and cannot be copied, because {reason}"),
@@ -71,13 +79,14 @@ pub(super) async fn check(
         (Err(reason), None) => finding(
             Level::Warning,
             format!(
-                "topics with transactions cannot be copied, and a failover cannot jump, because {reason}"
+                "topics with transactions cannot be copied, and a failover cannot advance the \
+                 target's offsets past the source's end, because {reason}"
             ),
         ),
     };
     let translated = match translated {
         Ok(topics) => Vec::from_iter(topics.into_iter().map(|topic| {
-            let found = format!("{topic} was copied with other offsets, so it will stop as diverged");
+            let found = format!("{topic} was already copied without preserving its offsets, so its partitions will stop in the state `diverged`");
             finding(Level::Failure, found)
                 .with_fix(format!("After the change, run `strait flow topic recopy {} {topic}`.", flow.id()))
         })),

@@ -21,7 +21,7 @@ pub(super) async fn check(configuration: &Configuration, flow: &Flow) -> Option<
     };
     let is_translated = flow.schema_ids == SchemaIdMode::Translated;
     if is_translated && flow.topic_settings.iter().all(|table| table.translate_schema_ids.is_none()) {
-        let found = "the target gives schemas other ids, but no record is translated".to_owned();
+        let found = "schemas get different ids at the target, but the schema ids in the records are not translated for any topic".to_owned();
         return Some(
             finding(Level::Failure, found)
                 .with_fix("set `translate_schema_ids` in `topic_settings`".to_owned()),
@@ -35,8 +35,12 @@ pub(super) async fn check(configuration: &Configuration, flow: &Flow) -> Option<
         );
         return Some(finding(Level::Ok, found));
     };
-    let found =
-        format!("conflicts with {}: {}, such as {}", flow.target, pass.conflicts.len(), describe(worst));
+    let found = format!(
+        "schema versions that conflict with the Schema Registry of {}: {}, such as {}",
+        flow.target,
+        pass.conflicts.len(),
+        describe(worst)
+    );
     let fix = "set `target_schema_context`, or `schema_ids = \"translated\"`".to_owned();
     Some(finding(if worst.is_readable { Level::Warning } else { Level::Failure }, found).with_fix(fix))
 }

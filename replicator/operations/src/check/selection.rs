@@ -84,7 +84,7 @@ impl Matches {
         let names: Vec<&str> = self.topics.iter().map(|one| one.topic.as_str()).collect();
         findings.extend(flow.unused_topic_settings(&names).map(|patterns| {
             let found = format!(
-                "the table of `topic_settings` for `{}` matches no topic of the flow",
+                "the `topic_settings` entry for `{}` matches no topic of the flow",
                 patterns.join("`, `")
             );
             finding(Level::Warning, found).with_fix(
@@ -95,7 +95,10 @@ impl Matches {
         findings.push(match self.topics.len() {
             0 => finding(
                 Level::Warning,
-                format!("no topic that {} lets Strait see matches the flow", flow.source),
+                format!(
+                    "the flow matches none of the topics that Strait is allowed to see on {}",
+                    flow.source
+                ),
             )
             .with_fix("Correct `topics` and `topics_exclude`, or grant Read on the topics.".to_owned()),
             1 => finding(Level::Ok, format!("1 topic matches; partitions: {partitions}")),

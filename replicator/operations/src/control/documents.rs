@@ -60,7 +60,10 @@ impl Control {
         let parts = parts_of(&text);
         if parts.len() > MOST_PARTS {
             let limit = PART_BYTES * MOST_PARTS;
-            let detail = format!("{name} has {} bytes, at most {limit} are kept", text.len());
+            let detail = format!(
+                "{name} is too large to store: it has {} bytes, and the limit is {limit}",
+                text.len()
+            );
             return Err(ControlError::Configuration(detail));
         }
         let count = parts.len();

@@ -110,13 +110,16 @@ impl Known {
         let overrides = self.drift_of(&self.configuration, &self.overrides());
         for one in overrides.iter().filter(|one| target.is_none_or(|alias| one.cluster == alias)) {
             if one.hides_file() {
-                warn!("a change by REST overrides the configuration file: {}", one.describe());
+                warn!(
+                    "a change made through the REST API overrides the configuration file: {}",
+                    one.describe()
+                );
             } else if one.kind == OverrideKind::Ignored && self.file_wins {
                 warn!(
                     flow = one.flow,
                     key = one.key,
                     by = one.by,
-                    "a stored change is ignored because of --file-wins"
+                    "a stored change that was made through the REST API is ignored because of --file-wins"
                 );
             }
         }

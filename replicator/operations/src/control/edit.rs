@@ -149,7 +149,7 @@ impl Control {
             return Ok(change);
         }
         let Author { name, reason } = &how.author;
-        info!(flow = id, kind = ?change.kind, by = name, reason, "flow is changed");
+        info!(flow = id, kind = ?change.kind, by = name, reason, "a flow was changed on request");
         let written = kept.write(id, records.written, records.removed).await;
         self.take_in(&target, written.map_err(failed)?);
         change.report(&how.audit);

@@ -42,7 +42,7 @@ pub(super) fn load(store: Option<&Store>, configuration: &Configuration) -> Chan
     for alias in configuration.clusters.keys() {
         let rows =
             read(store, &cache_key(configuration, alias).unwrap_or_default()).unwrap_or_else(|error| {
-                warn!(cluster = alias, error, "failed to read the changes of flows from the cache");
+                warn!(cluster = alias, error, "failed to read the stored flow changes from the local cache");
                 Vec::new()
             });
         for (id, name, value, changed_by, reason, at_ms) in rows {

@@ -219,7 +219,8 @@ impl Control {
             {
                 warn!(
                     flow = id,
-                    problems, "the flow's stored changes by REST are not valid with this configuration file"
+                    problems,
+                    "the changes that were made to this flow through the REST API are not valid with this configuration file"
                 );
             }
         }
@@ -299,7 +300,10 @@ impl Control {
                     Ok(()) => _ = audit_failure.end(),
                     Err(error) => {
                         if let Some(error) = audit_failure.news(&error) {
-                            warn!(target = alias, error, "the audit log can't be stored, retrying");
+                            warn!(
+                                target = alias,
+                                error, "failed to store the audit log at the target, retrying"
+                            );
                         }
                     }
                 }

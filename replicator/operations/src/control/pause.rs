@@ -40,14 +40,15 @@ impl Control {
         let end = until_ms.map(|until_ms| PauseEnd { since_ms: unix_ms(), until_ms });
         change.settings.extend(changed_end(None, end));
         change.warnings.push(format!(
-            "the pause is not stored yet ({error}). It applies to this daemon only, and is lost if the daemon restarts before the target returns"
+            "the pause is not stored yet ({error}). It applies to this daemon only, and is lost if \
+             the daemon restarts before the target is reachable again"
         ));
         if !how.dry_run {
             let mut records = Settings::from([(PAUSED.to_owned(), how.author.setting(&true))]);
             records.extend(end.map(|end| (PAUSE_END.to_owned(), how.author.setting(&end))));
             known.unstored_pauses.entry(before.target).or_default().insert(id.to_owned(), records);
             self.apply(&mut known);
-            warn!(flow = id, by = how.author.name, %error, "flow is paused on this daemon; the pause will be stored when the target returns");
+            warn!(flow = id, by = how.author.name, %error, "flow is paused on this daemon; the pause will be stored when the target is reachable again");
             change.report(&how.audit);
         }
         Ok(change)

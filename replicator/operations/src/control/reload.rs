@@ -202,15 +202,15 @@ fn cluster_warning(
     let lost = if lost.is_empty() {
         lost
     } else {
-        format!(", and these changes by REST are left behind on the old cluster: {lost}")
+        format!(", and these changes made through the REST API are left behind on the old cluster: {lost}")
     };
     let consequence = format!(
         "flows from or to it continue from the positions that are stored for the new cluster, or start over{lost}"
     );
     match (found, old_id) {
-        (Ok((Some(new), _)), Some(old)) if new != old => {
-            Some(format!("{alias} now stands for another cluster (id {new}, before {old}): {consequence}"))
-        }
+        (Ok((Some(new), _)), Some(old)) if new != old => Some(format!(
+            "the alias {alias} now points to a different cluster (id {new}, previously {old}): {consequence}"
+        )),
         (Ok((Some(new), _)), None) if is_moved => Some(format!(
             "{alias} has the cluster id {new}, and its former id is unknown. If that was another cluster, {consequence}"
         )),
@@ -227,15 +227,18 @@ impl Reloaded {
     fn report(&self, audit: &AuditedChanges) {
         for ChangedKey { key, from, to, applied } in &self.keys {
             if *applied == Effect::ProcessRestart {
-                warn!(key, "this key changed and takes effect after a restart");
+                warn!(
+                    key,
+                    "a configuration key changed in the file, but takes effect only after the daemon is restarted"
+                );
             } else {
-                info!(key, %from, %to, "the reload changed a key");
+                info!(key, %from, %to, "the configuration reload changed a key");
                 audit.add(None, key, from, to);
             }
         }
         for change in &self.changes {
             let keys: Vec<&str> = change.settings.iter().map(|setting| setting.key).collect();
-            info!(flow = change.flow, kind = ?change.kind, keys = keys.join(", "), "the reload changed a flow");
+            info!(flow = change.flow, kind = ?change.kind, keys = keys.join(", "), "the configuration reload changed a flow");
             change.report(audit);
         }
         for warning in &self.warnings {

@@ -65,7 +65,7 @@ impl Control {
             let reason = if found.error.is_ok() {
                 "it exists again".to_owned()
             } else {
-                format!("the source answers {}", found.error)
+                format!("the source returned {}", found.error)
             };
             return Err(ControlError::Conflict(format!(
                 "failed to confirm that the source has deleted {topic}: {reason}"

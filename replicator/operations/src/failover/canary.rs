@@ -36,7 +36,7 @@ const FIRST_INTERVAL: Duration = Duration::from_millis(500);
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CanaryError {
     /// Many flows may only read their source: that is not a failure.
-    #[error("no canary records: Strait may not create {topic} at {alias}")]
+    #[error("no test (canary) records were sent, because Strait may not create {topic} at {alias}")]
     NotAllowed { alias: String, topic: String },
     #[error("{0}")]
     Failed(String),
@@ -66,7 +66,9 @@ impl Topic {
     async fn write(&self, value: &str) -> Result<i64, CanaryError> {
         let record = ProducerRecord::new(self.reader.topic.as_str(), value.to_owned()).with_partition(0);
         let written = self.producer.send(record).await.map_err(failed)?.await.map_err(failed)?;
-        written.offset.ok_or_else(|| failed("the cluster did not return the canary record's offset"))
+        written
+            .offset
+            .ok_or_else(|| failed("the cluster did not return the offset of the test (canary) record"))
     }
 }
 
@@ -85,7 +87,7 @@ async fn create(context: &FailoverContext, alias: &str, name: &str) -> Result<Pa
 }
 
 async fn within<T>(work: impl Future<Output = Result<T, CanaryError>>) -> Result<T, CanaryError> {
-    let late = |_| Err(failed(format!("a canary record did not arrive within {LIMIT:?}")));
+    let late = |_| Err(failed(format!("a test (canary) record did not arrive within {LIMIT:?}")));
     timeout(LIMIT, work).await.unwrap_or_else(late)
 }
 
@@ -100,7 +102,7 @@ pub(super) async fn at_cluster(context: &FailoverContext, alias: &str) -> Result
         let read = begun.elapsed() - written;
         commit(&topic.reader.cluster, offset + 1).await?;
         let committed = begun.elapsed() - written - read;
-        Ok(format!("at {alias}: written in {written:.0?}, read in {read:.0?}, committed in {committed:.0?}"))
+        Ok(format!("a test record at {alias} was written in {written:.0?} and read in {read:.0?}, and its offset was committed in {committed:.0?}"))
     })
     .await
 }

@@ -24,8 +24,10 @@ impl FailoverContext {
     pub(super) async fn keep_drill(&self, drill: &Drill) -> Result<(), ControlError> {
         let (flow, result) = (&drill.flow, drill.result());
         match result.has_passed {
-            true => info!(flow, drill = drill.id, "the drill has passed"),
-            false => warn!(flow, drill = drill.id, reasons = ?result.reasons, "the drill has failed"),
+            true => info!(flow, drill = drill.id, "the failover drill has passed"),
+            false => {
+                warn!(flow, drill = drill.id, reasons = ?result.reasons, "the failover drill has failed")
+            }
         }
         self.keep_report(flow, (DRILL_REPORT, &drill.id), drill).await?;
         self.control.write_document(flow, LAST_DRILL, &result).await

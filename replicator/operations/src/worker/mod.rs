@@ -68,7 +68,7 @@ enum GroupError {
     Client(#[from] ClientError),
     #[error("target: {0}")]
     State(#[from] StateError),
-    #[error("the assignment can't be read: {0}")]
+    #[error("failed to decode this worker's assignment from the worker group: {0}")]
     Assignment(#[from] StateRecordError),
 }
 
@@ -131,20 +131,21 @@ impl Worker<'_> {
             reason = match ended {
                 Ok(reason) => reason,
                 Err(error) => match error.code() {
-                    ErrorCode::REBALANCE_IN_PROGRESS => "the group rebalances",
+                    ErrorCode::REBALANCE_IN_PROGRESS => "the worker group is rebalancing",
                     ErrorCode::FENCED_INSTANCE_ID => {
                         let (group, instance) = (&self.parts.group, &self.parts.instance);
-                        error!(code = "duplicate_instance_id", %group, %instance, "fenced: another worker with this identity joined the group, this one has stopped");
+                        error!(code = "duplicate_instance_id", %group, %instance, "fenced: another worker with the same instance_id joined the group, so this one \
+                             has stopped; give each worker its own instance_id");
                         return;
                     }
                     ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION => {
                         self.drop_shares(&error);
-                        "it was fenced"
+                        "the worker was fenced"
                     }
                     _ => {
                         self.say(&error);
                         tokio::time::sleep(BACKOFF).await;
-                        "it lost the coordinator"
+                        "the worker lost its connection to the coordinator"
                     }
                 },
             };
@@ -156,7 +157,7 @@ impl Worker<'_> {
         let (group, instance) = (&self.parts.group, &self.parts.instance);
         if self.generation >= 0 {
             let shares = self.shares.wanted().len();
-            warn!(%group, %instance, shares, %error, "fenced: the group rebalanced without this worker, dropping its shards");
+            warn!(%group, %instance, shares, %error, "fenced: the worker group rebalanced without this worker, so it stops copying its partitions and joins again");
         }
         self.generation = -1;
         self.shares.want(BTreeSet::new());
@@ -188,7 +189,7 @@ impl Worker<'_> {
         let assignments = round.to_assign.map(assignments).unwrap_or_default();
         let assigned = decode_parts(membership.sync(assignments).await?)?;
         let (group, instance, shares) = (&self.parts.group, &self.parts.instance, assigned.len());
-        info!(%group, %instance, generation = round.generation, shares, "shares are assigned");
+        info!(%group, %instance, generation = round.generation, shares, "the worker group assigned shards (subsets of the flows' partitions) to this worker");
         self.generation = round.generation;
         self.last_failure.end();
         self.shares.want(assigned);
@@ -217,7 +218,7 @@ impl Worker<'_> {
         while *self.is_draining.borrow() == self.has_told_draining {
             ticks.tick().await;
             if self.following.has_changed().unwrap_or(false) {
-                return Ok("its flows changed");
+                return Ok("the worker's flows changed");
             }
             self.shares.reap();
             if tick.is_multiple_of(BEAT_TICKS)
@@ -247,10 +248,12 @@ impl Worker<'_> {
         // They end while the group is told.
         self.shares.want(BTreeSet::new());
         if let Some(membership) = self.membership.as_mut().filter(|_| !is_fenced) {
-            match timeout(LEAVE_LIMIT, membership.leave("the worker stops")).await {
-                Ok(Ok(())) => info!(group = %self.parts.group, "left the group"),
-                Ok(Err(error)) => debug!(group = %self.parts.group, %error, "leaving the group"),
-                Err(_) => debug!(group = %self.parts.group, "leaving the group took too long"),
+            match timeout(LEAVE_LIMIT, membership.leave("the worker is stopping")).await {
+                Ok(Ok(())) => info!(group = %self.parts.group, "this worker left the group"),
+                Ok(Err(error)) => {
+                    debug!(group = %self.parts.group, %error, "failed to leave the worker group")
+                }
+                Err(_) => debug!(group = %self.parts.group, "timed out while leaving the worker group"),
             }
         }
         self.shares.stop(is_fenced).await;
@@ -286,7 +289,7 @@ fn is_final(error: &ClientError) -> bool {
 fn assignments(members: Vec<(String, Bytes)>) -> Vec<(String, Bytes)> {
     let described = members.into_iter().map(|(id, metadata)| {
         let member = Member::decode(&metadata).unwrap_or_else(|error| {
-            warn!(member = id, %error, "a worker sent invalid metadata, so it gets no shards");
+            warn!(member = id, %error, "a worker sent invalid metadata when it joined the worker group, so it is assigned no partitions");
             Member::default()
         });
         (id, member)

@@ -48,7 +48,7 @@ async fn look(parts: &WorkerContext, asked: &watch::Sender<bool>) -> Result<(), 
         parts.liveness.look(&view.state, looked_at);
         let is_draining = matches!(view.state.get(&key), Some(Value::Worker { is_draining: true }));
         if asked.send_if_modified(|known| std::mem::replace(known, is_draining) != is_draining) {
-            info!(group = %parts.group, instance = %parts.instance, is_draining, "the drain state of this worker changed");
+            info!(group = %parts.group, instance = %parts.instance, is_draining, "this worker was drained, or its drain was undone");
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     }

@@ -109,7 +109,7 @@ impl<'a, 'b> Draft<'a, 'b> {
         };
         let settings = self.reader.settings;
         for name in settings.keys().filter(is_of_a_login).filter(|name| !self.used_keys.contains(name)) {
-            self.reader.ignore(name, "this login does not use it".to_owned());
+            self.reader.ignore(name, "the configured SASL login does not use this setting".to_owned());
         }
         Value::Object(self.table)
     }

@@ -41,7 +41,7 @@ fn extensions(draft: &mut Draft<'_, '_>, prefixes: &[&str]) {
             let (name, Some(value)) = (&option[prefix.len()..], draft.option(&option)) else { continue };
             if !is_sasl_extension(name, &value) {
                 draft.refuse_login(format!(
-                    "{option} must have a name of letters, but not `auth`, and a text of ASCII"
+                    "the SASL extension {option} must have an ASCII value, and a name that consists of letters and is not `auth`"
                 ));
             }
             extensions.insert(name.to_owned(), value.into());

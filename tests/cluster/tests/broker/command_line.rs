@@ -218,7 +218,7 @@ fn a_clients_properties_say_where_reading_begins() {
     let count = |output: &Output| String::from_utf8_lossy(&output.stdout).lines().count();
     let alone = consume(&[]);
     assert_eq!(count(&alone), 6, "{}", said(&alone));
-    assert!(said(&alone).contains("--group app reads as a member"), "{}", said(&alone));
+    assert!(said(&alone).contains("to read as a member of that group, add --group app"), "{}", said(&alone));
     assert!(said(&alone).contains("not used by Strait: client.rack"), "{}", said(&alone));
     assert_eq!(count(&consume(&["--from", "end"])), 0, "the command line wins");
     // What is not printed is not committed, whatever partition it is in.

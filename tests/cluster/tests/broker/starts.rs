@@ -44,8 +44,8 @@ fn folders_of_kafka_are_refused_and_stay_as_they_are() {
     let log = "orders-1/00000000000000000000.log";
     let metadata = "__cluster_metadata-0/00000000000000000000.log";
     for (name, entries, said) in [
-        ("one-of-several", vec![(log, vec![])], "log.dirs of Apache Kafka"),
-        ("whole", vec![(log, vec![]), (metadata, quorum)], "belongs to Apache Kafka"),
+        ("one-of-several", vec![(log, vec![])], "log.dirs of an Apache Kafka broker"),
+        ("whole", vec![(log, vec![]), (metadata, quorum)], "is a log directory of Apache Kafka"),
     ] {
         let data = world.folder().join(name);
         let own = [("meta.properties", identity.into()), (".kafka_cleanshutdown", vec![])];
@@ -68,7 +68,7 @@ fn a_file_that_can_not_be_kept_stops_the_start() {
     let config = world.folder().join("server.properties");
     for (properties, said) in [
         ("create.topic.policy.class.name=com.example.Strict", "line 1: create.topic.policy.class.name"),
-        ("process.roles=broker\ncontroller.quorum.voters=7@localhost:1", "a larger cluster"),
+        ("process.roles=broker\ncontroller.quorum.voters=7@localhost:1", "a multi-node cluster"),
         ("config.providers=v\nconfig.providers.v.class=com.example.Vault", "v.class = com.example.Vault"),
     ] {
         fs::write(&config, properties).expect("written");
@@ -118,7 +118,7 @@ fn what_kafkas_tool_and_its_providers_prepared_is_there() {
     assert_eq!(told(&format!("harness:secret@127.0.0.1:{named}")), format!("127.0.0.1:{named}"));
     let log = broker.log();
     let lines = |part: &str| log.lines().filter(|line| line.contains(part)).count();
-    assert_eq!((lines("no effect in this broker"), lines("not in log.dirs")), (1, 1), "{log}");
+    assert_eq!((lines("no effect in Strait's broker"), lines("log.dirs is ignored")), (1, 1), "{log}");
     assert_eq!((lines("means nothing here"), lines("did you mean num.partitions?")), (1, 1), "{log}");
     broker.stop().expect("stopped");
     broker.restart().expect("started");

@@ -332,7 +332,7 @@ fn settings_that_cannot_work_are_named() {
     for (setting, code, found) in [
         ("replication_factor = 3", 3, "replication_factor is 3"),
         ("topic_settings = [{ topics = ['lait'], offsets = 'same' }]", 0, "`lait` matches no topic"),
-        ("offsets = 'same'", 3, "late was copied with other offsets"),
+        ("offsets = 'same'", 3, "late was already copied without preserving its offsets"),
     ] {
         let (east, west) = (bridge.east.address(), bridge.west.address());
         let clusters =

@@ -101,7 +101,10 @@ fn a_third_cluster_follows_another_side_and_gets_each_record_once() -> Result<()
     east.restart()?;
     strait.change("POST", "/v1/flows/east--north/topics/behind/resume", &json!({}))?;
     let held = strait.wait_partition("east--north", ("behind", 0), "diverged", LIMIT)?;
-    assert!(held["detail"].to_string().contains("the flow west--north has continued this copy"), "{held}");
+    assert!(
+        held["detail"].to_string().contains("the flow west--north has taken over replicating this topic"),
+        "{held}"
+    );
     assert_eq!(values(&north, "behind")?, all);
 
     // It takes the partition back in the way that its state describes.

@@ -27,7 +27,7 @@ const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 const ORDERS: &str = "orders";
 const THERE_AND_BACK: [&str; 5] = ["promote", "failback", "failover", "reverse", "failback"];
-const ENDED: &str = "the operation has ended";
+const ENDED: &str = "the failover operation has ended";
 
 fn principal() -> String {
     format!("User:{}", APPLICATION.0)
@@ -80,7 +80,8 @@ fn chosen_steps(strait: &Strait, most: usize) -> Left {
 
 /// The step that was stored last as begun, by the log from a place on; none after the operation's end.
 fn current_step(log: &str) -> Option<&str> {
-    let (_, last) = log.rsplit_once("step of the operation begins").filter(|_| !log.contains(ENDED))?;
+    let (_, last) =
+        log.rsplit_once("starting a step of the failover operation").filter(|_| !log.contains(ENDED))?;
     last.split_once("step=\"")?.1.split('"').next()
 }
 

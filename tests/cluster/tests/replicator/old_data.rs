@@ -21,7 +21,7 @@ const DAY: Duration = Duration::from_secs(24 * 3_600);
 const PARTITIONS: i32 = 4;
 const LIMIT: Duration = Duration::from_secs(120);
 const KEPT: &str = "retention.ms=-1";
-const TRANSACTIONS_USED: &str = "transactions are used where sequences do not suffice";
+const TRANSACTIONS_USED: &str = "initialized a transactional producer at the target";
 const OWNED: &str = "this instance owns the flow";
 
 #[test]

@@ -96,7 +96,9 @@ impl PartitionReplicator {
         if is_authorization(code) {
             self.state = PartitionState::Unauthorized { code };
         } else if code.class() == ErrorClass::Fatal && !is_about_sequence(code) {
-            self.state = PartitionState::Unreachable { detail: format!("the target answers {code}") };
+            self.state = PartitionState::Unreachable {
+                detail: format!("the target rejected the produce request with {code}"),
+            };
         }
     }
 

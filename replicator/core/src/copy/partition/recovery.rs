@@ -133,9 +133,10 @@ impl PartitionReplicator {
             skipped_sequences(&self.position, tail).filter(|_| !counts_offsets)
         {
             let detail = format!(
-                "the target is missing {records} records before its offset {target_offset}: it refused them, and wrote \
-                 later ones because it had expired the flow's producer. The copy is complete below source offset {}; \
-                 `strait flow topic reset` to that offset copies the missing records, and the later ones a second time",
+                "the target is missing {records} records before its offset {target_offset}: it refused them, but accepted \
+                 later records because it had expired the flow's producer id. The copy is complete below source offset {}. \
+                 Run `strait flow topic reset` to that offset to copy the missing records; the later records are then copied \
+                 a second time",
                 self.position.source_offset
             );
             self.stop(PartitionState::Diverged { detail });
@@ -273,8 +274,8 @@ impl PartitionReplicator {
     fn settle_written(&mut self, written: i64, lost: (i64, i64)) -> Option<(i64, i64)> {
         if !self.position.is_gap_free() || self.tracks.iter().any(|(origin, _)| *origin != Origin::SOURCE) {
             let detail = format!(
-                "source records {} to {} were deleted, and {written} of the records after {} are at the target: after a reset to \
-                 the earliest offset up to {written} are copied twice",
+                "source records {} to {} were deleted, and {written} of the records after source offset {} are already at the \
+                 target; if you reset the partition to the earliest offset, up to {written} records are copied twice",
                 lost.0, lost.1, self.position.source_offset
             );
             self.stop(PartitionState::Diverged { detail });

@@ -28,11 +28,13 @@ const HEAD: usize = 33;
 /// Why bytes are no chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChunkError {
-    #[error("a chunk of an offset map ends early, at byte {at}")]
+    #[error("the stored source-to-target offset map is corrupt: a chunk is truncated at byte {at}")]
     Truncated { at: usize },
-    #[error("unknown kind {kind} of offset map chunk: a newer Strait wrote it, so upgrade this one")]
+    #[error(
+        "the stored source-to-target offset map has a chunk of the unknown kind {kind}: a newer Strait wrote it, so upgrade this one"
+    )]
     UnknownKind { kind: u8 },
-    #[error("inconsistent offset map chunk at byte {at}")]
+    #[error("the stored source-to-target offset map is corrupt: a chunk is inconsistent at byte {at}")]
     Inconsistent { at: usize },
 }
 

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 const GROUP: &str = "Common";
-const READ_ONLY: &str = "Connectors are the flows of Strait's configuration, and are changed there.";
+const READ_ONLY: &str = "Connectors are read-only in this API, because they represent Strait's flows; change the flows in Strait's configuration instead.";
 
 /// The keys that connectors show: name, type, whether it is required, and documentation.
 const KEYS: [(&str, &str, bool, &str); 8] = [

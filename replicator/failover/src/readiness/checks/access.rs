@@ -16,7 +16,7 @@ pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
     let writers = match &facts.other_writers {
         Ok(writers) => writers,
         Err(reason) => {
-            findings.unknown("producers of remote topics are", reason);
+            findings.unknown("which producers write to the remote topics is", reason);
             return String::new();
         }
     };
@@ -58,20 +58,24 @@ pub(super) fn reverse_flow(facts: &Facts, findings: &mut Findings) -> String {
     match way_back {
         WayBack::Unfit { reason } => {
             findings.failure(
-                format!("{id} would not bring records back: {reason}"),
+                format!("the reverse flow {id} would not replicate records back to the source: {reason}"),
                 format!(
-                    "run `strait flow delete {id}`, and Strait derives the reverse flow when it is needed"
+                    "run `strait flow delete {id}`; Strait then creates a suitable reverse flow when it is needed"
                 ),
             );
             String::new()
         }
         WayBack::TwoWay => {
-            format!("{id} copies the other way with a prefix; producers keep their topic names")
+            format!(
+                "{id} replicates in the opposite direction under prefixed topic names, so producers keep their topic names"
+            )
         }
         WayBack::Inverse if *is_derived => {
-            format!("Strait derives {id}, which copies each remote topic back into its original")
+            format!(
+                "Strait creates the reverse flow {id} automatically, which copies each remote topic back into its source topic"
+            )
         }
-        WayBack::Inverse => format!("{id} copies each remote topic back into its original"),
+        WayBack::Inverse => format!("{id} copies each remote topic back into its source topic"),
     }
 }
 

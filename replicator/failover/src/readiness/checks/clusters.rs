@@ -29,7 +29,7 @@ pub(super) fn target(facts: &Facts, findings: &mut Findings) -> String {
     let target = match &facts.target_topics {
         Ok(target) => target,
         Err(reason) => {
-            findings.unknown("replicas of the target are", reason);
+            findings.unknown("the state of the target's replicas is", reason);
             return String::new();
         }
     };
@@ -172,7 +172,7 @@ fn throughput(facts: &Facts, findings: &mut Findings) {
     }
     let behind = copy.rpo_seconds.unwrap_or_default();
     let found = format!(
-        "a quota of a broker or the flow's rate limit holds the copy back, {} behind",
+        "a broker quota or the flow's rate limit is throttling replication, which is {} behind",
         seconds(behind)
     );
     let fix = "raise the quota of the client id at both clusters, or rate_limit_bytes of the flow";

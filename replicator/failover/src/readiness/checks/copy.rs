@@ -13,13 +13,16 @@ pub(super) fn lag(facts: &Facts, findings: &mut Findings) -> String {
     let (flow, allowed) = (&facts.flow, facts.rpo_target_seconds);
     let Some(behind) = facts.copy.rpo_seconds else {
         findings.warning(
-            "how far the copy is behind is not known".to_owned(),
+            "the replication lag is not known".to_owned(),
             format!("`strait flow describe {flow}` shows what its partitions wait for"),
         );
         return String::new();
     };
-    let found =
-        format!("{} would be lost, {} are allowed (rpo_target_ms)", seconds(behind), seconds(allowed));
+    let found = format!(
+        "a failover now would lose {} of data, and rpo_target_ms allows {}",
+        seconds(behind),
+        seconds(allowed)
+    );
     if behind > allowed {
         if facts.source.answers() {
             let fix = format!(
@@ -127,7 +130,10 @@ fn held_up(partition: &PartitionFacts, facts: &Facts) -> Option<(bool, String)> 
         StateName::RetentionGap | StateName::Recreated | StateName::Truncated | StateName::Diverged => {
             Some((
                 true,
-                format!("look at `strait flow losses {flow}`, then set on_{} to continue", partition.state),
+                format!(
+                    "review the loss with `strait flow losses {flow}`; to accept it and resume, set on_{} to `continue`",
+                    partition.state
+                ),
             ))
         }
     }
@@ -137,7 +143,7 @@ pub(super) fn transactions(facts: &Facts, findings: &mut Findings) -> String {
     for partition in &facts.copy.partitions {
         let Some(since_ms) = partition.blocked_since_ms else { continue };
         let found = format!(
-            "{}-{} has {} behind an open transaction, for {}: {}",
+            "{}-{} has {} blocked by an open transaction, for {}: {}",
             partition.topic,
             partition.partition,
             counted(usize::try_from(partition.hidden_records).unwrap_or_default(), "offset"),

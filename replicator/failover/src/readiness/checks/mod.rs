@@ -84,7 +84,7 @@ pub(super) fn check(check: Check, facts: &Facts) -> CheckResult {
     let mut findings = Findings::default();
     let inactive = facts.next_step_if_inactive.as_ref();
     if let Some(next_step) = inactive.filter(|_| OF_A_RUNNING_COPY.contains(&check)) {
-        let found = format!("this flow copies nothing, because clients work at {}", facts.target.alias);
+        let found = format!("this flow copies nothing, because clients have moved to {}", facts.target.alias);
         findings.warning(found, next_step);
         return findings.result(check, String::new());
     }

@@ -24,7 +24,13 @@ pub(super) fn verification(facts: &Facts, findings: &mut Findings) -> String {
         let fix = format!(
             "look at the differences, repair the copy, and compare all records again with `strait flow verify {flow}`"
         );
-        findings.failure(format!("of the verified records {} differ{topics}", summary.differences), fix);
+        findings.failure(
+            format!(
+                "the verification found {} records that differ between the source and the target{topics}",
+                summary.differences
+            ),
+            fix,
+        );
     }
     for (topic, reason) in &summary.incomplete_topics {
         let fix = format!("remove the cause, then run `strait flow verify {flow} --topic {topic}`");

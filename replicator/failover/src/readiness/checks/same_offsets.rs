@@ -15,22 +15,27 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
         };
         for late in &alignment.late {
             let fix = format!(
-                "keep other writers out of the remote topic, and run `strait flow topic recopy {flow} {topic}`; if the offsets are \
-                 equal again and applications may read these records twice, a `strait flow topic reset` to the current position accepts them"
+                "stop other producers from writing to the remote topic, and run `strait flow topic recopy {flow} {topic}`. \
+                 Alternatively, if new records have equal offsets again and applications may read the affected records twice, \
+                 accept them with a `strait flow topic reset` to the current position"
             );
-            findings.failure(format!("{topic}-{partition} is shifted: {late}"), fix);
+            findings.failure(
+                format!("{topic}-{partition} is shifted, so its offsets differ between the clusters: {late}"),
+                fix,
+            );
         }
         if alignment.is_padding {
             let fix = "wait until the padding has ended, or raise padding_rate_limit";
             findings
-                .failure(format!("the remote partition of {topic}-{partition} is still being padded"), fix);
+                .failure(format!("the remote partition of {topic}-{partition} is still being padded with filler records to reach the source's offsets"), fix);
         }
         if alignment.last_copy.is_some() {
             let found = format!(
-                "the holes of {topic}-{partition} hold copies that the target's log cleaner has not removed"
+                "the offset gaps of the compacted partition {topic}-{partition} are filled with duplicate \
+                 records that the target's log cleaner has not removed yet"
             );
-            let fix = "lower segment.ms, min.cleanable.dirty.ratio and min.compaction.lag.ms of the remote topic until it has; the \
-                       newest segment is closed only by the next record";
+            let fix = "lower segment.ms, min.cleanable.dirty.ratio and min.compaction.lag.ms of the remote topic until the log \
+                 cleaner has removed the duplicates; the active segment rolls only when the next record arrives";
             findings.failure(found, fix);
         }
     }

@@ -16,7 +16,7 @@ pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
     let (known, flow) = (&facts.groups, &facts.flow);
     if !known.is_synced {
         let fix = format!(
-            "`strait flow update {flow} sync_group_offsets=true`, or move offsets by `strait offsets`"
+            "run `strait flow update {flow} sync_group_offsets=true`, or translate the offsets yourself with `strait offsets`"
         );
         findings.warning("offsets of groups are not committed at the target".to_owned(), fix);
         return String::new();
@@ -40,12 +40,16 @@ pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
         if facts.source.answers() && facts.target.answers() && known.synced_at_ms > 0 {
             findings.failure(
                 found,
-                format!("`strait flow groups {flow}` has the error; groups read again what they read since"),
+                format!(
+                    "`strait flow groups {flow}` shows the error; after a failover, groups would \
+                     reread everything that they consumed since the last sync"
+                ),
             );
         } else {
             findings.warning(
                 found,
-                "make sure that the groups can process records twice: they repeat what they read since",
+                "make sure that the groups can process records twice, because they will reread \
+                 everything that they consumed since the last sync",
             );
         }
     }
@@ -62,7 +66,8 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
         GroupState::Synced | GroupState::NotYetCopied | GroupState::NotCopied | GroupState::NoOffset => {}
         GroupState::ActiveAtTarget => findings.failure(
             format!("group {id} has members at the target{because}"),
-            "stop them: their offsets stay as they are there, and nobody may read on both sides",
+            "stop the group's consumers at the target: Strait cannot sync its offsets while \
+             they run, and a group must not consume on both clusters",
         ),
         GroupState::NoMapping => findings.failure(
             format!("group {id} has no offset at the target{because}"),
@@ -70,7 +75,7 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
         ),
         GroupState::Failed => findings.failure(
             format!("offsets of group {id} can't be synced{because}"),
-            format!("`strait flow group {flow} {id}` has each offset"),
+            format!("`strait flow group {flow} {id}` shows each of the group's offsets"),
         ),
         GroupState::AheadAtTarget => findings.warning(
             format!("group {id} is ahead at the target{because}: it would skip records"),
@@ -123,7 +128,7 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
     let granted = application_acls(facts, findings);
     for alias in &facts.access.cannot_alter_acls {
         findings.failure(
-            format!("Strait may not change ACLs at {alias}, so an operation could neither open nor close it"),
+            format!("Strait may not change ACLs at {alias}, so a failover could neither allow nor block writes there"),
             format!("grant Strait's principal Alter on the cluster {alias}"),
         );
     }
@@ -133,7 +138,7 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
             format!("a promote cannot stop all producers with ACLs: {reason}"),
             "stop these producers yourself when you promote, or give each of them its own ACL for Write",
         ),
-        Err(reason) => findings.unknown("whether ACLs can close the source is", reason),
+        Err(reason) => findings.unknown("whether ACLs can block writes to the source is", reason),
     }
     if facts.is_synced_elsewhere {
         let found = "another instance syncs topic ACLs, quotas and users, so their state is not known here";
@@ -144,16 +149,15 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
         if synced.missing > 0 {
             let found =
                 format!("{name} of the source that are missing or differ at the target: {}", synced.missing);
-            findings.failure(found, format!("{command} has the reason for each"));
+            findings.failure(found, format!("{command} shows the reason for each"));
             continue;
         }
         match &synced.state {
             SyncState::Compared => compared.push(format!("{} {name}", synced.synced)),
             SyncState::Off => others.push(format!("{name} ({})", synced.key)),
             SyncState::NoAuthorizer => others.push(format!("{name} (a cluster has no authorizer)")),
-            SyncState::Waiting => {
-                findings.warning(format!("{name} were not compared yet"), "wait some seconds")
-            }
+            SyncState::Waiting => findings
+                .warning(format!("{name} were not compared yet"), "wait a few seconds, and check again"),
             SyncState::Failed(reason) => findings.unknown(&format!("{name} of both sides are"), reason),
         }
     }
@@ -198,7 +202,7 @@ pub(super) fn schemas(facts: &Facts, findings: &mut Findings) -> String {
         // A failover must be possible without the source's registry.
         Some(error) => findings.warning(
             format!("the registries {age}: {error}"),
-            "after a failover, register the schemas that are newer than that at the target",
+            "after a failover, register any schemas that were created since the last comparison in the target's Schema Registry",
         ),
         None if is_late => findings.warning(format!("the registries {age}"), "make sure that the flow runs"),
         None => {}
@@ -206,11 +210,12 @@ pub(super) fn schemas(facts: &Facts, findings: &mut Findings) -> String {
     match &known.first_conflict {
         Some(conflict) if known.missing > 0 => findings.failure(
             format!("the target lacks {}, such as {conflict}", counted(known.missing, "schema version")),
-            "remove what is in the way at the target, or set `target_schema_context` or `schema_ids = \"translated\"`",
+            "delete the conflicting schema from the target's Schema Registry, or set \
+             `target_schema_context` or `schema_ids = \"translated\"`",
         ),
         Some(conflict) => findings.warning(
             format!("records are readable, but the registries differ in {conflict}"),
-            "delete the version that is not needed permanently",
+            "permanently delete the schema version that is not needed",
         ),
         None => {}
     }

@@ -6,7 +6,7 @@ use crate::readiness::text::counted;
 
 pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
     for (topic, reason) in &facts.not_copied {
-        let fix = format!("`strait flow topics {}` has the reason", facts.flow);
+        let fix = format!("`strait flow topics {}` shows the reason", facts.flow);
         findings.failure(format!("topic {topic} is not copied: {reason}"), fix);
     }
     match &facts.selection {
@@ -46,8 +46,11 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
 fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
     let name = &topic.remote_topic;
     if remote.partitions.len() < topic.partitions {
-        let found =
-            format!("{name} has {} of {}", remote.partitions.len(), counted(topic.partitions, "partition"));
+        let found = format!(
+            "{name} has only {} of its source topic's {}",
+            remote.partitions.len(),
+            counted(topic.partitions, "partition")
+        );
         findings.failure(
             found,
             format!("grant Strait's principal Alter on {name}, or add partitions with `strait topic alter`"),
@@ -55,15 +58,22 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
     }
     let replicas = remote.partitions.iter().map(|partition| partition.replicas).min().unwrap_or_default();
     if let Some(least) = remote.least_in_sync.filter(|least| *least > replicas) {
-        let found = format!("{name} has {} and min.insync.replicas {least}", counted(replicas, "replica"));
+        let found = format!(
+            "{name} has only {}, but its min.insync.replicas is {least}",
+            counted(replicas, "replica")
+        );
         let fix = format!(
             "lower min.insync.replicas of {name} or give it more replicas (kafka-reassign-partitions.sh): producers with \
              acks=all are refused"
         );
         findings.failure(found, fix);
     } else if replicas < topic.replicas {
-        let found =
-            format!("{name} has {}, {} has {}", counted(replicas, "replica"), topic.name, topic.replicas);
+        let found = format!(
+            "{name} has only {}, but its source topic {} has {}",
+            counted(replicas, "replica"),
+            topic.name,
+            topic.replicas
+        );
         let fix = "add replicas with kafka-reassign-partitions.sh; the flow's replication_factor applies only to new topics";
         findings.warning(found, fix);
     }

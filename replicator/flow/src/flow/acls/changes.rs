@@ -45,7 +45,7 @@ impl AclTask {
             match result {
                 Ok(()) => {
                     self.created += 1;
-                    self.say_done("ACL is created at the target", acl);
+                    self.say_done("created an ACL at the target", acl);
                 }
                 Err(error) => {
                     refused.insert(acl.clone(), error);
@@ -65,7 +65,7 @@ impl AclTask {
             match result {
                 Ok(()) => {
                     self.removed += 1;
-                    self.say_done("ACL is removed at the target", acl);
+                    self.say_done("removed an ACL at the target", acl);
                     removed.push(acl.clone());
                 }
                 Err(error) => {

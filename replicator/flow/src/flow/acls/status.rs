@@ -36,8 +36,8 @@ impl AclTask {
             let (acl, restriction) = plan.restricted.first_key_value()?;
             let (count, topics, principal) = (plan.restricted.len(), &acl.topics.name, &acl.principal);
             Some(format!(
-                "the target would read {count} of the source's ACLs differently, such as that of {principal} on `{topics}`: \
-                 {restriction}"
+                "{count} of the source's ACLs would have a different effect at the target, such as \
+                 the ACL of {principal} on `{topics}`: {restriction}"
             ))
         });
         let is_unauthorized = refused.values().any(|error| error.code.is_authorization());
@@ -82,7 +82,7 @@ impl AclTask {
                 AclsState::NoAuthorizer => {
                     info!(flow, reason, "ACLs are not copied: a cluster has no authorizer");
                 }
-                _ => warn!(flow, reason, "ACLs can't be synced, retrying"),
+                _ => warn!(flow, reason, "failed to sync ACLs to the target, retrying"),
             }
         }
         self.said = reason;

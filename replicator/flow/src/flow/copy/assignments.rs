@@ -101,7 +101,7 @@ impl CopyTask {
         if moved {
             self.with_partition(index, |copied| copied.replicator.reset(now_ms));
         } else if has_new_settings && self.retry_refused_partition(index) {
-            info!(flow = %self.context.flow.id(), "settings of a remote topic changed, what it refused is tried again");
+            info!(flow = %self.context.flow.id(), "the configs of a remote topic changed, so the records that the target had refused are retried");
         } else {
             self.touch(index);
         }

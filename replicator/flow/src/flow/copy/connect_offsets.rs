@@ -74,7 +74,7 @@ impl CopyTask {
         }
         self.hand_over.written.extend(handed);
         let partitions = self.hand_over.written.len();
-        info!(flow = %self.context.flow.id(), topic = topic.name, partitions, "positions are handed over to MirrorMaker 2");
+        info!(flow = %self.context.flow.id(), topic = topic.name, partitions, "exported the replication positions to MirrorMaker 2's offsets topic, so that MirrorMaker 2 can take over");
     }
 
     /// What differs from what is in the topic: a partition that is gone for now counts as long as it may come back.

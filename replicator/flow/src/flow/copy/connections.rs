@@ -113,7 +113,7 @@ impl CopyTask {
             (&mut self.budget.target, self.targets.round_trip_ms(), &self.context.flow.target),
         ] {
             if !throughput.is_far() && round_trip_ms >= FAR_MS {
-                info!(flow = %self.context.shard, cluster, round_trip_ms, "more is kept in flight to a far cluster");
+                info!(flow = %self.context.shard, cluster, round_trip_ms, "high network latency to a cluster detected, raising the limit on data in flight");
             }
             throughput.round_trip_ms = round_trip_ms;
             throughput.on_tick(now_ms);
@@ -124,7 +124,7 @@ impl CopyTask {
     pub(super) fn report(&mut self, error: impl Display) {
         self.failed_at_ms = Some(self.now_ms());
         if let Some(error) = self.context.status.report(&self.context.shard, Subject::Copy, &error) {
-            warn!(flow = %self.context.flow.id(), error, "flow failed, retrying");
+            warn!(flow = %self.context.flow.id(), error, "replication hit an error, retrying");
         }
         self.context.refresh.notify_one();
     }

@@ -47,13 +47,13 @@ pub(in crate::flow) enum DeadLetterError {
     State(#[from] StateError),
     #[error("failed to reread the refused records from the source: {0}")]
     Batch(#[from] BatchError),
-    #[error("dead-letter topic {topic} can't be created: {error}")]
+    #[error("failed to create the dead-letter topic {topic} at the target: {error}")]
     NotCreated { topic: String, error: BrokerError },
     #[error("dead-letter topic {topic} has no leader")]
     NoLeader { topic: String },
     #[error("dead-letter topic {topic} refuses the record: {reason}")]
     NotWritten { topic: String, reason: String },
-    #[error("the source answers {code} for the refused records")]
+    #[error("failed to reread the refused records for the dead-letter topic: the source returned {code}")]
     Refused { code: ErrorCode },
 }
 

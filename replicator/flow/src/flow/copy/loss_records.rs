@@ -58,7 +58,8 @@ impl CopyTask {
         match result {
             Ok(()) => self.apply_loss_rules(index, |rules| rules.on_set_aside(loss)),
             Err(error) => {
-                error!(code = "set_aside_failed", flow = %self.context.flow.id(), %error, "a refused record can't be set aside in the dead-letter topic or the ledger at the target, so the partition stays stopped");
+                error!(code = "set_aside_failed", flow = %self.context.flow.id(), %error, "failed to write a refused record to the dead-letter topic, or to record it as a \
+                     loss at the target, so the partition stays stopped");
                 self.report(error.to_string());
             }
         }

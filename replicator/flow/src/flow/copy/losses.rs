@@ -90,7 +90,7 @@ impl CopyTask {
                 partition,
                 from = first_offset,
                 to = last_offset,
-                "the target lost records, copying them again"
+                "the target lost records that were already copied, so Strait copies them again"
             ),
             LossAction::RefreshMetadata => self.context.refresh.notify_one(),
         }
@@ -227,7 +227,8 @@ async fn record_at(
             topic = reader.topic,
             partition = reader.partition,
             offset,
-            "the target no longer has this record, so a truncation of the source just before its original would not be noticed"
+            "the target no longer has the last copied record, so Strait cannot compare it with the \
+             source, and would not notice if the source's log was truncated there"
         );
     }
     Ok(found)

@@ -51,7 +51,7 @@ impl CopyTask {
         self.map_chunks.unstored.extend(of_partition);
         let too_many = self.map_chunks.unstored.len().saturating_sub(MOST_UNSTORED);
         if too_many > 0 {
-            warn!(flow = %self.context.flow.id(), chunks = too_many, "gave up storing offset map chunks at the target");
+            warn!(flow = %self.context.flow.id(), chunks = too_many, "gave up storing a chunk of the source-to-target offset map at the target");
             for of in self.map_chunks.unstored.drain(..too_many) {
                 let index = self.by_name.get(&of.name).copied();
                 if let Some(copied) = index.and_then(|index| self.copied[index].as_mut()) {
@@ -71,7 +71,7 @@ impl CopyTask {
             Ok(offsets) => offsets,
             Err(error) => {
                 if let Some(error) = self.map_chunks.last_failure.news(&error) {
-                    warn!(flow = %self.context.flow.id(), error, "failed to store offset map chunks at the target, retrying");
+                    warn!(flow = %self.context.flow.id(), error, "failed to store a chunk of the source-to-target offset map at the target, retrying");
                 }
                 return;
             }

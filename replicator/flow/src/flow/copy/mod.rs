@@ -398,7 +398,7 @@ impl CopyTask {
     /// Ends the task, so that the flow restarts it from the state topic.
     fn reload(&mut self, reason: &str) {
         if self.end.is_none() {
-            info!(flow = %self.context.flow.id(), "{reason}, state is loaded again");
+            info!(flow = %self.context.flow.id(), "{reason}, so the flow reloads its positions from the state topic");
             self.end = Some(CopyTaskEnd::MustReload);
         }
     }

@@ -77,7 +77,7 @@ impl CopyTask {
             self.offset_syncs.resume_at_tick = self.ticks + REFUSED_TICKS;
         }
         if let Some(error) = self.offset_syncs.last_failure.news(&error) {
-            warn!(flow = %self.context.flow.id(), error, "offset syncs can't be written, retrying");
+            warn!(flow = %self.context.flow.id(), error, "failed to write to MirrorMaker 2's offset-syncs topic, retrying");
         }
     }
 }

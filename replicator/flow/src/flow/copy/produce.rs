@@ -259,7 +259,7 @@ impl CopyTask {
             return;
         }
         let name = &copied.assignment.name;
-        self.report(format!("target answers {code} for {}-{}, its end is read", name.topic, name.partition));
+        self.report(format!("the target returned {code} for {}-{}; reading the end of that partition to find out which records were written", name.topic, name.partition));
     }
 }
 

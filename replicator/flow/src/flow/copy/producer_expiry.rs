@@ -34,13 +34,19 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
         Err(error) => {
             warn!(
                 flow, %error, assumed_ms = DEFAULT_PRODUCER_EXPIRATION_MS,
-                "the target does not report {PRODUCER_EXPIRATION}; if it is shorter than the assumed value, a restart may copy records twice"
+                "the target does not report {PRODUCER_EXPIRATION}, so Strait assumes a value; if the \
+                 real value is shorter, a restart may copy records twice"
             );
             DEFAULT_PRODUCER_EXPIRATION_MS
         }
     };
     let old_after_ms = copy::old_after_ms(expiration_ms);
-    debug!(flow, expiration_ms, old_after_ms, "older records go in transactions");
+    debug!(
+        flow,
+        expiration_ms,
+        old_after_ms,
+        "records older than this age are copied in transactions, because the target may expire their producer id"
+    );
     old_after_ms
 }
 

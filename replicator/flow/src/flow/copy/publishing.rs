@@ -77,7 +77,7 @@ impl CopyTask {
         }
         let seconds = TICK.as_secs_f64() * LOG_TICKS as f64;
         let records_per_second = (records as f64 / seconds).round();
-        info!(flow = %self.context.shard, records, records_per_second, lag_records, "progress");
+        info!(flow = %self.context.shard, records, records_per_second, lag_records, "replication progress");
     }
 
     /// If the target lost the state topic, the positions that were written again from a copy are not the newest.
@@ -101,7 +101,7 @@ impl CopyTask {
             if !forgotten.is_empty()
                 && let Err(error) = map_topic.forget(&forgotten).await
             {
-                warn!(%error, "failed to delete obsolete offset map chunks");
+                warn!(%error, "failed to delete obsolete chunks of the source-to-target offset map at the target");
             }
             Event::PositionsWritten(stored, written)
         }));
@@ -130,7 +130,7 @@ impl CopyTask {
     pub(super) fn on_positions_written(&mut self, stored: Stored, result: Result<(), StateError>) {
         self.on_chunks_stored(stored);
         if let Err(error) = &result {
-            warn!(flow = %self.context.flow.id(), %error, "failed to store positions at the target; a restart would reread more of the source");
+            warn!(flow = %self.context.flow.id(), %error, "failed to store the replication positions at the target; a restart would have to reread more of the source");
         }
         self.end_write(result.is_ok());
     }
@@ -142,7 +142,9 @@ impl CopyTask {
             AfterWrite::Continue(indexes) => {
                 indexes.into_iter().for_each(|index| self.on_position_stored(index))
             }
-            AfterWrite::Reload => self.reload("an older position may still reach the state topic"),
+            AfterWrite::Reload => {
+                self.reload("an earlier write of the replication position may still reach the state topic")
+            }
         }
     }
 
@@ -152,7 +154,7 @@ impl CopyTask {
         let (stored, written) = self.write(publication).await;
         self.on_chunks_stored(stored);
         if let Err(error) = written {
-            warn!(flow = %self.context.flow.id(), %error, "failed to store the final positions at the target; the next start rereads more of the source");
+            warn!(flow = %self.context.flow.id(), %error, "failed to store the final replication positions at the target; the next start has to reread more of the source");
         }
     }
 

@@ -24,7 +24,8 @@ impl CopyTask {
     pub(super) fn unreachable(&self) -> Unreachable {
         let (now_ms, lease) = (self.now_ms(), *self.context.lease.borrow());
         let is_unsure = !lease.is_fenced() && !lease.is_valid_at(Instant::now());
-        let unconfirmed = "the target does not confirm that this instance owns the flow";
+        let unconfirmed =
+            "this instance could not renew its lease (its exclusive right to run the flow) at the target";
         let (state, reason) = if lease.is_unauthorized {
             (StateName::Unauthorized, unconfirmed)
         } else if self.targets.sides().any(|side| side.request_limit.is_throttled(now_ms)) {

@@ -29,7 +29,7 @@ impl CopyTask {
         let skipped = match request.kind {
             RequestKind::Reset { offset } => {
                 let position = copied.replicator.position().source_offset;
-                info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "partition is reset");
+                info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "the partition's replication position was reset on request");
                 copied.refusal = None;
                 self.apply_loss_rules(index, |rules| rules.reset(offset));
                 None

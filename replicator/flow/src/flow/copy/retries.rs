@@ -62,7 +62,7 @@ impl CopyTask {
                 let name = &copied.assignment.name;
                 info!(
                     flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, position,
-                    "what was refused is copied, partition resumes"
+                    "the target has now accepted the records that it refused before, so the partition resumes"
                 );
             }
         }

@@ -76,7 +76,7 @@ impl CopyTask {
         if self.same_offsets.abilities.as_deref() == Some(&abilities) {
             return;
         }
-        info!(flow = %self.context.shard, ?abilities, "tried what the target can do to keep offsets");
+        info!(flow = %self.context.shard, ?abilities, "tested whether the target supports the writes that are needed to preserve source offsets");
         self.same_offsets.abilities = Some(Arc::new(abilities));
         for index in 0..self.copied.len() {
             self.apply_offset_rules(index);
@@ -108,7 +108,7 @@ impl CopyTask {
                 match stored_record(&reader, &leader, offset, &identities, limit).await {
                     Ok(Some(record)) if record.written_as.is_some() => {}
                     Ok(_) => removed.push((index, offset)),
-                    Err(error) => debug!(%error, "failed to look for copies at the target"),
+                    Err(error) => debug!(%error, "failed to check whether the target's log cleaner has removed the duplicates that fill offset gaps"),
                 }
             }
             Event::CopiesRemoved(removed)
@@ -135,7 +135,8 @@ impl CopyTask {
                 error!(
                     code = "partition_shifted",
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition,
-                    "the partition is shifted: {late}, because another writer or a delayed request took offsets there"
+                    "the partition is shifted, so its offsets no longer match the source's: {late}, because \
+                     another producer or a delayed request used up offsets at the target"
                 );
             }
         }
@@ -171,7 +172,7 @@ impl CopiedPartition {
                 let left = left.map_or(String::new(), |seconds| format!(", about {} s left", seconds.ceil()));
                 status.in_state(
                     StateName::Padding,
-                    format!("the remote partition has {end} of {goal} offsets{left}"),
+                    format!("padding the remote partition to match the source's offsets: it has {end} of {goal} offsets{left}"),
                 )
             }
             (StateName::Running, None, Some(late)) => status.in_state(StateName::Shifted, late.to_string()),

@@ -36,7 +36,7 @@ pub(super) struct EndsRead {
 enum EndsError {
     #[error(transparent)]
     TargetEnd(#[from] EndError),
-    #[error("failed to read the end of the remote partitions within {TAIL_DEADLINE:?}")]
+    #[error("failed to read the last records of the target's partitions within {TAIL_DEADLINE:?}")]
     Deadline,
 }
 
@@ -147,7 +147,7 @@ impl CopyTask {
             self.with_partition(index, |copied| copied.replicator.on_end_found(question, &end, now_ms));
         let (Some(effect), Some(copied)) = (effect.flatten(), &self.copied[index]) else { return Ok(()) };
         let (name, position) = (&copied.assignment.name, copied.replicator.position());
-        debug!(topic = %name.topic, partition = name.partition, ?end, ?position, "the target's end is read");
+        debug!(topic = %name.topic, partition = name.partition, ?end, ?position, "read the last records of the target partition");
         if effect.repeated > 0 {
             warn!(
                 flow = self.context.flow.id(), topic = %name.topic, partition = name.partition, repeated = effect.repeated,
@@ -156,7 +156,10 @@ impl CopyTask {
         }
         let is_stopped = copied.replicator.state().is_stopped();
         if let PartitionState::Diverged { .. } = copied.replicator.state() {
-            self.say_stopped(index, "the remote partition does not continue the copy");
+            self.say_stopped(
+                index,
+                "the records at the end of the remote partition do not match what Strait has copied",
+            );
         }
         if effect.must_store_position {
             self.publisher.store_position(index, &mut self.copied);
@@ -184,7 +187,7 @@ impl CopyTask {
         error!(
             code = "partition_stopped",
             flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, state = state.name().as_str(),
-            position = copied.replicator.position().source_offset, detail = %state, "{what}, partition stops"
+            position = copied.replicator.position().source_offset, detail = %state, "{what}, so replication of this partition stops"
         );
     }
 }

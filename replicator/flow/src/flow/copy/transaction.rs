@@ -153,7 +153,8 @@ impl CopyTask {
             TransactionAnswer::Initialized(Ok(identity)) => {
                 if self.context.identities.transactional().is_none() {
                     let (flow, producer_id) = (self.context.flow.id(), identity.producer_id);
-                    info!(%flow, producer_id, "transactions are used where sequences do not suffice");
+                    info!(%flow, producer_id, "initialized a transactional producer at the target, for the records that an \
+                         idempotent producer alone cannot copy exactly once");
                 }
                 self.context.identities.set_transactional(identity);
                 (TransactionEvent::Initialized(identity), None)
@@ -183,10 +184,12 @@ impl CopyTask {
         if !is_required {
             warn!(
                 flow = %self.context.flow.id(), %error,
-                "the target allows no transactions: records older than a day, and of compacted topics, are copied at least once"
+                "the target does not allow Strait to use transactions, so records that are older than a day and \
+                 records of compacted topics are copied at least once, and may be duplicated"
             );
         }
-        let shown = is_required.then(|| format!("target: {error}; `delivery` asks for transactions"));
+        let shown = is_required
+            .then(|| format!("target: {error}; the flow's `delivery` setting requires transactions"));
         (TransactionEvent::InitializationForbidden { is_required }, shown)
     }
 

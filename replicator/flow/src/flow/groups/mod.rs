@@ -71,9 +71,11 @@ enum SyncError {
     Source(ClientError),
     #[error("target: {0}")]
     Target(ClientError),
-    #[error("a group's offsets: {0}")]
+    #[error("a request for a consumer group's offsets failed: {0}")]
     Group(BrokerError),
-    #[error("source: failed to read which data was copied from the target: {0}")]
+    #[error(
+        "failed to read Strait's state topic on the source, which records the data that was replicated there from the target: {0}"
+    )]
     SourceState(#[from] StateError),
     #[error("another instance runs the flow")]
     NotOwner,
@@ -171,7 +173,7 @@ impl GroupTask {
         match self.pass().await {
             Ok(groups) => {
                 self.last_failure.end();
-                debug!(flow = %self.context.flow.id(), groups, elapsed = ?started.elapsed(), "groups are translated");
+                debug!(flow = %self.context.flow.id(), groups, elapsed = ?started.elapsed(), "translated the offsets of consumer groups");
             }
             Err(error) => self.say(&error),
         }

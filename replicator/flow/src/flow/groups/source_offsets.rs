@@ -116,7 +116,10 @@ impl GroupTask {
                     warn!(flow = %self.context.flow.id(), group = id, %error, "failed to read a group's offsets at the source");
                     unread.insert(
                         id,
-                        (GroupState::Failed, format!("the source does not return its offsets: {error}")),
+                        (
+                            GroupState::Failed,
+                            format!("the source did not return the group's offsets: {error}"),
+                        ),
                     );
                 }
             }

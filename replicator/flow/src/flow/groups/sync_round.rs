@@ -59,7 +59,7 @@ impl GroupTask {
         passed.found.untranslated.extend(self.left_behind(not_synced).await?);
         passed.found.at_ms = unix_ms();
         if passed.committed > 0 {
-            debug!(flow = %self.context.flow.id(), groups = passed.committed, "offsets of groups are committed at the target");
+            debug!(flow = %self.context.flow.id(), groups = passed.committed, "committed the offsets of consumer groups at the target");
         }
         Ok(passed)
     }

@@ -59,7 +59,10 @@ impl Publisher {
         };
         let Some(error) = shown else { return };
         if let Some(error) = error {
-            warn!(flow = self.flow, error, "checkpoints can't be published, retrying");
+            warn!(
+                flow = self.flow,
+                error, "failed to publish MirrorMaker 2 checkpoints to the target, retrying"
+            );
         }
         self.status.update(&self.flow, |flow| flow.checkpoints_error = error.map(str::to_owned));
     }
@@ -102,7 +105,7 @@ impl Publisher {
             topic = topic.name,
             checkpoints = due.len(),
             removed = gone.len(),
-            "checkpoints are published"
+            "published MirrorMaker 2 checkpoints"
         );
         due.iter().for_each(|checkpoint| published.remember(checkpoint));
         self.status.traffic(&self.flow).checkpoints.written(&due, &gone, began.elapsed());
@@ -151,7 +154,7 @@ async fn read(topic: &InternalTopic) -> Result<CheckpointLog, InternalTopicError
             Ok(()) => {}
             Err(error) => {
                 if malformed == 0 {
-                    warn!(topic = topic.name, offset = record.offset, %error, "skipping a record that is not a checkpoint");
+                    warn!(topic = topic.name, offset = record.offset, %error, "skipping a record of the checkpoints topic that is not a valid MirrorMaker 2 checkpoint");
                 }
                 malformed += 1;
             }
@@ -159,7 +162,11 @@ async fn read(topic: &InternalTopic) -> Result<CheckpointLog, InternalTopicError
     });
     taken.await?;
     if malformed > 1 {
-        warn!(topic = topic.name, malformed, "skipping records that are not checkpoints");
+        warn!(
+            topic = topic.name,
+            malformed,
+            "skipping records of the checkpoints topic that are not valid MirrorMaker 2 checkpoints"
+        );
     }
     Ok(log)
 }

@@ -69,7 +69,7 @@ impl Heartbeats {
             return;
         };
         if let Some(error) = self.last_failure.news(&error) {
-            warn!(flow = %self.flow, error, "heartbeats can't be written, retrying");
+            warn!(flow = %self.flow, error, "failed to write MirrorMaker 2 heartbeats, retrying");
         }
     }
 }

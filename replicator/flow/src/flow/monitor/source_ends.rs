@@ -45,7 +45,11 @@ pub(super) async fn ask(
             Ok(connection) => connection.call(&request).await.map_err(Into::into),
             Err(error) => Err(error),
         };
-        answered.inspect_err(|error| debug!(leader, %error, "where the source ends is not known")).ok()
+        answered
+            .inspect_err(
+                |error| debug!(leader, %error, "failed to list the end offsets of source partitions"),
+            )
+            .ok()
     }));
     let (mut ends, mut moved) = (Vec::new(), BTreeSet::new());
     for response in answers.await.into_iter().flatten() {

@@ -114,7 +114,9 @@ impl<'a> StoredPositions<'a> {
         let Some(target) = target else { return self.cached(of) };
         match timeout(READ_LIMIT, follow(target, &mut self.view)).await {
             Ok(Ok(())) | Err(_) => {}
-            Ok(Err(error)) => debug!(flow = %self.flow.id(), %error, "stored positions can't be read"),
+            Ok(Err(error)) => {
+                debug!(flow = %self.flow.id(), %error, "failed to read the stored replication positions from the target")
+            }
         }
         of(&self.view.state)
     }
@@ -123,7 +125,7 @@ impl<'a> StoredPositions<'a> {
     fn cached(&self, of: impl Fn(&State) -> Positions) -> Positions {
         let Some(store) = self.store else { return Positions::new() };
         let copies = store.copies().unwrap_or_else(|error| {
-            debug!(%error, "copies of state topics can't be read");
+            debug!(%error, "failed to read the local cache of the state topics");
             Vec::new()
         });
         let mut found: Vec<Positions> =

@@ -23,7 +23,9 @@ pub(crate) enum ChunkTopicError {
     Record { topic: String, offset: i64, source: StateRecordError },
     #[error("{topic}-0, record at offset {offset}: {source}")]
     Chunk { topic: String, offset: i64, source: ChunkError },
-    #[error("{topic}-0 has no chunk of this partition at offset {offset}")]
+    #[error(
+        "a chunk of this partition's offset map is missing: {topic}-0 does not have it at offset {offset}"
+    )]
     Missing { topic: String, offset: i64 },
 }
 
@@ -122,7 +124,7 @@ impl ChunkTopic {
                 }
                 Ok(_) => {}
                 Err(error) => {
-                    warn!(flow = self.flow, %error, "failed to read an offset map chunk, so the offsets in it are not translated");
+                    warn!(flow = self.flow, %error, "failed to read a chunk of the source-to-target offset map, so the offsets in it are not translated");
                 }
             }
         });

@@ -292,7 +292,8 @@ impl PeerOffsets {
         match self.map_topic.read().await {
             Ok(chunks) => known.chunks = chunks,
             Err(error) => {
-                warn!(flow = %self.shard, %error, "failed to read offset map chunks from the target, so the offsets in them are not translated");
+                warn!(flow = %self.shard, %error, "failed to read chunks of the source-to-target offset map from the target, \
+                     so the offsets in them are not translated");
             }
         }
     }

@@ -228,7 +228,7 @@ impl Ownership {
         if let Err(error) = renewed {
             self.claim.lease.send_modify(|lease| lease.is_unauthorized = error.is_unauthorized());
             if let Some(error) = self.status.report(&self.claim.shard, Subject::Owner, &error) {
-                warn!(flow = %self.claim.shard, error, "failed to renew this instance's lease on the flow at the target, retrying");
+                warn!(flow = %self.claim.shard, error, "failed to renew this instance's lease (its exclusive right to run the flow) at the target, retrying");
             }
         }
     }
@@ -240,7 +240,7 @@ impl Ownership {
         drop(timeout(TURN, self.renewals.0.lock()).await);
         let Claim { shard, owner, .. } = &*self.claim;
         if let Err(error) = self.state.write(vec![owner.released().record(shard)]).await {
-            warn!(flow = %shard, %error, "failed to release the lease on the flow, so another instance must wait until it expires");
+            warn!(flow = %shard, %error, "failed to release this instance's lease on the flow, so a standby instance can take over only after the lease has expired");
         }
     }
 }
@@ -310,7 +310,7 @@ impl Renewed {
             return Err(error);
         }
         let parts: Vec<&Shard> = self.claims.iter().map(|claim| &claim.shard).collect();
-        error!(code = "state_lost", flow, %error, "the target lost state of this flow; restoring it in the state topic");
+        error!(code = "state_lost", flow, %error, "the target has lost this flow's stored state, such as its replication positions; restoring it in the state topic");
         self.view = state.restore(&self.view.state, &parts).await?;
         self.restored += 1;
         Ok(())

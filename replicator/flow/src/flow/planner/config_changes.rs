@@ -80,7 +80,7 @@ impl Planner {
                 return;
             }
             Ok(()) => {
-                info!(flow = %self.context.flow.id(), topic, settings = %names(&trial.attempt().settings), "settings of remote topic are changed");
+                info!(flow = %self.context.flow.id(), topic, settings = %names(&trial.attempt().settings), "updated the configs of a remote topic");
                 self.written += trial.attempt().settings.len() as u64;
             }
             Err(error) => {

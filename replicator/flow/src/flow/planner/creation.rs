@@ -88,12 +88,12 @@ impl Planner {
         let flow = self.context.flow.id();
         match error {
             Some(error) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
-                self.refuse_topic(name, format!("the target can't create {name}: {error}"));
+                self.refuse_topic(name, format!("failed to create topic {name} at the target: {error}"));
                 false
             }
             Some(_) => true,
             None => {
-                info!(flow, topic = name, "remote topic is created");
+                info!(flow, topic = name, "created a remote topic at the target");
                 self.refused.remove(name);
                 for (setting, reason) in trial.refused() {
                     let change =
@@ -114,12 +114,15 @@ impl Planner {
         for (topic, result) in results {
             match result {
                 Ok(()) => {
-                    info!(flow = %self.context.flow.id(), topic, "partitions added to remote topic");
+                    info!(flow = %self.context.flow.id(), topic, "added partitions to a remote topic at the target");
                     self.refused.remove(&topic);
                     widened.push(topic);
                 }
                 Err(error) => {
-                    self.refuse_topic(&topic, format!("the target can't add partitions to {topic}: {error}"));
+                    self.refuse_topic(
+                        &topic,
+                        format!("failed to add partitions to topic {topic} at the target: {error}"),
+                    );
                 }
             }
         }
@@ -138,7 +141,7 @@ impl Planner {
         if self.said.insert(format!("{setting} is refused")) {
             warn!(
                 flow = %self.context.flow.id(), topic, setting, reason,
-                "the target refuses a setting, so remote topics do not get this topic config"
+                "the target refuses a topic config, so remote topics do not get this config"
             );
         }
         let now_ms = self.now_ms();

@@ -12,7 +12,7 @@ use crate::status::{ConfigState, ConfigStatus, ConfigsStatus};
 /// Rows kept in memory; the totals count all.
 const ROWS: usize = 10_000;
 
-const ORIGINAL: &str = "the topic at the target is the original, and a flow never changes its configs";
+const ORIGINAL: &str = "this flow replicates back into the original topic, and Strait never changes the configs of an original topic";
 
 /// What was found before settings are written.
 pub(super) struct Found {

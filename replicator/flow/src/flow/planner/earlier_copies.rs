@@ -232,9 +232,10 @@ impl Planner {
     fn continued_state(&self, name: &TopicPartition, successor: &str) -> PartitionState {
         let (flow, reset) = (self.context.flow.id(), self.reset_command(name));
         let detail = format!(
-            "the flow {successor} has continued this copy, and both flows would bring the same records. To keep it that way, \
-             exclude the topic from {flow}. To copy from this source again, run `strait flow delete {successor}` and then \
-             `strait flow restart {flow}`. If {successor} was removed from the configuration file instead, name the offset with `{reset} --to-offset OFFSET`"
+            "the flow {successor} has taken over replicating this topic, and both flows would write the same records. To keep \
+             it that way, exclude the topic from {flow}. To copy from this source again, run `strait flow delete {successor}` \
+             and then `strait flow restart {flow}`. If {successor} was removed from the configuration file instead, name the \
+             offset with `{reset} --to-offset OFFSET`"
         );
         PartitionState::Diverged { detail }
     }
@@ -280,29 +281,38 @@ impl Planner {
                 let Resumed { source_offset, target_offset, said } = &resumed;
                 info!(
                     flow,
-                    topic, partition, source_offset, target_offset, said, "resumes where the copy ends"
+                    topic,
+                    partition,
+                    source_offset,
+                    target_offset,
+                    said,
+                    "the target already has a copy of this partition, so replication resumes where the copy ends"
                 );
                 Ok(Some(resumed))
             }
             Ok(CopyEnd::Nothing { said }) => {
                 warn!(
                     flow,
-                    topic, partition, said, "the remote partition is not empty, and the copy starts over"
+                    topic,
+                    partition,
+                    said,
+                    "the remote partition is not empty, but Strait found no earlier copy in it to resume, \
+                         so it starts over and appends to the existing records"
                 );
                 Ok(None)
             }
             Ok(CopyEnd::Unclear { said }) => {
                 let reset = self.reset_command(name);
                 let detail = format!(
-                    "the partition is held so that no record is copied twice: its position is lost or was never stored, and \
-                     {said}. Run `{reset}` with `--to-offset OFFSET` to continue at the first source offset that the target \
-                     lacks, or with `--to-earliest` to copy all records"
+                    "the partition is held so that no record is copied twice: its replication position is lost or was never \
+                     stored, and {said}. Run `{reset}` with `--to-offset OFFSET` to continue at the first source offset that \
+                     the target lacks, or with `--to-earliest` to copy all records"
                 );
                 Err(PartitionState::Diverged { detail })
             }
             Ok(CopyEnd::Hidden { from }) => Err(PartitionState::BehindTransaction { first_offset: from }),
             Err(error) if error.is_unauthorized() && self.context.flow.delivery == Delivery::AtLeastOnce => {
-                warn!(flow, topic, partition, %error, "the remote partition can't be read: its records may be duplicated");
+                warn!(flow, topic, partition, %error, "Strait may not read the remote partition to see what is already copied, so records may be duplicated");
                 Ok(None)
             }
             Err(error) => Err(PartitionState::Unreachable { detail: error.to_string() }),
@@ -330,7 +340,7 @@ impl Planner {
                     topic,
                     partition,
                     source_offset,
-                    "found an existing copy, waiting until its end no longer moves"
+                    "found an existing copy of the partition at the target; waiting until nothing writes to it any more before resuming"
                 );
             } else if held.state.is_stopped() {
                 error!(code = "existing_copy_unresolved", flow, topic, partition, state_topic, "{detail}");
@@ -393,7 +403,7 @@ impl Planner {
             |source_offset, said| CopyEnd::Found(Resumed { source_offset, target_offset: remote.end, said });
         if !remote.has_records() {
             return nothing(
-                "it holds no committed record, apart from any that flows brought from other sources",
+                "the remote partition holds no committed records, except any that were replicated from other source clusters",
             );
         }
         let is_compacted = listing.settings.delete_retention_ms(&name.topic).is_some();
@@ -427,7 +437,7 @@ impl Planner {
         else {
             return match self.context.has_lost_positions {
                 true => unclear(format!("the remote partition has records up to offset {}", remote.end)),
-                false => nothing("none of its records is of the source"),
+                false => nothing("none of the remote partition's records came from the source"),
             };
         };
         let allows_other_writers = !is_shared || has_predecessors;
@@ -441,7 +451,7 @@ impl Planner {
         match copy_end::prove_end(&source, &target, &remote, rules).await? {
             Ok(OverlapEnd { source_offset, surplus, has_parted, .. }) => {
                 let said = format!(
-                    "the target has a copy up to there, followed by {surplus} records that the source lacks"
+                    "the target has a copy of the source up to that offset, followed by {surplus} records that the source lacks"
                 );
                 let is_ahead = has_predecessors && surplus > 0 && !has_parted;
                 Ok((

@@ -89,7 +89,7 @@ pub(super) enum PlanError {
     State(#[from] StateError),
     #[error("source: {0}")]
     SourceState(StateError),
-    #[error("the copy task has ended")]
+    #[error("the flow's replication task has stopped")]
     CopyTaskGone,
 }
 
@@ -274,7 +274,7 @@ impl Planner {
             PlanError::State(_) | PlanError::SourceState(_) | PlanError::CopyTaskGone => {}
         }
         if let Some(error) = self.context.status.report(shard, Subject::Topics, error) {
-            warn!(flow = %shard, error, "topics can't be listed, retrying");
+            warn!(flow = %shard, error, "failed to refresh the flow's topics, retrying");
         }
     }
 

@@ -80,7 +80,9 @@ impl Planner {
                 topic: topic.clone(),
                 remote_topic: remote.clone(),
                 state: TopicState::Orphaned,
-                reason: format!("the source no longer lists it; {remote} remains at the target"),
+                reason: format!(
+                    "the source no longer lists this topic; its copy {remote} remains at the target"
+                ),
             })
         };
         self.context.remote_topics.iter().filter_map(orphan).collect()

@@ -77,7 +77,7 @@ impl Selector {
         let topics: Vec<&str> = news.iter().take(NAMED_TOPICS).map(|topic| topic.topic.as_str()).collect();
         warn!(
             flow = %context.flow.id(), count = news.len(), topics = topics.join(", "), reason = first.reason,
-            "topics are not copied"
+            "some source topics are not copied; see `strait flow topics`"
         );
     }
 }
@@ -103,7 +103,7 @@ impl Rules<'_> {
     /// What does not follow from the name alone.
     fn leave_out(&self, topic: &Topic, known: &ByName) -> Option<LeftOut> {
         if !topic.error.is_ok() {
-            return Some(Some((TopicState::Waiting, format!("the source answers {}", topic.error))));
+            return Some(Some((TopicState::Waiting, format!("the source returned {}", topic.error))));
         }
         let from_target = |reason: String| Some(known.is_named.then_some((TopicState::FromTarget, reason)));
         let target = &self.context.target_cluster_id;
@@ -111,7 +111,9 @@ impl Rules<'_> {
             return from_target(format!("it is a copy of the target's topic {original}"));
         }
         if self.copies.contains(&topic.name) {
-            return from_target("it is a copy, and source and target are one cluster".to_owned());
+            return from_target(
+                "it is itself a remote topic, and the source and the target are the same cluster".to_owned(),
+            );
         }
         let is_itself = self.context.is_one_cluster && topic.name == known.remote;
         is_itself.then(|| {

@@ -94,7 +94,8 @@ impl Planner {
                 flow,
                 remote_topic,
                 predecessor,
-                "this flow continues a copy that another flow wrote; the other flow stops copying the topic so that no record arrives twice"
+                "this flow takes over a remote topic that another flow has been writing; the other flow \
+                 stops copying the topic so that no record arrives twice"
             );
         }
         let now = Instant::now();

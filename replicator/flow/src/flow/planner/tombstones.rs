@@ -108,7 +108,7 @@ impl TombstoneWatches {
 enum CheckError {
     #[error("failed to read the source: {0}")]
     Source(#[from] PartitionError),
-    #[error("failed to write the ledger at the target: {0}")]
+    #[error("failed to record the loss at the target: {0}")]
     Ledger(#[from] StateError),
 }
 
@@ -130,7 +130,9 @@ impl Planner {
         let progress = match self.progress_of_compacted(&listing.settings).await {
             Ok(progress) => progress,
             // The planner reports a source that does not answer. The round stays due.
-            Err(error) => return debug!(flow, %error, "failed to list the ends of compacted partitions"),
+            Err(error) => {
+                return debug!(flow, %error, "failed to list the end offsets of compacted partitions");
+            }
         };
         let deadline = Instant::now() + SEARCH_LIMIT;
         for (name, progress, retention_ms) in progress {
@@ -144,7 +146,7 @@ impl Planner {
                 && let Err(error) = self.check(&name, &mut watch, offsets, progress, deadline).await
                 && self.said.insert(format!("{}-{}: tombstones", name.topic, name.partition))
             {
-                warn!(flow, topic = name.topic, partition = name.partition, %error, "failed to check for missed tombstones, retrying");
+                warn!(flow, topic = name.topic, partition = name.partition, %error, "failed to check whether the source removed tombstones before they were copied, retrying");
             }
             self.tombstones.watches.insert(name, (watch, retention_ms));
         }
@@ -282,7 +284,8 @@ impl Planner {
         match self.context.state.write(records.collect()).await {
             Ok(()) => self.tombstones.written = watches,
             Err(error) => {
-                warn!(flow, %error, "failed to store when compacted partitions were last caught up, retrying")
+                warn!(flow, %error, "failed to store the time at which compacted partitions were last caught up, \
+                     which is needed to detect missed tombstones; retrying")
             }
         }
     }

@@ -97,7 +97,7 @@ impl Planner {
         let configs = known.and_then(|settings| settings.of_source(&selected.topic.name, |entry| {
             if said.insert(format!("{}: {}", selected.remote, entry.name)) {
                 let (topic, setting) = (&selected.remote, &entry.name);
-                warn!(flow, %topic, %setting, "the target does not know a setting of the source topic, so Strait does not copy that config");
+                warn!(flow, %topic, %setting, "the target does not know a topic config of the source topic, so Strait does not copy that config");
             }
         }));
         let configs = configs.map(|configs| self.protecting_records(settings, &configs, &selected.remote));
@@ -131,9 +131,9 @@ impl Planner {
         }
         let target = &self.context.flow.target;
         let reason = format!(
-            "partitions {partitions} to {} are not copied: {topic} at {target} is the original topic, and a flow never adds \
-             partitions to an original. Add them with `strait topic alter {topic} --partitions {needed} --bootstrap HOST:PORT`, using a \
-             broker of {target}",
+            "partitions {partitions} to {} are not copied, because this flow replicates back into the original topic {topic} \
+             at {target}, and Strait never adds partitions to an original topic. Add them with `strait topic alter {topic} \
+             --partitions {needed} --bootstrap HOST:PORT`, using a broker of {target}",
             needed - 1
         );
         self.refuse_topic(topic, reason);
@@ -145,7 +145,7 @@ impl Planner {
         let is_new = self.context.shard.is_first() && self.said.insert(format!("{remote_topic}: {conflict}"));
         if matches!(conflict, TopicConflict::TargetIsWider { .. }) {
             if is_new {
-                warn!(flow, topic = %remote_topic, %conflict, "remote topic differs");
+                warn!(flow, topic = %remote_topic, %conflict, "the remote topic has more partitions than its source topic");
             }
             return;
         }

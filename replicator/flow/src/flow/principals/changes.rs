@@ -46,7 +46,7 @@ impl<K: Kind> PrincipalTask<K> {
             match result {
                 Ok(()) => {
                     self.written += 1;
-                    self.say_done("are set at the target", name);
+                    self.say_done("were set at the target", name);
                 }
                 Err(refusal) => {
                     refused.insert(name.clone(), refusal);
@@ -83,7 +83,7 @@ impl<K: Kind> PrincipalTask<K> {
             match result {
                 Ok(()) => {
                     self.removed += 1;
-                    self.say_done("are removed at the target", name);
+                    self.say_done("were removed at the target", name);
                     removed.push(name.clone());
                 }
                 Err(refusal) => {

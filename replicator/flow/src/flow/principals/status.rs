@@ -10,7 +10,7 @@ use crate::clock::unix_ms;
 use crate::status::{FlowStatus, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus};
 
 const NO_PASSWORD: &str = "no password configured";
-const DRIFT: &str = "set with other iterations at the target";
+const DRIFT: &str = "the target has this SCRAM credential with a different iteration count";
 
 impl<K: Kind> PrincipalTask<K> {
     pub(super) fn show_off(&self) {
@@ -67,7 +67,7 @@ impl<K: Kind> PrincipalTask<K> {
     fn say(&mut self, reason: Option<String>) {
         if let Some(reason) = reason.as_ref().filter(|reason| self.said.as_ref() != Some(reason)) {
             let flow = &self.context.rules.flow;
-            warn!(flow, reason, "{} can't be synced, retrying", K::WHAT);
+            warn!(flow, reason, "failed to sync {} to the target, retrying", K::WHAT);
         }
         self.said = reason;
     }

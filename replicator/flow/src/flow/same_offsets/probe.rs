@@ -37,10 +37,13 @@ pub async fn probe(target: &Cluster, topic: &str, replication_factor: i16, codec
     let is_deleted =
         deleted.is_ok_and(|results| results.is_ok_and(|results| results.iter().all(|(_, one)| one.is_ok())));
     if tried.is_ok() && !is_deleted {
-        warn!(topic, "the scratch topic could not be deleted at the target; delete it when convenient");
+        warn!(
+            topic,
+            "failed to delete Strait's temporary test topic at the target; delete it when convenient"
+        );
     }
     tried.unwrap_or_else(|reason| {
-        let reason = format!("this could not be tried on the scratch topic {topic}: {reason}");
+        let reason = format!("the test on the temporary topic {topic} could not be run: {reason}");
         Abilities { fillers: Err(reason.clone()), markers: Err(reason), closes_on_refusal: false }
     })
 }
@@ -128,7 +131,7 @@ impl Scratch<'_> {
                 Err(format!("the target refuses {what} with {code}"))
             }
             Some(RoundOutcome::Unknown) | None => {
-                Err(format!("the target did not say what became of {what}"))
+                Err(format!("the target did not confirm whether {what} succeeded"))
             }
         }
     }

@@ -26,13 +26,13 @@ pub(super) enum StartError {
     Groups(#[from] GroupTaskError),
     #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]
     Configuration(configuration::Problem),
-    #[error("MirrorMaker 2's positions: {0}")]
+    #[error("failed to import MirrorMaker 2's offsets: {0}")]
     TakeOver(#[from] TakeOverError),
-    #[error("{alias} reports no cluster id")]
+    #[error("cluster {alias} does not report a cluster id")]
     NoClusterId { alias: String },
     #[error(
-        "{source_alias} and {target_alias} are one cluster, and {kept} would be copied into itself: check `bootstrap` \
-         of both, or choose a `rename` that changes every name"
+        "{source_alias} and {target_alias} are the same cluster, and {kept} would be copied into itself: \
+         check `bootstrap` of both, or choose a `rename` that changes every name"
     )]
     OneCluster { source_alias: String, target_alias: String, kept: String },
 }

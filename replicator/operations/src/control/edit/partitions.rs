@@ -46,7 +46,9 @@ impl Control {
                     known.is_some_and(|known| known.state == StateName::Refused)
                 };
                 if let Some(other) = numbers.iter().find(|partition| !is_refused(partition)) {
-                    let allowed = format!("offsets, as partition {other} is not stopped at a refused record");
+                    let allowed = format!(
+                        "an explicit offset, because partition {other} is not stopped at a refused record"
+                    );
                     return Err(wrong("first_offset", "", &allowed));
                 }
                 numbers.into_iter().map(|partition| (partition, Asked::SkipRefused)).collect()
@@ -58,7 +60,7 @@ impl Control {
                     return Err(wrong(
                         "last_offset",
                         &last_offset.to_string(),
-                        &format!("less than {end}, the end"),
+                        &format!("less than {end}, the partition's end offset"),
                     ));
                 }
                 numbers
@@ -93,7 +95,7 @@ impl Control {
             ?edit,
             by = name,
             reason,
-            "partitions are changed"
+            "the replication positions of partitions were changed on request"
         );
         Ok(changes)
     }

@@ -161,7 +161,8 @@ fn pause(
             (true, None) => {
                 let id = before.id();
                 return Err(ControlError::Conflict(format!(
-                    "flow {id} is already paused without an end, and a timed pause would resume it; resume it first if you want that"
+                    "flow {id} is already paused indefinitely, and a timed pause would resume it when \
+                     the time is up; if you want that, resume the flow first"
                 )));
             }
         };
@@ -179,7 +180,7 @@ fn paused_topics(
 ) -> Result<Records, ControlError> {
     let of_paused = names.iter().find(|name| !is_paused && is_part_of_any(name, &before.paused_topics));
     if let Some(name) = of_paused {
-        return Err(wrong("partitions", name, "none, as the topic is paused as a whole"));
+        return Err(wrong("partitions", name, "no partitions, because the whole topic is paused"));
     }
     let mut paused = before.paused_topics.clone();
     let is_ended = |name: &String| names.contains(name) || !is_paused && is_part_of_any(name, names);

@@ -93,11 +93,12 @@ impl Drills {
         if !drill.measured_ms.contains_key(&Measurement::Detection) {
             if canary.is_some() && time > rpo_target + DETECTED_WITHIN {
                 return Err(format!(
-                    "readiness did not show that the RPO target of {rpo_target:?} was missed"
+                    "the readiness check did not notice that the RPO target of {rpo_target:?} was missed"
                 ));
             }
             let note = format!(
-                "detection: it needs a backlog that is {DETECTED_WITHIN:?} older than the RPO target of {rpo_target:?}"
+                "detection of a missed RPO target, which needs a backlog that is \
+                 {DETECTED_WITHIN:?} older than the target of {rpo_target:?}"
             );
             drill.not_covered.push(note);
         }
@@ -161,7 +162,8 @@ impl Drills {
         let is_of_another = instance != self.context.instance && !lease.is_abandoned_at(unix_ms());
         let Some(_turn) = self.turn(flow).ok().filter(|_| !is_of_another) else { return Ok(()) };
         if self.reports(flow).iter().all(|reported| reported.id != drill.id) {
-            let found = format!("ended early: {instance} stopped, or lost the target");
+            let found =
+                format!("ended early: the instance {instance} stopped, or lost its connection to the target");
             add(&mut drill, PAUSED, Instant::now(), Err(found));
             drill.ended_at_ms = unix_ms();
             self.context.keep_drill(&drill).await?;

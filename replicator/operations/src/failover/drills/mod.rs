@@ -194,7 +194,10 @@ impl Drills {
                 if let Err(error) = self.end_abandoned(&flow).await
                     && let Some(error) = last_failure.news(&error)
                 {
-                    warn!(flow, error, "the flow is still paused by a drill, retrying");
+                    warn!(
+                        flow,
+                        error, "failed to resume a flow that an abandoned drill left paused, retrying"
+                    );
                 }
             }
         }

@@ -51,10 +51,12 @@ pub(super) async fn run(
     step(drill, "the last records are the same on both sides", last_records(verifications, flow)).await;
     match context.flows.get(&flow.id()) {
         Some(handle) => step(drill, "groups continue at the same records", groups(&handle, flow)).await,
-        None => drill.not_covered.push("groups: the flow does not run here".to_owned()),
+        None => drill
+            .not_covered
+            .push("consumer groups, because the flow is not running on this instance".to_owned()),
     }
     canaries(context, flow, drill).await;
-    drill.not_covered.push("applications themselves: whether they find the other side".to_owned());
+    drill.not_covered.push("whether the applications themselves can connect to the other cluster".to_owned());
 }
 
 async fn step(drill: &mut Drill, name: &str, work: impl Future<Output = Found>) {

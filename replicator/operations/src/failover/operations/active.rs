@@ -83,7 +83,7 @@ impl FailoverOperations {
         let copies_back =
             self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused);
         let next_step = match (is_failed_over, copies_back) {
-            (false, _) => format!("none: the next promote or failover of {id} resumes this flow"),
+            (false, _) => format!("nothing to do; the next promote or failover of {id} resumes this flow"),
             (true, true) => {
                 format!("to move clients back to {}, run `strait flow failback {id}`", flow.source)
             }

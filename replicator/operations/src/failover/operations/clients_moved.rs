@@ -36,7 +36,7 @@ impl Topics {
         let outcomes = self.cluster.set_clients_moved(names, are_moved).await;
         for (topic, outcome) in outcomes.map_err(|error| self.failed(&error))? {
             outcome.map_err(|error| {
-                NotDone::lasting(format!("{SETTING} of {topic} at {}: {error}", self.alias))
+                NotDone::lasting(format!("failed to change {SETTING} of {topic} at {}: {error}", self.alias))
             })?;
         }
         Ok(())
@@ -48,15 +48,18 @@ impl Topics {
         let (first, rest) = names.split_at(names.len().min(1));
         match self.set(first, true).await {
             Err(refused) if refused.is_lasting => {
-                return unchanged(format!("clients are not sent away: {refused}"));
+                return unchanged(format!("clients are not redirected to the other cluster: {refused}"));
             }
             set => set?,
         }
         if self.moved(first).await?.is_empty() {
-            return unchanged(format!("the brokers of {alias} can't send clients away"));
+            return unchanged(format!("the brokers of {alias} can't redirect clients to the other cluster"));
         }
         self.set(rest, true).await?;
-        changed(format!("{alias} sends the clients of {} away", counted(names.len(), "topic")))
+        changed(format!(
+            "{alias} now tells the clients of {} to bootstrap again",
+            counted(names.len(), "topic")
+        ))
     }
 
     fn failed(&self, error: &ClientError) -> NotDone {
@@ -74,10 +77,12 @@ impl Steps {
     pub(super) async fn send_clients_away(&self, side: Side, operation: &Operation) -> Tried {
         let when = operation.options.send_clients_away;
         if !operation.options.deny_writes || when == SendAway::Never {
-            return unchanged("clients are not sent away, as asked");
+            return unchanged("clients are not redirected to the other cluster, as requested");
         }
         if when == SendAway::AfterGroups && !self.groups_with_members(side).await?.is_empty() {
-            return unchanged("clients are not sent away while groups have members");
+            return unchanged(
+                "clients are not redirected while consumer groups have active members on the old cluster",
+            );
         }
         Topics::of(self, side).await?.send_away().await
     }

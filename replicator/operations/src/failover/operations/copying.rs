@@ -61,7 +61,7 @@ impl Steps {
                 named(&open)
             )));
         }
-        unchanged(format!("no record for {quiet:?} in {}", counted(before.len(), "partition")))
+        unchanged(format!("no record was produced for {quiet:?} in {}", counted(before.len(), "partition")))
     }
 
     pub(super) async fn drain(&self, direction: Direction) -> Tried {
@@ -78,8 +78,12 @@ impl Steps {
         }
         let total: i64 = ends.values().sum();
         let left: i64 = behind.values().sum();
-        Err(NotDone::not_yet(format!("to be copied to {}: {}", leg.flow.target, named(&behind)))
-            .at(total - left))
+        Err(NotDone::not_yet(format!(
+            "offsets that are still to be copied to {}: {}",
+            leg.flow.target,
+            named(&behind)
+        ))
+        .at(total - left))
     }
 
     pub(super) async fn catch_up(&self, direction: Direction) -> Tried {
@@ -94,7 +98,7 @@ impl Steps {
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
-            return unchanged(format!("{} is level", leg.flow.id()));
+            return unchanged(format!("{} has caught up", leg.flow.id()));
         }
         let copied = leg.positions(&self.context).await?.values().sum();
         Err(NotDone::not_yet(format!("{} is behind: {}", leg.flow.id(), named(&behind))).at(copied))

@@ -24,7 +24,7 @@ impl Steps {
     pub(super) async fn await_clients(&self, side: Side, findings: &mut Findings) -> Tried {
         let Findings { active_groups, not_covered, .. } = findings;
         if active_groups.is_empty() {
-            not_covered.push("applications themselves: no group had members".to_owned());
+            not_covered.push("the applications themselves, because no consumer group had members".to_owned());
             return unchanged("no group had members");
         }
         let (alias, arrived) = (self.alias(side)?, self.groups_with_members(side).await?);

@@ -136,10 +136,12 @@ impl Steps {
         }
         match behind.is_empty() {
             true => Ok(()),
-            false => {
-                Err(NotDone::not_yet(format!("groups still read at {}: {}", leg.flow.source, named(&behind)))
-                    .at(read))
-            }
+            false => Err(NotDone::not_yet(format!(
+                "consumer groups are still reading at {}: {}",
+                leg.flow.source,
+                named(&behind)
+            ))
+            .at(read)),
         }
     }
 
@@ -156,7 +158,7 @@ impl Steps {
             moved.reason = format!("it committed at {alias} after its offsets were moved");
             moved.replayed = None;
             let gap = format!(
-                "group {} committed at {alias} after its offsets were moved, so it repeats records",
+                "group {} committed at {alias} after its offsets were moved, so it will read some records again",
                 reader.id
             );
             findings.note_gap(gap);
@@ -167,7 +169,7 @@ impl Steps {
     /// Gives the groups the newest offsets that are known, without asking the source.
     pub(super) async fn commit_known_groups(&self, findings: &mut Findings) -> Tried {
         if self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target) {
-            return unchanged("the groups already work at the target");
+            return unchanged("the consumer groups have already moved to the target");
         }
         let known = match self.context.flows.get(&self.id) {
             Some(handle) => {
@@ -312,7 +314,9 @@ impl Round {
                 Landing::Unknown if state == GroupState::Synced => {
                     (state, reason) = (
                         GroupState::NoMapping,
-                        format!("the offset map does not have its offset in {topic}-{partition}"),
+                        format!(
+                            "the group's offset in {topic}-{partition} cannot be translated, because the offset map does not cover it"
+                        ),
                     );
                 }
                 Landing::Unknown => {}
@@ -410,7 +414,7 @@ fn known_move(group: &GroupStatus) -> GroupMove {
         GroupState::AheadAtTarget => group_move(
             &group.id,
             GroupState::Synced,
-            "it was ahead at the target and was set back".to_owned(),
+            "the group's offsets were ahead at the target and were rewound".to_owned(),
             offsets,
         ),
         state => group_move(&group.id, state, group.reason.clone(), offsets),

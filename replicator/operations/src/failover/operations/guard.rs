@@ -50,7 +50,7 @@ impl FailoverOperations {
                     warn!(
                         flow,
                         error,
-                        "failed to record the active side on a cluster that is reachable again, retrying"
+                        "failed to record which cluster is active on a cluster that is reachable again, retrying"
                     );
                 }
             }
@@ -143,7 +143,7 @@ impl FailoverOperations {
             flow = operation.flow,
             operation = operation.id,
             found = found.join("; "),
-            "finished the operation at a cluster that answers again"
+            "a cluster is reachable again, so Strait applied the remaining steps of the failover operation to it"
         );
         steps.store(GUARDED, &operation.id).await
     }

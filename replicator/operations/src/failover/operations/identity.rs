@@ -22,14 +22,17 @@ impl Steps {
         let id = cluster.cluster_id().unwrap_or_default();
         match (side, source_id) {
             (Side::Target, _) if !has_flow => Err(NotDone::lasting(format!(
-                "the address of {} leads to cluster {id}, which does not store this operation",
+                "the address of {} leads to cluster {id}, which has no record of this failover operation",
                 flow.target
             ))),
             (Side::Source, Some(expected)) if !id.is_empty() && id != expected => {
                 let found =
                     format!("the address of {} leads to cluster {id} and not to {expected}", flow.source);
                 if target.cluster_id().as_ref() == Some(&id) {
-                    return Err(NotDone::lasting(format!("{found}; that is {}", flow.target)));
+                    return Err(NotDone::lasting(format!(
+                        "{found}; that is the id of the target, {}",
+                        flow.target
+                    )));
                 }
                 if self.asked.kind.leaves() == Side::Source {
                     return Err(NotDone::lasting(found));

@@ -67,19 +67,21 @@ impl Steps {
             missing.filter(|(place, offsets)| *offsets > 0 && !refused.contains_key(place)).collect();
         if !missing.is_empty() {
             return Err(NotDone::not_yet(format!(
-                "the markers of the jump are not replicated yet: {}",
+                "the transaction markers that advance the target's offsets past the source's \
+                 end are not replicated to its followers yet: {}",
                 named(&missing)
             )));
         }
         if !refused.is_empty() {
             findings.note_gap(format!(
-                "{} refuses the markers of the jump, so an application whose stored offset was never copied may skip new records: {}",
+                "{} refuses the transaction markers that would advance its offsets past the source's end, so an \
+                 application whose stored offset was never copied may skip new records: {}",
                 flow.target,
                 named(&refused)
             ));
         }
         Ok(Some(format!(
-            "the offsets of {} jumped past the source's likely end",
+            "the offsets of {} jumped past the source's likely end offsets",
             counted(goals.len() - refused.len(), "partition")
         )))
     }
@@ -125,15 +127,16 @@ impl Steps {
         }
         if !overlaps.is_empty() {
             findings.note_gap(format!(
-                "the jump was too short, so some offsets name different records at the two sides, and the records that return are \
-                 shifted: {}",
+                "the failover did not advance the target's offsets far enough, so some offsets refer to different records on \
+                 the two clusters, and the records that are copied back get different offsets: {}",
                 named(&overlaps)
             ));
         }
         if !fitted.is_empty() {
             let partitions = counted(fitted.len(), "partition");
             findings.note(format!(
-                "the unsent records of {partitions} lie within the jump, and stay at {} only",
+                "in {partitions}, the records that were never copied lie within the offset \
+                 range that the failover skipped, and stay at {} only",
                 leg.flow.source
             ));
         }
@@ -172,7 +175,10 @@ async fn extend(connection: &Connection, mut goals: Offsets) -> Result<Offsets, 
                 RoundOutcome::Ended { .. } => _ = refused.insert(place, missing),
                 RoundOutcome::Refused(code) if code.is_authorization() => _ = refused.insert(place, missing),
                 outcome => {
-                    return Err(format!("the markers for {}-{} failed: {outcome:?}", place.0, place.1));
+                    return Err(format!(
+                        "failed to write the transaction markers that advance the offsets of {}-{}: {outcome:?}",
+                        place.0, place.1
+                    ));
                 }
             }
         }

@@ -44,9 +44,9 @@ impl Steps {
                 Ok(replayed.into_iter().fold(drained, |drained, replayed| replayed.and(drained)))
             }
             Step::CommitGroups => self.commit_known_groups(findings).await,
-            Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => {
-                unchanged("groups got their last offsets before the side was opened")
-            }
+            Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => unchanged(
+                "the final offsets of the groups were committed before the cluster was opened for writes",
+            ),
             Step::SyncGroups => self.sync_groups(Forward, findings).await,
             Step::SyncGroupsBack => self.sync_groups(Back, findings).await,
             Step::AwaitGroups => self.await_groups(Side::Source).await,
@@ -128,7 +128,7 @@ impl Steps {
         let sent = self.send_clients_away(side, operation).await?;
         findings.is_closed_to_consumers = is_planned && sent.has_changed;
         let Some(reason) = still_open.filter(|_| !sent.has_changed) else { return Ok(done.and(sent)) };
-        let found = format!("{reason}: others stop the producers");
+        let found = format!("{reason}, so you must stop the producers yourself");
         findings.note(found.clone());
         Ok(done.and(sent).and(Done { found, has_changed: false }))
     }
@@ -142,7 +142,7 @@ impl Steps {
     async fn close_cluster(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
         let alias = &self.alias(side)?;
         if !operation.options.deny_writes {
-            return unchanged("writes are not denied, as asked: others stop the producers");
+            return unchanged("writes are not denied, as requested, so you must stop the producers yourself");
         }
         if operation.kind != OperationKind::Failover || operation.is_drill {
             return self.keep_out(side, operation, findings).await;

@@ -89,13 +89,17 @@ impl FailoverOperations {
             }
         }
         if let WayBack::Unfit { reason } = &reverse.way_back {
-            warnings.push(format!("{} would not bring records back: {reason}", reverse.flow.id()));
+            warnings.push(format!(
+                "the reverse flow {} would not replicate records back to the source: {reason}",
+                reverse.flow.id()
+            ));
         }
         let reading = if asked.kind.leaves() == Side::Source { flow.to_owned() } else { reverse.flow.id() };
         let status = self.context.status.flow(&reading).filter(|_| !scope.is_empty());
         if status.as_ref().is_some_and(|status| status.is_synced_elsewhere) {
             warnings.push(
-                "another instance syncs the groups, so it is not known here which of them would be split"
+                "another instance syncs the groups, so this instance cannot tell which groups \
+                 read both topics that move and topics that stay"
                     .to_owned(),
             );
         }

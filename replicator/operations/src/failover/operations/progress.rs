@@ -245,7 +245,7 @@ impl Leg {
         match unfilled.is_empty() {
             true => Ok(()),
             false => Err(NotDone::not_yet(format!(
-                "offsets to be filled at {}: {}",
+                "offsets that must still be padded with filler records at {}: {}",
                 self.flow.target,
                 named(&unfilled)
             ))),

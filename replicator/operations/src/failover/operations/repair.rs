@@ -207,8 +207,8 @@ impl Search<'_> {
             self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?;
         let refill_from = copied.into_iter().chain(returned.exact()).min().ok_or_else(|| {
             NotDone::lasting(format!(
-                "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back so far; to \
-                 refill it completely, rebuild the source and run `reverse` again",
+                "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
+                 to restore it completely, rebuild the source and run `strait flow reverse` again",
                 place.0, place.1
             ))
         })?;

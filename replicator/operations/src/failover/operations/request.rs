@@ -44,29 +44,30 @@ pub enum OperationError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
     #[error(
-        "a {kind} of flow {flow} has not ended; wait for it or abort it. Only a failover of the whole flow can supersede it",
+        "a {kind} of flow {flow} is still in progress; wait for it or abort it. Only a failover of the whole flow can replace it",
         kind = .kind.as_str()
     )]
     Running { flow: String, kind: OperationKind },
-    #[error("the clients of flow {flow} already work at {cluster}")]
+    #[error("the clients of flow {flow} have already moved to {cluster}")]
     Already { flow: String, cluster: String },
     #[error("{kind} is possible only after a promote or failover, and none has moved the clients of flow {flow}", kind = .kind.as_str())]
     NotMoved { flow: String, kind: OperationKind },
-    #[error("the active side is not known: {0}")]
+    #[error("it is not known which cluster is active: {0}")]
     UnknownSide(#[from] UnknownSide),
     #[error("flow {0} is paused by a drill; resuming it ends the drill")]
     Isolated(String),
-    #[error("not ready: {0}; fix these checks, or add --force to start anyway")]
+    #[error("the flow is not ready: {0}; fix these checks, or add --force to start anyway")]
     NotReady(String),
     #[error(
-        "{reverse} would not bring records back: {reason}. Run `strait flow delete {reverse}`, and Strait derives the reverse flow"
+        "the reverse flow {reverse} would not replicate records back to the source: {reason}. Run `strait \
+         flow delete {reverse}`; Strait then creates a suitable reverse flow"
     )]
     Unfit { reverse: String, reason: String },
     #[error("{key} = {value}: expected {allowed}")]
     Option { key: &'static str, value: String, allowed: String },
     #[error("the copied topics cannot be listed: {0}")]
     Target(String),
-    #[error("flow {0} has no operation")]
+    #[error("flow {0} has had no promote, failover, reverse or failback")]
     None(String),
     #[error("the operation is not waiting for an approval")]
     NotAwaited,
@@ -115,7 +116,7 @@ impl Asked {
             Side::Source => copied.keys().filter(|topic| !moved.contains(*topic)).collect(),
             Side::Target if moved.is_empty() || self.kind == OperationKind::Reverse => {
                 return Err(self.wrong_topics(
-                    "none: only a failback of topics that were moved with --topics takes them",
+                    "no topics: you can name topics only when you fail back topics that were moved with --topics",
                 ));
             }
             Side::Target => moved.iter().collect(),
@@ -129,7 +130,7 @@ impl Asked {
             if matching.is_empty() {
                 let side = self.kind.leaves().as_str();
                 return Err(self.wrong_topics(format!(
-                    "patterns of copied topics that are at the {side}, and `{pattern}` matches none"
+                    "patterns of copied topics whose clients use the {side}, but `{pattern}` matches none"
                 )));
             }
             scope.extend(matching.into_iter().map(|topic| (*topic).clone()));
@@ -281,7 +282,8 @@ impl FailoverOperations {
             .map_err(OperationError::Target)?;
         if !topics.is_empty() && !reverse.is_derived {
             return Err(asked.wrong_topics(format!(
-                "none while {} is configured by you; Strait must derive it",
+                "no topics, because you have configured the reverse flow {} yourself; moving \
+                 single topics needs a reverse flow that Strait creates",
                 reverse.flow.id()
             )));
         }

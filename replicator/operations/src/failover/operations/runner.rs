@@ -34,9 +34,9 @@ const EMERGENCY_LIMIT: Duration = Duration::from_secs(20);
 /// Why this daemon stops carrying an operation out.
 #[derive(Debug, thiserror::Error)]
 enum Stopped {
-    #[error("another daemon continues it")]
+    #[error("another daemon has taken over the operation")]
     TakenOver,
-    #[error("a failover has superseded it")]
+    #[error("a failover has replaced the operation")]
     Superseded,
     #[error(transparent)]
     NotKept(#[from] ControlError),
@@ -72,7 +72,9 @@ impl Runner {
         let (flow, id) = (&asked.flow, &asked.id);
         let lease = match Lease::claim(self.context.clone(), &asked).await {
             Ok(lease) => lease,
-            Err(error) => return warn!(flow, operation = id, %error, "the operation can't be continued yet"),
+            Err(error) => {
+                return warn!(flow, operation = id, %error, "failed to take ownership of a failover operation, so this daemon cannot continue it yet");
+            }
         };
         let superseded = async {
             while !operations.is_superseded(&asked) {
@@ -87,10 +89,10 @@ impl Runner {
         match ended {
             Ok(()) => {
                 let (state, kind) = (self.operation.state.as_str(), asked.kind.as_str());
-                info!(flow, operation = id, kind, state, "the operation has ended");
+                info!(flow, operation = id, kind, state, "the failover operation has ended");
             }
             Err(error) => {
-                warn!(flow, operation = id, %error, "this daemon has stopped running the operation")
+                warn!(flow, operation = id, %error, "this daemon has stopped running the failover operation")
             }
         }
     }
@@ -115,10 +117,10 @@ impl Runner {
         }
         self.operation.begin(step, unix_ms());
         self.keep(lease).await?;
-        info!(flow, step = name, "a step of the operation begins");
+        info!(flow, step = name, "starting a step of the failover operation");
         match self.attempt(lease, step).await? {
             Attempts::Done(Done { found, has_changed }) => {
-                info!(flow, step = name, found, "a step of the operation is done");
+                info!(flow, step = name, found, "finished a step of the failover operation");
                 self.call_hooks(step).await?;
                 self.operation.finish(found, has_changed, unix_ms());
             }
@@ -127,7 +129,12 @@ impl Runner {
                 self.abort(step, format!("{name}: {reason}"))
             }
             Attempts::Over(reason) => {
-                warn!(flow, step = name, reason, "gave up a step of the operation; see `strait flow report`");
+                warn!(
+                    flow,
+                    step = name,
+                    reason,
+                    "gave up on a step of the failover operation and skipped it; see `strait flow report`"
+                );
                 self.call_hooks(step).await?;
                 self.operation.give_up(reason, unix_ms());
             }
@@ -137,7 +144,12 @@ impl Runner {
 
     fn abort(&mut self, step: Step, because: String) {
         if self.operation.abort(because.clone(), unix_ms()).is_ok() {
-            warn!(flow = self.operation.flow, step = step.as_str(), because, "the operation is aborted");
+            warn!(
+                flow = self.operation.flow,
+                step = step.as_str(),
+                because,
+                "the failover operation is aborted"
+            );
         }
     }
 
@@ -152,7 +164,7 @@ impl Runner {
                     flow = self.operation.flow,
                     step = step.as_str(),
                     reason,
-                    "failed to roll back a step of the operation"
+                    "failed to roll back a step of the failover operation"
                 );
                 self.findings.note_gap(format!("the abort failed at {}: {reason}", step.as_str()));
                 findings::keep(&self.context, &self.operation, &self.findings).await?;
@@ -239,7 +251,7 @@ impl Runner {
             topics,
         };
         for failure in hooks::call(&self.context.hooks, &event).await {
-            warn!(flow = self.operation.flow, failure, "a hook has failed");
+            warn!(flow = self.operation.flow, failure, "a hook (--hook-command or --hook-url) has failed");
             self.findings.note_gap(failure);
             findings::keep(&self.context, &self.operation, &self.findings).await?;
         }

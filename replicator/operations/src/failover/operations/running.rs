@@ -101,7 +101,7 @@ impl Steps {
         let is_two_way = self.context.flow_of_file(&id).is_some_and(|flow| !flow.paused)
             && !self.reverse_for(&self.flow()?).await?.is_derived;
         if is_failback && is_two_way {
-            return unchanged(format!("{id} runs as it is configured"));
+            return unchanged(format!("the reverse flow {id} keeps running as configured"));
         }
         self.halt(&reverse).await?;
         Ok(Done { found: format!("{id} is paused"), has_changed: operation.reverse_ran })
@@ -127,7 +127,9 @@ impl Steps {
         let Reverse { existing, way_back, .. } = &reverse;
         let id = reverse.flow.id();
         if let WayBack::Unfit { reason } = way_back {
-            return Err(NotDone::lasting(format!("{id} would not bring records back: {reason}")));
+            return Err(NotDone::lasting(format!(
+                "the reverse flow {id} would not replicate records back to the source: {reason}"
+            )));
         }
         let mut settings = reverse.settings_to_store(&self.baseline(&flow.reversed()));
         settings.extend(existing.as_ref().and_then(|existing| self.exclusion(existing, &BTreeSet::new())));
@@ -193,7 +195,10 @@ impl Steps {
         for (shard, _) in state.all_lease_renewals().filter(|(shard, _)| is_shard_of(shard, &id)) {
             let Some(owner) = state.owner(shard).filter(|owner| !owner.instance.is_empty()) else { continue };
             if !self.liveness.is_abandoned(shard, &owner) {
-                return Err(NotDone::not_yet(format!("{} still writes for {shard}", owner.instance)));
+                return Err(NotDone::not_yet(format!(
+                    "the instance {} is still writing for {shard}",
+                    owner.instance
+                )));
             }
             let released = Value::Owner { instance: String::new(), generation: owner.generation + 1 };
             let topic =

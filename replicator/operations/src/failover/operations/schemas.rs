@@ -106,7 +106,7 @@ impl Steps {
         let target = &outgoing.target;
         if let Some(conflict) = pass.conflicts.iter().find(|conflict| !conflict.is_readable && !is_forced) {
             return Err(NotDone::lasting(format!(
-                "the Schema Registry of {target} cannot have {}; resolve this, or use --force to move clients without that schema",
+                "the Schema Registry of {target} cannot accept {}; resolve this, or use --force to move clients without that schema",
                 describe(conflict)
             )));
         }

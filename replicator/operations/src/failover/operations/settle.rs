@@ -25,7 +25,7 @@ type SkippedRange = (Place, i64, i64);
 pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
     let (unsent, records) = (unsent_of(findings), findings.unsent_records().unwrap_or(0));
     if records == 0 {
-        return unchanged("there is nothing to settle");
+        return unchanged("all records reached the target, so there are none to drop, export or replay");
     }
     let leg = steps.leg(Direction::Forward).await?;
     match steps.asked.options.unsent {
@@ -33,7 +33,7 @@ pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
             "{records} records never reached the target; repeat the failback with `--unsent drop`, `export` or `replay`"
         ))),
         Unsent::Drop => unchanged(format!(
-            "{records} records will not be copied; the ledger lists them after the failback"
+            "{records} records will not be copied; `strait flow losses` lists them after the failback"
         )),
         Unsent::Export => {
             let topics = export(steps, &leg, unsent).await?;
@@ -48,7 +48,7 @@ pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
             replay(steps, &leg, findings).await
         }
         Unsent::Replay => changed(format!(
-            "{records} records are replayed once the target is closed, because some topics are compacted"
+            "{records} records will be replayed after writes to the target are blocked, because some topics are compacted"
         )),
     }
 }
@@ -106,7 +106,8 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &Findings) -> Tried {
     changed(match compacted_topics(leg, unsent).await?.is_empty() {
         true => format!("{records} records were appended at {target}"),
         false => format!(
-            "{records} records were appended at {target}, except those whose keys have newer values there, which the ledger lists"
+            "{records} records were appended at {target}, except those whose keys have \
+             newer values there, which `strait flow losses` lists"
         ),
     })
 }
@@ -116,8 +117,8 @@ async fn compacted_topics(leg: &Leg, unsent: &[UnsentPartition]) -> Result<BTree
     let described = leg.source.describe_some_topic_configs(&topics, &[CLEANUP_POLICY]).await;
     let mut compacted = BTreeSet::new();
     for (topic, configs) in described.map_err(|error| leg.source_failed(&error))? {
-        let configs =
-            configs.map_err(|error| NotDone::not_yet(format!("the configs of {topic}: {error}")))?;
+        let configs = configs
+            .map_err(|error| NotDone::not_yet(format!("failed to read the configs of {topic}: {error}")))?;
         let mut policies =
             configs.iter().filter(|config| config.name == CLEANUP_POLICY).flat_map(|config| &config.value);
         if policies.any(|policy| policy.contains("compact")) {

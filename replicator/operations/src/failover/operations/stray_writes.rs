@@ -68,7 +68,11 @@ impl StrayWrites {
                     Ok(Ok(found)) => self.note(&mut watch, &record, &found),
                     // The next look connects again.
                     failed => {
-                        debug!(flow = id, ?failed, "the source could not be checked for stray writes");
+                        debug!(
+                            flow = id,
+                            ?failed,
+                            "failed to check whether applications still write to the source after the failover"
+                        );
                         continue;
                     }
                 }

@@ -95,7 +95,8 @@ impl Steps {
         if *way_back != WayBack::Inverse {
             let Some(repair) = repair else { return Ok(()) };
             findings.note_gap(
-                "a two-way pair is not refilled, so the source still lacks the records that it lost"
+                "Strait does not restore lost records between clusters that replicate in both \
+                 directions, so the source still lacks the records that it lost"
                     .to_owned(),
             );
             return self.note_refill_begun(repair).await;

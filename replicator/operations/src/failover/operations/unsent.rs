@@ -87,7 +87,7 @@ async fn await_transactions(
     match hidden.is_empty() {
         true => Ok(()),
         false => Err(NotDone::not_yet(format!(
-            "an open transaction at {} hides offsets of {}; wait for its timeout, or abort it with kafka-transactions.sh",
+            "an open transaction at {} blocks the reading of {}; wait for its timeout, or abort it with kafka-transactions.sh",
             leg.flow.source,
             named(&hidden)
         ))),

@@ -183,6 +183,6 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     created?;
     let (granted, others) = (guarded.made.len(), lasting.len());
     changed(format!(
-        "at {alias}, removed {removed} ACLs that denied Write, and created {granted} that allow it and {others} others"
+        "at {alias}, removed {removed} ACLs that denied Write, and created {granted} ACLs that allow Write and {others} other ACLs"
     ))
 }

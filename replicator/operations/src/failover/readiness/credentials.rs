@@ -67,7 +67,7 @@ impl CheckedCredentials {
 fn of_files(config: &ClientConfig) -> Vec<Credential> {
     let (security, mut found) = (&config.security, Vec::new());
     if let Err(error) = config.check() {
-        let name = "what the configuration names".to_owned();
+        let name = "a credential that the configuration names".to_owned();
         found.push(Credential { name, ends_at_ms: Err(error.to_string()), is_renewed: false });
         return found;
     }

@@ -96,7 +96,9 @@ async fn write(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>, h
     let written = context.control.write_document(id, &format!("{NAME}{hour}"), &document).await;
     match &written {
         Ok(()) => lock(kept).is_written_here = true,
-        Err(error) => debug!(flow = id, %error, "the history of the RPO is not written, retrying"),
+        Err(error) => {
+            debug!(flow = id, %error, "failed to store the history of the replication lag (RPO), retrying")
+        }
     }
     written.is_ok()
 }
@@ -109,7 +111,7 @@ async fn forget_old(context: &FailoverContext, id: &str, now: i64) {
     };
     for name in names.iter().filter(is_old) {
         if let Err(error) = context.control.remove_document(id, name).await {
-            debug!(flow = id, %error, "an old part of the RPO's history is not removed, retrying");
+            debug!(flow = id, %error, "failed to delete an old part of the history of the replication lag (RPO), retrying");
         }
     }
 }

@@ -33,8 +33,8 @@ pub(super) async fn compare(
             "compacted: the last value of each key was compared".clone_into(&mut entry.reason);
             if undecided > 0 {
                 entry.leave_out(format!(
-                    "{undecided} keys exist at one side only, and it is not known whether the other side should have them: \
-                     records were deleted there, or the flow cannot tell whether it copied these keys"
+                    "{undecided} keys exist on only one cluster, and it is not known whether the other cluster should have \
+                     them: records were deleted there, or the flow cannot tell whether it copied these keys"
                 ));
             }
             return Ok(None);

@@ -88,7 +88,7 @@ async fn compare_partition(
     let source = source.ok_or_else(|| VerifyError::NotComparable {
         topic: copied.name.topic.clone(),
         partition: copied.name.partition,
-        reason: "its offset map can't be read".to_owned(),
+        reason: "its source-to-target offset map can't be read".to_owned(),
     })?;
     let mut entry = PartitionVerification {
         topic: copied.name.topic.clone(),

@@ -19,7 +19,7 @@ pub enum VerifyError {
     NoVerification(String),
     #[error("verification `{0}` of the flow is running; pause it first")]
     Busy(String),
-    #[error("flow {0} has copied nothing yet")]
+    #[error("flow {0} has copied nothing yet, so there is nothing to verify")]
     NothingCopied(String),
     #[error(transparent)]
     Scope(#[from] ScopeError),
@@ -37,7 +37,7 @@ pub enum VerifyError {
     Log(#[from] LogError),
     #[error("{topic}-{partition} can't be compared: {reason}")]
     NotComparable { topic: String, partition: i32, reason: String },
-    #[error("not compared within {0:?}")]
+    #[error("the comparison of the source and the target did not finish within {0:?}")]
     TooSlow(Duration),
     #[error("too many comparisons are queued; try again later")]
     TooMuch,

@@ -29,11 +29,11 @@ pub enum LogError {
     #[error(transparent)]
     Partition(#[from] PartitionError),
     /// Retention deleted what comes next.
-    #[error("{topic}-{partition}: offset {offset} is deleted")]
+    #[error("offset {offset} of {topic}-{partition} was deleted before it could be compared")]
     Deleted { topic: String, partition: i32, offset: i64 },
-    #[error("{topic}-{partition}, batch after offset {offset}: {source}")]
+    #[error("failed to decode the batch after offset {offset} of {topic}-{partition}: {source}")]
     Batch { topic: String, partition: i32, offset: i64, source: BatchError },
-    #[error("{topic}-{partition}, batch after offset {offset}: {source}")]
+    #[error("failed to decode the batch after offset {offset} of {topic}-{partition}: {source}")]
     Unreadable { topic: String, partition: i32, offset: i64, source: Poison },
     #[error("{topic}-{partition}: no answer within {FETCH_LIMIT:?}")]
     Silent { topic: String, partition: i32 },

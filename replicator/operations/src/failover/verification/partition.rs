@@ -73,7 +73,7 @@ impl Work<'_> {
         if entry.end.is_none() && end.source < copied.end.source {
             let first = end.source;
             entry.leave_out(format!(
-                "source offsets from {first} on are behind an open transaction at the target"
+                "source offsets from {first} on cannot be compared yet, because an open transaction at the target hides their copies"
             ));
         }
         entry.end = Some(end);

@@ -87,7 +87,7 @@ impl Running {
 pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) {
     let Verification { id, scope, .. } = running.run();
     let flow = kept.flow.clone();
-    info!(flow, id, "verification runs");
+    info!(flow, id, "a verification (comparison of source and target) is running");
     let (state, error) = tokio::select! {
         compared = compare(&context, &flow, &scope, &running) => match compared {
             Ok(()) => (VerificationState::Done, String::new()),
@@ -96,7 +96,7 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
         stopped = keep(&kept, &running) => match stopped {
             Stopped::ByPerson => (VerificationState::Paused, String::new()),
             Stopped::ByOther => {
-                info!(flow, id, "another daemon continues the verification");
+                info!(flow, id, "another daemon has taken over the verification");
                 return;
             }
         },
@@ -106,8 +106,14 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
     context.status.show_verification(run.clone());
     let Verification { records, differences, error, state, .. } = &run;
     match state {
-        VerificationState::Failed => warn!(flow, id, error, "verification can't continue"),
-        _ if *differences > 0 => warn!(flow, id, records, differences, "verification found differences"),
+        VerificationState::Failed => warn!(
+            flow,
+            id, error, "the verification (comparison of source and target) failed and can't continue"
+        ),
+        _ if *differences > 0 => warn!(
+            flow,
+            id, records, differences, "verification found differences between the source and the target"
+        ),
         VerificationState::Done if !run.is_complete => {
             warn!(
                 flow,
@@ -116,7 +122,13 @@ pub(super) async fn run(context: FailoverContext, kept: Kept, running: Running) 
                 "verification is incomplete; `strait flow verify --show` says what it could not compare"
             );
         }
-        _ => info!(flow, id, records, state = state.as_str(), "verification ended without a difference"),
+        _ => info!(
+            flow,
+            id,
+            records,
+            state = state.as_str(),
+            "verification ended without a difference between the source and the target"
+        ),
     }
     if let Err(error) = keep_all(&kept, &running).await {
         warn!(flow, id, %error, "failed to store the result of a verification at the target");

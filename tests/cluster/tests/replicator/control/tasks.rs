@@ -120,8 +120,9 @@ fn repair_a_topic(operator: &Operator, bridge: &Bridge) {
     topic::create(&bridge.east, &name, 1, &[]).expect("a topic");
     topic::create(&bridge.west, &remote, 1, &["max.message.bytes=1000"]).expect("a topic");
     write(operator, bridge, &name, &[1, 5_000, 1, 5_000, 1]);
-    let refused =
-        |offset: i64| move |answer: &Value| answer.to_string().contains(&format!("record at {offset} "));
+    let refused = |offset: i64| {
+        move |answer: &Value| answer.to_string().contains(&format!("record at offset {offset} "))
+    };
     let add = (
         "flow update east--west topics=steady|moving|small-%",
         r#"PATCH flows/east--west {"topics":["steady|moving|small-%"]}"#,

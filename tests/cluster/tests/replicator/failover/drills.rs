@@ -127,7 +127,7 @@ fn drills_move_clients_that_follow_the_bootstrap_address() {
     let mut applications = applications(Kind::Java, &server.address());
     wait_at(&applications, &sites.east);
     let aborted = sites.drill("switchover --quiet 30s --step-timeout 200ms", 3).to_string();
-    assert!(aborted.contains("not sent away while groups have members"), "{aborted}");
+    assert!(aborted.contains("not redirected while consumer groups have active members"), "{aborted}");
     for (mode, side, moved) in
         [("switchover", &sites.west, [true, false]), ("failback", &sites.east, [false, true])]
     {
@@ -166,7 +166,7 @@ fn an_interrupted_drill_leaves_nothing_behind() {
     // The source does not become quiet: the harness is not sent away.
     let stream = Stream::start(load(&sites.east, ORDERS, 1), 20).expect("a producer");
     let aborted = sites.drill("switchover --quiet 30s --step-timeout 200ms", 3).to_string();
-    assert!(aborted.contains("sends the clients") && aborted.contains("are still writing"), "{aborted}");
+    assert!(aborted.contains("now tells the clients") && aborted.contains("are still writing"), "{aborted}");
     assert_eq!(sites.moved([ORDERS, "east.orders"]), [false, false]);
     stream.finish().expect("produced");
 
@@ -201,8 +201,8 @@ fn scheduled_rehearsals_pass_and_no_client_notices() {
     for count in 1..=minutes {
         let has_ended = |strait: &Strait| {
             let log = strait.log();
-            assert!(!log.contains("the drill has failed"), "rehearsal {count}");
-            let passed = log.matches("the drill has passed").count() as u64;
+            assert!(!log.contains("the failover drill has failed"), "rehearsal {count}");
+            let passed = log.matches("the failover drill has passed").count() as u64;
             Ok(if passed >= count {
                 Attempt::Done(())
             } else {

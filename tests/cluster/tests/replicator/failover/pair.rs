@@ -95,7 +95,7 @@ fn a_failover_supersedes_a_promote_whose_source_has_died() -> Result<()> {
                 let promote = pair.strait.get(&format!("/v1/flows/{FLOW}/reports/{id}"))?;
                 ensure!(promote["result"] == "failed", "{promote:#}");
             }
-            Err(error) => ensure!(error.to_string().contains("already work at west"), error),
+            Err(error) => ensure!(error.to_string().contains("have already moved to west"), error),
         }
         let took = killed_at.elapsed();
         println!("the source was killed in step {}, and the target was open {took:.1?} later", steps + 1);

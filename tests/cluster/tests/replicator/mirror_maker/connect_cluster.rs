@@ -93,7 +93,7 @@ spec:
         bridge.east.address()
     );
     fs::write(&file, resource).expect("written");
-    let said = "resumes at its next record";
+    let said = "resumes at MirrorMaker 2's next record";
     assert_eq!(dry_run(&file), row(CONNECTOR, COPIED - 1, said));
 }
 
@@ -107,7 +107,7 @@ fn connector(bridge: &Bridge, folder: &Path) {
         "topics": "stock",
     }});
     fs::write(&file, connector.to_string()).expect("written");
-    let said = "aligned on the target's end, 150 offsets after what was stored";
+    let said = "after the target's last record, 150 offsets after MirrorMaker 2's stored offset";
     assert_eq!(dry_run(&file), row("old-mirror", 49, said));
 }
 

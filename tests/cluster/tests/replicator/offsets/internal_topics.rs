@@ -195,7 +195,7 @@ impl Room {
     fn garbage_while_running(&mut self) {
         let before = self.logged();
         self.litter(&[STATE, MAP, CHECKPOINTS, "heartbeats"]);
-        self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
+        self.wait_said(before, &["that has an unknown key", STATE, "partition=0", "offset="]);
         self.assert_resumes();
     }
 
@@ -205,9 +205,9 @@ impl Room {
         self.strait.delete_data().expect("deleted");
         let before = self.logged();
         self.strait.restart().expect("started");
-        self.wait_said(before, &["with an unknown key", STATE, "partition=0", "offset="]);
+        self.wait_said(before, &["that has an unknown key", STATE, "partition=0", "offset="]);
         self.wait_said(before, &["failed to read", MAP, "offset "]);
-        self.wait_said(before, &["not a checkpoint", CHECKPOINTS, "offset="]);
+        self.wait_said(before, &["not a valid MirrorMaker 2 checkpoint", CHECKPOINTS, "offset="]);
         self.assert_resumes();
     }
 
@@ -215,7 +215,7 @@ impl Room {
     fn state_lost_while_running(&mut self, loss: Loss) {
         let before = self.logged();
         loss.of(&self.west, STATE);
-        self.wait_said(before, &["written again", STATE, "partition=0"]);
+        self.wait_said(before, &["writing them again", STATE, "partition=0"]);
         self.assert_resumes();
         self.stop();
         self.strait.delete_data().expect("deleted");
@@ -323,7 +323,7 @@ impl Room {
             Ok(if is_held { Attempt::Done(partition) } else { Attempt::NotYet(partition.to_string()) })
         });
         let detail = held.expect("held")["detail"].to_string();
-        assert!(detail.contains("its position is lost"), "{detail}");
+        assert!(detail.contains("its replication position is lost"), "{detail}");
         assert_eq!(numbered::values(&self.west, name).expect("read"), both);
         admin::delete(&self.west, name).expect("deleted");
         wait_copied(&mut strait, ours);
@@ -341,7 +341,10 @@ impl Room {
         writer.flush().expect("acknowledged");
         let before = self.logged();
         self.strait.restart().expect("started");
-        self.wait_said(before, &["can't start", &format!("{STATE}-0"), "offset", "a newer Strait"]);
+        self.wait_said(
+            before,
+            &["failed to start the flow", &format!("{STATE}-0"), "offset", "a newer Strait"],
+        );
     }
 
     fn stop(&mut self) {

@@ -38,8 +38,16 @@ const STATES: [(&str, &str, &str); 7] = [
     ("behind", "synced", ""),
     ("null-at-target", "synced", ""),
     ("active", "active_at_target", "it has active members at the target (Stable)"),
-    ("ahead", "ahead_at_target", "in 1 partitions it is ahead at the target"),
-    ("null-at-source", "no_offset", "in 1 partitions it committed that it has no offset"),
+    (
+        "ahead",
+        "ahead_at_target",
+        "in 1 partitions the group's committed offset is already ahead at the target",
+    ),
+    (
+        "null-at-source",
+        "no_offset",
+        "the group has committed \"no offset\" in 1 partitions, so there is nothing to sync",
+    ),
 ];
 
 #[test]

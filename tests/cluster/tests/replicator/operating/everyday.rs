@@ -83,8 +83,8 @@ fn a_timed_pause_ends_unless_somebody_changes_it() {
     );
 
     site.expect("flow pause east--west", 0, &[]);
-    site.expect("status", 0, &["east--west is paused without an end"]);
-    site.expect("flow pause east--west --for 1s", 5, &["already paused without an end"]);
+    site.expect("status", 0, &["east--west is paused indefinitely"]);
+    site.expect("flow pause east--west --for 1s", 5, &["already paused indefinitely"]);
     site.expect("flow resume east--west", 0, &[]);
     site.wait_for_records("east.orders", 12);
     site.expect("flow pause east--west --for 1s", 0, &[]);

@@ -191,7 +191,8 @@ fn a_plan_warns_of_another_cluster_and_never_sends_secrets_elsewhere() {
     let other = Kafka::start(OURS).expect("another cluster");
     fs::write(site.path("strait.toml"), own.replace(&site.west.address(), &other.address()))
         .expect("written");
-    let warning = format!("west now stands for another cluster (id {}", other.cluster_id().expect("its id"));
+    let warning =
+        format!("west now points to a different cluster (id {}", other.cluster_id().expect("its id"));
     site.expect(
         "config plan --check",
         8,

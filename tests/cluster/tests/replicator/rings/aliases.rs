@@ -58,7 +58,7 @@ pub(crate) fn of_one_cluster(folder: &Path, cluster: &Kafka, quiet: Duration) {
     let mut strait = start("rename = \"identity\"");
     strait.wait_state("old--new", "refused", LIMIT).expect("refused");
     let error = strait.flow("old--new").expect("the flow")["last_error"].to_string();
-    assert!(error.contains("old and new are one cluster"), "{error}");
+    assert!(error.contains("old and new are the same cluster"), "{error}");
     drop(strait);
     let strait = start("");
     wait_values(cluster, "old.twice", &expected("own", 0..RECORDS));

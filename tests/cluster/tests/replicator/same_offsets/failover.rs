@@ -59,7 +59,12 @@ fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
         (&json!(20), &json!(tail_end - 1)),
         "{report:#}"
     );
-    assert!(report["findings"]["not_covered"].to_string().contains("within the jump"), "{report:#}");
+    assert!(
+        report["findings"]["not_covered"]
+            .to_string()
+            .contains("within the offset range that the failover skipped"),
+        "{report:#}"
+    );
     write_now(east, "orders", 4_000..4_010);
     wait_for_bounds(&mut strait, [east, west], "orders", wait::HANG);
     assert_eq!((after_tail(east).len(), after_tail(east)), (60, after_tail(west)));

@@ -36,7 +36,9 @@ fn the_way_back_leaves_an_original_as_it_is() -> Result<()> {
     strait.wait_answer("/v1/flows/west--east/topics", |topics| {
         has(topics, "strait topic alter orders --partitions 3")
     })?;
-    strait.wait_answer("/v1/flows/west--east/configs", |configs| has(configs, "is the original"))?;
+    strait.wait_answer("/v1/flows/west--east/configs", |configs| {
+        has(configs, "never changes the configs of an original topic")
+    })?;
     assert_eq!(admin::configs(&east, "orders")?.remove("retention.ms"), retention);
     assert_eq!(topic::bounds(&east, "orders")?.len(), 1);
 

@@ -233,7 +233,9 @@ pub(crate) fn a_topic_grows(bridge: &Bridge, strait: &mut Strait) {
     println!("6 to 12 partitions under load: at the target after {followed:.2?}");
     assert_in_order(bridge, 6);
     admin::widen(&bridge.west, "east.growing", 13).expect("widened");
-    strait.wait_log("the remote topic has 13 partitions, its source has 12", PATIENCE).expect("warned about");
+    strait
+        .wait_log("the remote topic has 13 partitions, but its source topic has only 12", PATIENCE)
+        .expect("warned about");
 }
 
 /// Records of each key and partition rise.

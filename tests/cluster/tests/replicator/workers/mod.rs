@@ -95,12 +95,14 @@ fn workers_share_a_flow() {
     println!("one of three workers stopped, all partitions are copied again after {taken:.1?}");
     thread::sleep(Duration::from_secs(settings::number("STRAIT_STOPPED_SECONDS", 0)));
     second.resume().expect("awake");
-    second.wait_log("fenced: the group rebalanced without this worker", SOON).expect("fenced");
+    second.wait_log("fenced: the worker group rebalanced without this worker", SOON).expect("fenced");
     second.wait_log("fenced: another instance took the flow over", SOON).expect("fenced");
     team.wait_shares(&mut first, &["a", "b", "c"]);
 
     let mut double = team.worker("double", "a");
-    first.wait_log("fenced: another worker with this identity joined the group", SOON).expect("fenced");
+    first
+        .wait_log("fenced: another worker with the same instance_id joined the group", SOON)
+        .expect("fenced");
     first.wait_state(FLOW, "fenced", SOON).expect("fenced");
     team.wait_shares(&mut double, &["a", "b", "c"]);
     team.wait_moving(&mut double, SOON);

@@ -28,7 +28,7 @@ pub(in crate::flow) enum EndError {
     Connection(#[from] ConnectionError),
     #[error(transparent)]
     Unsupported(#[from] UnsupportedApiError),
-    #[error("the target answers {code} for {topic}-{partition}")]
+    #[error("the target returned {code} for {topic}-{partition}")]
     Refused { topic: String, partition: i32, code: ErrorCode },
     #[error("a batch of {topic}-{partition} at the target can't be read: {source}")]
     Batch { topic: String, partition: i32, source: BatchError },

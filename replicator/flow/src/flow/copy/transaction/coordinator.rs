@@ -14,9 +14,9 @@ const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, thiserror::Error)]
 pub(in crate::flow) enum TransactionError {
-    #[error("transaction: {0}")]
+    #[error("a transaction request failed: {0}")]
     Client(#[from] ClientError),
-    #[error("transaction: {0}")]
+    #[error("a transaction request failed: {0}")]
     State(#[from] StateError),
 }
 

@@ -86,7 +86,7 @@ impl TakeOver {
         let syncs = syncs(flow, source, target).await?;
         info!(
             flow = %flow.id(), topic = flow.take_over, positions = positions.len(), synced = syncs.len(),
-            "positions and offset syncs of MirrorMaker 2 are read"
+            "read MirrorMaker 2's stored offsets and offset syncs, to resume where it stopped"
         );
         let (source, target) = (source.clone(), target.clone());
         Ok(Some(Self { flow: flow.clone(), source, target, positions, syncs }))
@@ -121,12 +121,13 @@ impl TakeOver {
             None if remote.end == 0 => return nothing("not copied by MirrorMaker 2"),
             Some(_) if remote.end == 0 => {
                 return nothing(
-                    "the remote partition is empty: what MirrorMaker 2 stored of an earlier one does not count",
+                    "the remote partition is empty, so the offset that MirrorMaker 2 stored for an earlier one is ignored",
                 );
             }
             Some(known) if known >= source.offset(ListOffsetsAt::Latest).await? => {
                 return nothing(
-                    "MirrorMaker 2 copied a topic that was there before this one: its position does not count",
+                    "MirrorMaker 2's stored offset is beyond the end of the source partition, so it \
+                     belongs to an earlier topic of this name and is ignored",
                 );
             }
             Some(_) | None => {}
@@ -146,25 +147,30 @@ impl TakeOver {
         match alignment {
             Alignment::At(offset) => return found(offset, said_of(offset, last_copied)),
             Alignment::Ambiguous { first, repeated } => {
-                return found(first, format!("records are identical: up to {repeated} may be copied twice"));
+                return found(
+                    first,
+                    format!(
+                        "the last records are identical, so the end of the copy is ambiguous and up to {repeated} records may be copied twice"
+                    ),
+                );
             }
             Alignment::NotFound => {}
         }
         if let Some(known) = known
             && copy_end::is_copied(&source, &target, &remote, known, MOST_RECORDS).await?
         {
-            let said = "the target does not end with records of the source, so what was stored counts: what was copied behind \
-                        it is copied twice";
+            let said = "the target does not end with records of the source, so MirrorMaker 2's stored offset is used, \
+                 and any records that it copied after that offset are copied twice";
             return found(known + 1, said.to_owned());
         }
         let is_shared = remote_topic == name.topic;
         if let Some(found) = copy_end::resemblance(&source, &target, &remote, is_shared, MOST_RECORDS).await?
         {
             return Ok(CopyEnd::Unclear {
-                said: format!("{found}, but the end of that copy can't be found"),
+                said: format!("{found}, but Strait cannot tell where that copy ends"),
             });
         }
-        nothing("the target holds records that are not of the source")
+        nothing("the target holds records that did not come from the source")
     }
 
     /// The remote partition was written to and holds no committed record. What its retention took is not copied again; what
@@ -188,11 +194,12 @@ impl TakeOver {
             Some(source_offset) => CopyEnd::Found(Resumed {
                 source_offset,
                 target_offset: remote.end,
-                said: "the target holds no record of it: begins with what its retention would keep"
+                said: "the remote partition no longer has any records, so copying begins with the oldest \
+                     source record that the target's retention would keep"
                     .to_owned(),
             }),
             None => CopyEnd::Nothing {
-                said: "the target holds no record of it: what was stored does not count".to_owned(),
+                said: "the remote partition no longer has any records, so MirrorMaker 2's stored offset is ignored".to_owned(),
             },
         })
     }
@@ -230,12 +237,19 @@ enum Retention {
 /// For a person: empty where the position was true.
 fn said_of(offset: i64, last_copied: Option<i64>) -> String {
     match last_copied.map(|last_copied| offset - last_copied - 1) {
-        None => "nothing was stored: aligned on the target's end".to_owned(),
+        None => {
+            "MirrorMaker 2 stored no offset, so copying resumes after the target's last record".to_owned()
+        }
         Some(0) => String::new(),
         Some(further) if further > 0 => {
-            format!("aligned on the target's end, {further} offsets after what was stored")
+            format!(
+                "copying resumes after the target's last record, {further} offsets after MirrorMaker 2's stored offset"
+            )
         }
-        Some(less) => format!("aligned on the target's end, {} offsets before what was stored", -less),
+        Some(less) => format!(
+            "copying resumes after the target's last record, {} offsets before MirrorMaker 2's stored offset",
+            -less
+        ),
     }
 }
 
@@ -267,7 +281,7 @@ async fn positions(
                 Err(error) => {
                     if malformed == 0 {
                         let (topic, partition) = (&reader.topic, reader.partition);
-                        warn!(topic, partition, offset = record.offset, %error, "skipping a record that is not a position");
+                        warn!(topic, partition, offset = record.offset, %error, "skipping a record of MirrorMaker 2's offsets topic that is not a valid source offset");
                     }
                     malformed += 1;
                 }

@@ -62,13 +62,19 @@ pub async fn plan(
             let reader = PartitionReader::new(source.clone(), topic.name.clone(), *partition);
             let (resumed, said) = match end {
                 CopyEnd::Found(Resumed { source_offset, target_offset, said }) => {
-                    let said = if said.is_empty() { "resumes at its next record".to_owned() } else { said };
+                    let said = if said.is_empty() {
+                        "resumes at MirrorMaker 2's next record".to_owned()
+                    } else {
+                        said
+                    };
                     (Some((source_offset, target_offset)), said)
                 }
-                CopyEnd::Nothing { said } => (None, format!("{said}: begins as configured")),
-                CopyEnd::Unclear { said } => (None, format!("{said}: not started")),
+                CopyEnd::Nothing { said } => {
+                    (None, format!("{said}: begins at the configured initial offset"))
+                }
+                CopyEnd::Unclear { said } => (None, format!("{said}: the partition is not started")),
                 CopyEnd::Hidden { from } => {
-                    let said = "begins when the transaction has ended that is open at the target";
+                    let said = "waits for the end of the transaction that is open at the target";
                     (None, format!("{said} from offset {from} on"))
                 }
             };

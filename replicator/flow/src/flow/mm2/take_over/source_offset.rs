@@ -20,13 +20,13 @@ pub(in crate::flow) struct SourceOffset {
 /// Why a record is no position.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::flow) enum SourceOffsetError {
-    #[error("the key is not JSON: {0}")]
+    #[error("the key of the Kafka Connect offset record is not JSON: {0}")]
     Key(serde_json::Error),
-    #[error("the value is not JSON: {0}")]
+    #[error("the value of the Kafka Connect offset record is not JSON: {0}")]
     Value(serde_json::Error),
-    #[error("the key is not [CONNECTOR, PARTITION]")]
+    #[error("the key of the Kafka Connect offset record is not [CONNECTOR, PARTITION]")]
     KeyForm,
-    #[error("the value has no whole number `offset`")]
+    #[error("the value of the Kafka Connect offset record has no integer `offset`")]
     ValueForm,
 }
 

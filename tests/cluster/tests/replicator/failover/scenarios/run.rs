@@ -176,7 +176,10 @@ impl Run<'_> {
                     self.group.leave();
                 }
                 // The member does not poll, so it has to leave if a replay has appended records that it is expected to read.
-                if operation["waits_for"].as_str().is_some_and(|what| what.contains("groups still read")) {
+                if operation["waits_for"]
+                    .as_str()
+                    .is_some_and(|what| what.contains("groups are still reading"))
+                {
                     self.group.leave();
                 }
                 if !operation["ended_at_ms"].is_null() {
