@@ -108,7 +108,7 @@ fn encode(registry: &Registry) -> Response {
         Ok(text) => (content_type, text).into_response(),
         Err(error) => {
             let status = StatusCode::INTERNAL_SERVER_ERROR;
-            Problem::new(status, "metrics-failed", "Metrics can't be shown", error.to_string())
+            Problem::new(status, "metrics-failed", "Failed to encode the metrics", error.to_string())
                 .into_response()
         }
     }

@@ -48,9 +48,11 @@ impl Problem {
             StatusCode::BAD_REQUEST => {
                 ("invalid-request", "Invalid request", "the request can't be read".to_owned())
             }
-            StatusCode::UNPROCESSABLE_ENTITY => {
-                ("invalid-body", "Invalid body", "the body has other fields than expected".to_owned())
-            }
+            StatusCode::UNPROCESSABLE_ENTITY => (
+                "invalid-body",
+                "Invalid body",
+                "the request body does not have the expected fields".to_owned(),
+            ),
             _ => ("failed", status.canonical_reason().unwrap_or("Failed"), "the request failed".to_owned()),
         };
         let text = text.trim();

@@ -27,7 +27,7 @@ fn build_info(families: &mut Families) {
     let labels = [("version", env!("CARGO_PKG_VERSION")), ("commit", commit)];
     families.add(
         "strait_build_info",
-        "1, with version and commit of the program.",
+        "Always 1; the labels give the program's version and commit.",
         Kind::Gauge,
         &labels,
         1.0,
@@ -39,9 +39,17 @@ fn runtime(families: &mut Families) {
     let Ok(runtime) = Handle::try_current() else { return };
     let metrics = runtime.metrics();
     for (name, help, value) in [
-        ("strait_runtime_threads", "Threads that run tasks.", metrics.num_workers()),
-        ("strait_runtime_tasks", "Tasks that have not ended.", metrics.num_alive_tasks()),
-        ("strait_runtime_queued_tasks", "Tasks that wait for a thread.", metrics.global_queue_depth()),
+        ("strait_runtime_threads", "Worker threads of the async runtime.", metrics.num_workers()),
+        (
+            "strait_runtime_tasks",
+            "Tasks of the async runtime that have not finished.",
+            metrics.num_alive_tasks(),
+        ),
+        (
+            "strait_runtime_queued_tasks",
+            "Tasks that are waiting for a worker thread.",
+            metrics.global_queue_depth(),
+        ),
     ] {
         families.add(name, help, Kind::Gauge, &[], value as f64);
     }

@@ -100,10 +100,10 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
         match read {
             Ok(value) => {
                 state.value = Arc::new(value);
-                info!("{} read again, as the file changed", self.name);
+                info!("reloaded {}, because the file changed", self.name);
             }
             Err(error) => {
-                error!(code = "http_file_invalid", %error, "{} can't be used, keeping the previous ones; correct the file, and Strait reloads it", self.name)
+                error!(code = "http_file_invalid", %error, "failed to reload {}, so the previous contents stay in use; correct the file, and Strait will reload it", self.name)
             }
         }
     }

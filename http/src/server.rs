@@ -105,7 +105,7 @@ async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
             Ok(accepted) => return accepted,
             Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
             Err(error) => {
-                warn!(%error, "an HTTP connection can't be accepted");
+                warn!(%error, "failed to accept an HTTP connection");
                 sleep(ACCEPT_BACKOFF).await;
             }
         }
@@ -125,7 +125,7 @@ impl Served {
     async fn connection(self, stream: TcpStream, address: SocketAddr) {
         // Answers are small, and written whole.
         if let Err(error) = stream.set_nodelay(true) {
-            debug!(%error, "TCP_NODELAY can't be set");
+            debug!(%error, "failed to set TCP_NODELAY on an HTTP connection");
         }
         let peer = Peer {
             address: address.ip().to_canonical(),
@@ -140,7 +140,7 @@ impl Served {
                 self.requests(stream, Peer { certificate, ..peer }).await;
             }
             Ok(Err(error)) => debug!(%address, %error, "TLS handshake failed"),
-            Err(_) => debug!(%address, "TLS handshake takes too long"),
+            Err(_) => debug!(%address, "TLS handshake timed out"),
         }
     }
 

@@ -259,7 +259,7 @@ fn https_takes_tokens_and_client_certificates() {
     assert!(as_alice("GET").starts_with("HTTP/1.1 200"));
     let refused = as_alice("DELETE");
     assert!(
-        refused.starts_with("HTTP/1.1 403") && refused.contains("CN=alice,O=Example has viewer"),
+        refused.starts_with("HTTP/1.1 403") && refused.contains("CN=alice,O=Example has the role viewer"),
         "{refused}"
     );
 }
@@ -282,9 +282,9 @@ fn metrics_are_pushed_with_the_current_secret_which_is_never_logged() {
     for expected in ["strait_flow_state", r#"{"stringValue":"strait"}"#, r#"{"stringValue":"one"}"#] {
         assert!(body.contains(expected), "{expected}: {body}");
     }
-    until("a warning", || daemon.log().contains("the receiver answers 401").then_some(()));
+    until("a warning", || daemon.log().contains("the OTLP receiver responded with 401").then_some(()));
     fs::write(daemon.folder.path().join("headers"), "Authorization: Bearer canary-new").expect("written");
-    until("an accepted export", || daemon.log().contains("OTLP export works again").then_some(()));
+    until("an accepted export", || daemon.log().contains("OTLP export has recovered").then_some(()));
     assert!(!daemon.log().contains("canary"), "{}", daemon.log());
 }
 

@@ -43,9 +43,9 @@ pub const FEATURES: &[Feature] = &[
 pub fn unknown_level(name: &str, level: i16) -> Option<String> {
     let highest = FEATURES.iter().find(|feature| feature.name == name).map_or(0, |feature| feature.max_level);
     (level > highest).then(|| match highest {
-        0 => format!("{name}={level} is a feature that this version of Strait does not know"),
+        0 => format!("{name}={level} is a feature that this version of Strait does not support"),
         _ => format!(
-            "{name}={level} is newer than this version of Strait, which knows the levels up to {highest}"
+            "{name}={level} is too new for this version of Strait, which supports levels up to {highest}"
         ),
     })
 }

@@ -40,11 +40,15 @@ pub enum Step {
 /// The broker can't be a member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LifecycleError {
-    #[error("another running broker has node.id {0}: stop it, or choose another id")]
+    #[error("another running broker already uses node.id {0}: stop that broker, or choose another node.id")]
     DuplicateId(i32),
-    #[error("the controller refused the registration with {0}: `strait cluster check --join` tells why")]
+    #[error(
+        "the controller rejected this broker's registration with {0}: run `strait cluster check --join` to find the cause"
+    )]
     Refused(ErrorCode),
-    #[error("not registered within initial.broker.registration.timeout.ms: {0}")]
+    #[error(
+        "the broker could not register with the controller within initial.broker.registration.timeout.ms: {0}"
+    )]
     TimedOut(String),
     #[error("broker {0} was unregistered, or another process has registered with its node.id")]
     Replaced(i32),

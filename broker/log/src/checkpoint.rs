@@ -29,17 +29,21 @@ pub(crate) fn read_if_there<T>(
 ) -> Result<Option<Vec<T>>, LogError> {
     let Some(text) = read_text(store, path)? else { return Ok(None) };
     if !text.ends_with('\n') {
-        return Err(LogError::corrupt(path, text.len() as u64, "the last line is cut"));
+        return Err(LogError::corrupt(path, text.len() as u64, "the last line is truncated"));
     }
     let mut lines = text.lines();
     if lines.next() != Some(VERSION) {
-        return Err(LogError::corrupt(path, 0, "the version is not 0"));
+        return Err(LogError::corrupt(path, 0, "the checkpoint file has an unsupported version, expected 0"));
     }
     let count: Option<usize> = lines.next().and_then(|count| count.trim().parse().ok());
     let entries: Option<Vec<T>> = lines.map(parse).collect();
     match entries {
         Some(entries) if Some(entries.len()) == count => Ok(Some(entries)),
-        _ => Err(LogError::corrupt(path, 0, "a line is malformed, or their number is not the count")),
+        _ => Err(LogError::corrupt(
+            path,
+            0,
+            "a line is malformed, or the number of entries differs from the count in the header",
+        )),
     }
 }
 

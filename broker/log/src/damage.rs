@@ -23,27 +23,30 @@ impl fmt::Display for Damage {
                 let (path, quarantine) = (path.display(), quarantine.display());
                 write!(
                     formatter,
-                    "{path} is damaged at {position}: offsets {from} to before {to} can't be read; their bytes are now in \
-                     {quarantine}"
+                    "{path} is damaged at byte {position}: offsets from {from} up to but excluding {to} \
+                     can't be read; the damaged bytes were moved to {quarantine}"
                 )
             }
             Self::Repaired { path, position, from, to } => {
                 let path = path.display();
                 write!(
                     formatter,
-                    "{path} was damaged at {position}: offsets {from} to before {to} could be restored"
+                    "{path} was damaged at byte {position} and has been repaired: offsets from {from} up to but excluding {to} were restored"
                 )
             }
             Self::Quarantined { path, position, from, quarantine } => {
                 let (path, quarantine) = (path.display(), quarantine.display());
                 write!(
                     formatter,
-                    "{path} is damaged at {position}: offsets from {from} on are now in {quarantine}"
+                    "{path} is damaged at byte {position}: offsets {from} and later were moved out of the log to {quarantine}"
                 )
             }
             Self::Missing { path, position, from, to } => {
                 let path = path.display();
-                write!(formatter, "{path} ends at {position}: offsets {from} to before {to} are missing")
+                write!(
+                    formatter,
+                    "{path} ends prematurely at byte {position}: offsets from {from} up to but excluding {to} are missing"
+                )
             }
         }
     }

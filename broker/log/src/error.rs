@@ -8,26 +8,26 @@ use strait_wire::batch::BatchError;
 /// A failure of a log. Only [`LogError::Offline`] needs the log to be opened again.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    #[error("can't {operation} {} at {position}: {source}", path.display())]
+    #[error("can't {operation} {} at byte {position}: {source}", path.display())]
     Io { operation: &'static str, path: PathBuf, position: u64, source: io::Error },
     /// There is no room. A batch was not appended; the log ends where it did.
-    #[error("no room to {operation} {} at {position}", path.display())]
+    #[error("no disk space left to {operation} {} at byte {position}", path.display())]
     DiskFull { operation: &'static str, path: PathBuf, position: u64 },
     /// An earlier flush failed, so what is on disk is not known.
-    #[error("{} is offline since a flush failed", path.display())]
+    #[error("the log {} is offline, because an earlier write or flush to disk failed", path.display())]
     Offline { path: PathBuf },
-    #[error("{} is damaged at {position}: {source}", path.display())]
+    #[error("{} is damaged at byte {position}: {source}", path.display())]
     CorruptBatch { path: PathBuf, position: u64, source: BatchError },
-    #[error("{} is damaged at {position}: {what}", path.display())]
+    #[error("{} is damaged at byte {position}: {what}", path.display())]
     CorruptFile { path: PathBuf, position: u64, what: &'static str },
-    #[error("offset {offset} is not in {}, which has {start} to {end}", path.display())]
+    #[error("offset {offset} is out of range for {} (log start offset {start}, log end offset {end})", path.display())]
     OffsetOutOfRange { path: PathBuf, offset: i64, start: i64, end: i64 },
-    #[error("a batch at offset {base_offset} can't follow {end} in {}", path.display())]
+    #[error("cannot append a batch with base offset {base_offset} at log end offset {end} of {}", path.display())]
     OutOfOrder { path: PathBuf, base_offset: i64, end: i64 },
-    #[error("a batch of {bytes} bytes is above the {segment_bytes} bytes of a segment of {}", path.display())]
+    #[error("a batch of {bytes} bytes exceeds segment.bytes ({segment_bytes}) of the log {}", path.display())]
     BatchTooLarge { path: PathBuf, bytes: u64, segment_bytes: u32 },
     #[error(
-        "the header of the batch at offset {base_offset} has a length of {announced:?} bytes, the batch has {bytes}"
+        "the batch at offset {base_offset} is {bytes} bytes long, but its header declares a length of {announced:?}"
     )]
     WrongLength { base_offset: i64, announced: Option<usize>, bytes: u64 },
 }

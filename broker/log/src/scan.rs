@@ -241,7 +241,13 @@ impl Scanner {
             self.window.truncate(read);
             self.window_at = self.position;
         }
-        let cut = || LogError::corrupt(&self.path, self.position, "the file is shorter than it was");
+        let cut = || {
+            LogError::corrupt(
+                &self.path,
+                self.position,
+                "the file is shorter than expected and may have been truncated",
+            )
+        };
         self.window_range(self.position, wanted).map(|range| &self.window[range]).ok_or_else(cut)
     }
 }
@@ -269,7 +275,7 @@ pub(crate) fn header_at(
 
 /// The batch of `header` at `position`, before `end`.
 fn located(header: Option<BatchHeader>, path: &Path, position: u64, end: u64) -> Result<Located, LogError> {
-    let header = header.ok_or_else(|| LogError::corrupt(path, position, "a header is cut"))?;
+    let header = header.ok_or_else(|| LogError::corrupt(path, position, "a batch header is truncated"))?;
     let base_offset = header.base_offset;
     let wrong = |source| LogError::damaged(path, position, source);
     if header.magic != MAGIC {
@@ -291,7 +297,11 @@ pub(crate) fn read_exactly(
     let mut buffer = BytesMut::zeroed(length);
     let read = file.read_at(position, &mut buffer).at("read", path, position)?;
     if read < length {
-        return Err(LogError::corrupt(path, position, "the file is shorter than it was"));
+        return Err(LogError::corrupt(
+            path,
+            position,
+            "the file is shorter than expected and may have been truncated",
+        ));
     }
     Ok(buffer.freeze())
 }

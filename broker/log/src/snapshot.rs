@@ -58,19 +58,19 @@ pub(crate) fn read(store: &dyn Store, path: &Path) -> Result<Vec<ProducerSnapsho
 
 fn parse(bytes: &[u8]) -> Result<Vec<ProducerSnapshotEntry>, &'static str> {
     if bytes.len() < HEAD {
-        return Err("a snapshot is shorter than its head");
+        return Err("the producer snapshot is shorter than its header");
     }
     let mut head = bytes;
     if head.get_i16() != VERSION {
-        return Err("the version of a snapshot is not 1");
+        return Err("the producer snapshot has an unsupported version, expected 1");
     }
     if head.get_u32() != crc32c(&bytes[CHECKED..]) {
-        return Err("the checksum of a snapshot does not fit");
+        return Err("the producer snapshot does not match its checksum");
     }
     let count = head.get_u32();
     let (entries, rest) = head.as_chunks::<ENTRY>();
     if !rest.is_empty() || u32::try_from(entries.len()) != Ok(count) {
-        return Err("the length of a snapshot does not fit its count");
+        return Err("the length of the producer snapshot does not match its entry count");
     }
     Ok(entries.iter().map(decode).collect())
 }

@@ -80,7 +80,9 @@ impl Audit {
         log.receivers.retain(|receiver| match receiver.try_send(entry.clone()) {
             Ok(()) => true,
             Err(TrySendError::Full(_)) => {
-                warn!("dropped the event for an audit entry, because the event queue is full");
+                warn!(
+                    "an audit entry was logged but not published as an event, because the event queue is full"
+                );
                 true
             }
             Err(TrySendError::Closed(_)) => false,

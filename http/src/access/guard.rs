@@ -101,15 +101,19 @@ impl Access {
 }
 
 fn foreign_host(host: &str, has_allowed_hosts: bool) -> Problem {
-    let key = if has_allowed_hosts { ", or list the name in http.allowed_hosts" } else { "" };
-    let detail = format!("`{host}` is not a name of this server: ask for its IP address{key}");
-    Problem::new(StatusCode::MISDIRECTED_REQUEST, "foreign-host", "Not a name of this server", detail)
+    let key = if has_allowed_hosts { ", or add the host name to http.allowed_hosts" } else { "" };
+    let detail = format!(
+        "the Host header `{host}` is not an allowed name for this server: use the server's IP address{key}"
+    );
+    Problem::new(StatusCode::MISDIRECTED_REQUEST, "foreign-host", "Host not allowed", detail)
 }
 
 fn foreign_origin(origin: &str) -> Problem {
-    let detail =
-        format!("pages of `{origin}` may not change anything here; http.allowed_hosts can list its host");
-    Problem::new(StatusCode::FORBIDDEN, "foreign-origin", "Not allowed from other pages", detail)
+    let detail = format!(
+        "web pages from the origin `{origin}` are not allowed to make changes; to allow them, add the \
+             origin's host to http.allowed_hosts"
+    );
+    Problem::new(StatusCode::FORBIDDEN, "foreign-origin", "Cross-origin request not allowed", detail)
 }
 
 /// Reads the body of a request that changes something, and returns it beside the request. A missing one is `{}`.
@@ -119,21 +123,21 @@ async fn read(request: Request) -> Result<(Request, Bytes), Problem> {
     }
     let (mut parts, body) = request.into_parts();
     let too_large = || {
-        let detail = format!("the body is larger than {LARGEST_BODY} bytes");
+        let detail = format!("the request body is larger than {LARGEST_BODY} bytes");
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "body-too-large", "The body is too large", detail)
     };
     if body.size_hint().lower() > LARGEST_BODY as u64 {
         return Err(too_large());
     }
     let Ok(body) = timeout(READ_LIMIT, to_bytes(body, LARGEST_BODY)).await else {
-        let detail = format!("the body did not arrive within {} seconds", READ_LIMIT.as_secs());
-        return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "request-timeout", "Too slow", detail));
+        let detail = format!("the request body did not arrive within {} seconds", READ_LIMIT.as_secs());
+        return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "request-timeout", "Request timeout", detail));
     };
     let body = body.map_err(|_| too_large())?;
     // Routes take objects; a list would be read as one by the order of its values.
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
-        let detail = "the body is a list; expected an object".to_owned();
-        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "wrong-body", "Wrong body", detail));
+        let detail = "the request body is a JSON array; expected an object".to_owned();
+        return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "wrong-body", "Invalid body", detail));
     }
     if !body.is_empty() {
         return Ok((Request::from_parts(parts, Body::from(body.clone())), body));
@@ -167,7 +171,9 @@ fn reason(uri: &Uri) -> Result<Option<String>, Problem> {
     let Query(Reason { reason }) = Query::try_from_uri(uri).map_err(|error| wrong(error.body_text()))?;
     let length = reason.as_ref().map_or(0, |reason| reason.chars().count());
     if length > LONGEST_TEXT {
-        return Err(wrong(format!("reason has {length} characters, at most {LONGEST_TEXT} are allowed")));
+        return Err(wrong(format!(
+            "the reason is {length} characters long, but at most {LONGEST_TEXT} are allowed"
+        )));
     }
     // One entry is one line of the log.
     let one_line = |reason: String| reason.replace(char::is_control, " ").trim().to_owned();

@@ -97,23 +97,30 @@ impl Refusal {
     pub(super) fn problem(self, caller: &str) -> Problem {
         let (status, kind, title, detail) = match self {
             Self::NoToken => {
-                let detail = "a token is needed, as `Authorization: Bearer TOKEN`".to_owned();
+                let detail =
+                    "authentication is required: send a token in the header `Authorization: Bearer TOKEN`"
+                        .to_owned();
                 (StatusCode::UNAUTHORIZED, "no-token", "Not authenticated", detail)
             }
             Self::UnknownToken => {
                 let detail = match caller {
                     ANONYMOUS => "the token is not in http.tokens_file".to_owned(),
-                    subject => format!("http.tokens_file has no line for the certificate of `{subject}`"),
+                    subject => {
+                        format!("http.tokens_file has no entry for the client certificate of `{subject}`")
+                    }
                 };
                 (StatusCode::UNAUTHORIZED, "unknown-token", "Not authenticated", detail)
             }
             Self::RoleTooLow { role, needed } => {
-                let detail = format!("this needs the role {}, {caller} has {}", needed.name(), role.name());
+                let detail = format!(
+                    "this request requires the role {}, but {caller} has the role {}",
+                    needed.name(),
+                    role.name()
+                );
                 (StatusCode::FORBIDDEN, "role-too-low", "Not allowed", detail)
             }
             Self::OnlyLocal => {
-                let detail =
-                    "without http.tokens_file this is allowed only from the machine on which Strait runs";
+                let detail = "http.tokens_file is not set, so this request is allowed only from the machine on which Strait runs";
                 (StatusCode::FORBIDDEN, "only-local", "Not allowed", detail.to_owned())
             }
         };

@@ -44,7 +44,7 @@ pub(super) enum TokensError {
         "line {line}: a name must be 1 to 200 characters without control characters, and not `anonymous`"
     )]
     Name { line: usize },
-    #[error("line {line}: a secret must be ASCII, or sha256: with 64 hexadecimal digits")]
+    #[error("line {line}: a secret must be ASCII text, or `sha256:` followed by 64 hexadecimal digits")]
     Secret { line: usize },
     #[error("line {line} has the same secret or certificate as line {first}")]
     Twice { line: usize, first: usize },

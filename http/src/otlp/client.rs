@@ -77,8 +77,8 @@ impl Client {
         match status.as_u16() {
             200..300 => Ok(body),
             // The body may quote the credentials.
-            401 | 403 => Err(format!("the receiver answers {status}")),
-            _ => Err(format!("the receiver answers {status}: {body:.LOGGED_CHARACTERS$}")),
+            401 | 403 => Err(format!("the OTLP receiver responded with {status}")),
+            _ => Err(format!("the OTLP receiver responded with {status}: {body:.LOGGED_CHARACTERS$}")),
         }
     }
 }
@@ -120,8 +120,10 @@ fn parse_headers(text: &str) -> Result<Headers, String> {
     let lines =
         text.lines().map(str::trim).zip(1..).filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
     let headers = lines.map(|(line, number)| match parse(line) {
-        Some((name, _)) if reserved.contains(&name) => Err(format!("line {number}: {name} can't be set")),
-        header => header.ok_or_else(|| format!("line {number} is not `Name: value` in ASCII")),
+        Some((name, _)) if reserved.contains(&name) => {
+            Err(format!("line {number}: the header {name} is set by Strait and can't be overridden"))
+        }
+        header => header.ok_or_else(|| format!("line {number} must have the form `Name: value`, in ASCII")),
     });
     headers.collect()
 }
@@ -133,7 +135,7 @@ fn rejection(response: &str) -> Option<String> {
     let count = &partial["rejectedDataPoints"];
     let count = count.as_u64().or_else(|| count.as_str()?.parse().ok()).filter(|count| *count > 0)?;
     let message = partial["errorMessage"].as_str().unwrap_or_default();
-    Some(format!("the receiver rejected {count} data points: {message:.LOGGED_CHARACTERS$}"))
+    Some(format!("the OTLP receiver rejected {count} data points: {message:.LOGGED_CHARACTERS$}"))
 }
 
 #[cfg(test)]
@@ -178,7 +180,10 @@ mod tests {
         for count in ["2", "\"2\""] {
             let response =
                 format!(r#"{{"partialSuccess":{{"rejectedDataPoints":{count},"errorMessage":"old"}}}}"#);
-            assert_eq!(rejection(&response).as_deref(), Some("the receiver rejected 2 data points: old"));
+            assert_eq!(
+                rejection(&response).as_deref(),
+                Some("the OTLP receiver rejected 2 data points: old")
+            );
         }
         assert_eq!(["", "[]", r#"{"partialSuccess":{}}"#].map(rejection), [None, None, None]);
     }

@@ -44,7 +44,7 @@ pub enum OtlpError {
     Endpoint,
     #[error("{0}")]
     Headers(String),
-    #[error("the system has no trusted certificates")]
+    #[error("no trusted CA certificates were found on this system")]
     NoAuthorities,
 }
 
@@ -72,12 +72,12 @@ impl OtlpExporter {
         let mut ticks = interval(self.interval.max(Duration::from_millis(1)));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (url, mut warned_at) = (self.client.url(), None::<Instant>);
-        info!(%url, "exporting metrics by OTLP");
+        info!(%url, "exporting metrics over OTLP");
         loop {
             ticks.tick().await;
             let export = Export::new(&resource, started, SystemTime::now());
             match self.send(export, registry.gather()).await {
-                Ok(()) if warned_at.take().is_some() => info!(%url, "OTLP export works again"),
+                Ok(()) if warned_at.take().is_some() => info!(%url, "OTLP export has recovered"),
                 Err(error) if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) => {
                     warned_at = Some(Instant::now());
                     warn!(%url, error, "OTLP export failed, retrying at each interval");

@@ -5,9 +5,9 @@
 pub enum EncodingError {
     #[error("line {line} has the byte 0x{byte:02X}, which is not UTF-8: save the file as UTF-8")]
     NotUtf8 { line: usize, byte: u8 },
-    #[error("line {line} is not the UTF-16 that the file begins with: save the file as UTF-8")]
+    #[error("the file starts as UTF-16, but line {line} is not valid UTF-16: save the file as UTF-8")]
     NotUtf16 { line: usize },
-    #[error("it is in UTF-32: save the file as UTF-8")]
+    #[error("the file is encoded in UTF-32: save the file as UTF-8")]
     Utf32,
 }
 
@@ -138,9 +138,9 @@ mod tests {
         let table: [(Vec<u8>, &str); 5] = [
             (b"a = b\nc = caf\xe9".to_vec(), "line 2 has the byte 0xE9, which is not UTF-8"),
             (b"\xef\xbb\xbfa\xff".to_vec(), "line 1 has the byte 0xFF"),
-            (b"\xff\xfea\0\n\0b".to_vec(), "line 2 is not the UTF-16"),
-            (b"\xff\xfea\0\x00\xd8a\0".to_vec(), "line 1 is not the UTF-16"),
-            (utf_32("a = b"), "it is in UTF-32"),
+            (b"\xff\xfea\0\n\0b".to_vec(), "the file starts as UTF-16, but line 2 is not valid"),
+            (b"\xff\xfea\0\x00\xd8a\0".to_vec(), "the file starts as UTF-16, but line 1 is not valid"),
+            (utf_32("a = b"), "the file is encoded in UTF-32"),
         ];
         for (bytes, part) in table {
             let error = decode_text(&bytes).expect_err(part).to_string();

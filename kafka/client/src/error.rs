@@ -12,7 +12,7 @@ use crate::security::SecurityError;
 /// Client and broker support no common version of an API.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error(
-    "broker {address} supports versions {broker_min} to {broker_max} of {api}, this client {our_min} to {our_max}"
+    "broker {address} supports versions {broker_min} to {broker_max} of {api}, but this client needs one of {our_min} to {our_max}"
 )]
 pub struct UnsupportedApiError {
     pub address: String,
@@ -28,7 +28,7 @@ pub struct UnsupportedApiError {
 pub enum ConnectionError {
     #[error("{address}: {source}")]
     Connect { address: String, source: io::Error },
-    #[error("{address}: not connected within {after:?}")]
+    #[error("{address}: could not connect within {after:?}")]
     ConnectTimeout { address: String, after: Duration },
     #[error("{address}: TLS: {source}")]
     Tls { address: String, source: io::Error },
@@ -48,7 +48,7 @@ pub enum ConnectionError {
     Encode { address: String, api: ApiKey, source: EncodeError },
     #[error(transparent)]
     Unsupported(#[from] UnsupportedApiError),
-    #[error("{address}: API versions refused: {code}")]
+    #[error("{address}: the broker rejected the ApiVersions request: {code}")]
     VersionsRefused { address: String, code: ErrorCode },
     #[error("{address}: too many requests in flight, the limit is {limit}")]
     TooManyInFlight { address: String, limit: usize },
@@ -123,11 +123,13 @@ pub enum ClientError {
         joined(failures)
     )]
     Advertised { failures: Vec<ConnectionError> },
-    #[error("the bootstrap servers belong to cluster {found} now, before to {expected}")]
+    #[error(
+        "the bootstrap servers now belong to cluster {found}, but previously belonged to cluster {expected}"
+    )]
     OtherCluster { expected: String, found: String },
-    #[error("broker {id} is not in the metadata")]
+    #[error("broker {id} is not in the cluster's metadata")]
     UnknownBroker { id: i32 },
-    #[error("the metadata has no brokers")]
+    #[error("the cluster's metadata lists no brokers")]
     NoBrokers,
     #[error("the cluster has no controller")]
     NoController,

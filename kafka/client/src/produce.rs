@@ -76,7 +76,7 @@ pub async fn produce_once(
         }
         None => {
             let address = connection.address().to_owned();
-            let reason = "the response has no partition".to_owned();
+            let reason = "the response does not include the requested partition".to_owned();
             ProduceOutcome::Ambiguous { error: ConnectionError::Closed { address, reason } }
         }
     }

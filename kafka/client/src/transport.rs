@@ -69,7 +69,7 @@ impl Transport for Tcp {
 
 /// Connects to the first address that accepts.
 async fn connect(address: &str) -> io::Result<TcpStream> {
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host has no address");
+    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host name does not resolve to any address");
     for address in lookup_host(address).await? {
         match socket(address)?.connect(address).await {
             Ok(stream) => return Ok(stream),

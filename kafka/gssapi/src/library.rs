@@ -196,7 +196,7 @@ impl Api {
         let api = Self::open().map_err(|error| {
             let cause = std::error::Error::source(&error).map_or(error.to_string(), ToString::to_string);
             GssError::other(format!(
-                "install MIT Kerberos (the package libgssapi-krb5-2 or krb5-libs): {cause}"
+                "cannot load the GSS-API library; install MIT Kerberos (the package libgssapi-krb5-2 or krb5-libs): {cause}"
             ))
         })?;
         Ok(API.get_or_init(|| api))

@@ -51,7 +51,7 @@ impl Kerberos {
         let turn = turn_at(initiator.ticket_cache.clone()).lock_owned().await;
         let begun = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            let failed = |error| failure(&format!("no ticket for {service}/{host}"), &error);
+            let failed = |error| failure(&format!("could not get a ticket for {service}/{host}"), &error);
             let mut context = Context::new(&initiator, &service, &host).map_err(failed)?;
             let first = context.step(&[]).map_err(failed)?;
             let conversation = Box::new(Negotiation { context, is_complete: false });
@@ -121,7 +121,9 @@ impl Conversation for Negotiation {
                 self.is_complete = true;
                 self.context.wrap(&[NO_SECURITY_LAYER, 0, 0, 0]).map(Some).map_err(failed)
             }
-            _ => Err(LoginError::refused("Kerberos: the broker requires a SASL security layer")),
+            _ => Err(LoginError::refused(
+                "Kerberos: the broker requires a SASL security layer, which Strait does not support",
+            )),
         }
     }
 }

@@ -203,7 +203,7 @@ impl<T: Clone> State<T> {
         match usable {
             Ok((held, lifetime)) => {
                 if self.failures_in_a_row > 0 {
-                    info!("credentials are issued again");
+                    info!("fetched credentials successfully after earlier failures");
                 }
                 debug!(lifetime_seconds = lifetime.as_secs(), "fetched credentials");
                 self.next_fetch = began + lifetime.mul_f64(RENEW_AFTER).max(SHORTEST_RENEWAL);

@@ -9,7 +9,7 @@ pub struct Uuid(pub [u8; 16]);
 
 /// An invalid id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is not a Kafka id: 22 characters of A-Z a-z 0-9 - _")]
+#[error("`{text}` is not a valid Kafka UUID: expected 22 characters from A-Z, a-z, 0-9, - and _")]
 pub struct UuidError {
     pub text: String,
 }

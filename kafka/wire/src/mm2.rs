@@ -11,13 +11,13 @@ const VERSION: i16 = 0;
 /// An invalid record. MirrorMaker 2 skips such records.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Mm2RecordError {
-    #[error("ends early: {needed} bytes needed, {remaining} left")]
+    #[error("the record is truncated: expected {needed} bytes, but only {remaining} remain")]
     Truncated { needed: usize, remaining: usize },
-    #[error("{remaining} bytes are left over")]
+    #[error("the record has {remaining} unexpected bytes at its end")]
     TrailingBytes { remaining: usize },
-    #[error("version {version} is not supported, only {VERSION}")]
+    #[error("record version {version} is not supported, expected {VERSION}")]
     UnknownVersion { version: i16 },
-    #[error("a string has the length {length}")]
+    #[error("a string has the invalid length {length}")]
     InvalidLength { length: i16 },
     #[error("a string is not UTF-8")]
     NotUtf8,

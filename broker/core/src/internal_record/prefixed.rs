@@ -14,9 +14,9 @@ pub struct EncodedRecord {
 /// Bytes in an internal topic that do not match its schemas.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecordDecodeError {
-    #[error("key of {kind}: {source}")]
+    #[error("cannot decode the key of the record {kind}: {source}")]
     Key { kind: &'static str, source: DecodeError },
-    #[error("value of {kind}: {source}")]
+    #[error("cannot decode the value of the record {kind}: {source}")]
     Value { kind: &'static str, source: DecodeError },
 }
 

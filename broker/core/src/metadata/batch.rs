@@ -57,13 +57,13 @@ pub enum LoadProblem {
     Truncated(usize),
     #[error("the batch is not in message format 2")]
     OldFormat,
-    #[error("the next batch begins at offset {0} instead")]
+    #[error("the offsets are not consecutive: the next batch begins at offset {0}")]
     UnexpectedOffset(i64),
-    #[error("the leader epoch goes back from {from} to {to}")]
+    #[error("the leader epoch decreases from {from} to {to}")]
     EpochGoesBack { from: i32, to: i32 },
-    #[error("the snapshot has no header")]
+    #[error("the metadata snapshot has no header record")]
     NoHeader,
-    #[error("the snapshot has no footer")]
+    #[error("the metadata snapshot has no footer record, so it may be incomplete")]
     NoFooter,
     #[error(transparent)]
     Record(#[from] MetadataRecordError),

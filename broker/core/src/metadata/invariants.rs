@@ -30,7 +30,7 @@ pub fn unknown_levels(image: &ClusterImage) -> Vec<String> {
 pub fn check_invariants(image: &ClusterImage) -> Violations {
     let mut found = Violations::default();
     if image.metadata_version() <= 0 {
-        found.errors.push("there is no metadata.version".to_owned());
+        found.errors.push("the metadata does not set metadata.version".to_owned());
     }
     found.warnings.extend(unknown_levels(image));
     for record in image.records() {
@@ -62,7 +62,7 @@ impl Violations {
     fn check_topic(&mut self, image: &ClusterImage, topic: &TopicImage) {
         let mut expected = (0..).take(topic.partitions.len().max(1));
         if let Some(index) = expected.find(|index| !topic.partitions.contains_key(index)) {
-            self.errors.push(format!("topic {} lacks partition {index}", topic.name));
+            self.errors.push(format!("topic {} is missing partition {index}", topic.name));
         }
         for (index, partition) in &topic.partitions {
             let named = |problem: &str| format!("partition {}-{index}: {problem}", topic.name);
@@ -76,21 +76,24 @@ fn partition_errors(partition: &PartitionRegistration) -> impl Iterator<Item = &
     let replicas: BTreeSet<_> = partition.replicas.iter().collect();
     let are_replicas = |ids: &[i32]| ids.iter().all(|id| replicas.contains(id));
     let rules = [
-        (!replicas.is_empty(), "it has no replica"),
-        (replicas.len() == partition.replicas.len(), "a replica is listed twice"),
-        (are_replicas(&partition.isr), "a member of the ISR is not a replica"),
+        (!replicas.is_empty(), "the replica list is empty"),
+        (replicas.len() == partition.replicas.len(), "the replica list contains a broker twice"),
+        (are_replicas(&partition.isr), "the ISR contains a broker that is not in the replica list"),
         (
             are_replicas(&partition.adding_replicas) && are_replicas(&partition.removing_replicas),
-            "its reassignment names a broker that is not a replica",
+            "the ongoing reassignment names a broker that is not in the replica list",
         ),
         (
             partition.leader == NO_LEADER || partition.isr.contains(&partition.leader),
             "the leader is not in the ISR",
         ),
-        (partition.leader_epoch >= 0 && partition.partition_epoch >= 0, "an epoch is negative"),
+        (
+            partition.leader_epoch >= 0 && partition.partition_epoch >= 0,
+            "the leader epoch or the partition epoch is negative",
+        ),
         (
             partition.directories.len() == partition.replicas.len(),
-            "the number of its directories differs from the number of its replicas",
+            "the number of assigned log directories differs from the number of replicas",
         ),
     ];
     rules.into_iter().filter(|(holds, _)| !holds).map(|(_, problem)| problem)
@@ -100,14 +103,14 @@ fn replica_warnings(image: &ClusterImage, partition: &PartitionRegistration) -> 
     partition.replicas.iter().zip(&partition.directories).filter_map(|(id, directory)| {
         let Some(broker) = image.broker(*id) else { return Some(format!("broker {id} is not registered")) };
         let is_online = is_reserved_directory(*directory) || broker.log_dirs.contains(directory);
-        (!is_online).then(|| format!("directory {directory} of broker {id} is offline"))
+        (!is_online).then(|| format!("log directory {directory} of broker {id} is offline"))
     })
 }
 
 fn config_warning(image: &ClusterImage, config: &ConfigRecord) -> Option<String> {
     let topic = (config.resource_type == TOPIC_RESOURCE).then_some(&config.resource_name)?;
     if image.topic_by_name(topic).is_none() {
-        return Some(format!("{} is set for topic {topic}, which does not exist", config.name));
+        return Some(format!("the config {} is set for topic {topic}, which does not exist", config.name));
     }
     match TopicConfigs::new([(config.name.as_str(), config.value.as_deref()?)]) {
         Err(error @ ConfigError::InvalidValue { .. }) => Some(format!("topic {topic}: {error}")),
@@ -120,5 +123,7 @@ fn quota_warning(quota: &ClientQuotaRecord) -> Option<String> {
         quota.entity.iter().map(|part| (part.entity_type.as_str(), part.entity_name.as_deref())).collect();
     let known = QuotaKind::of_name(&quota.key).zip(Entity::of_parts(parts.iter().copied()));
     let is_valid = quota.value > 0.0 && known.is_some_and(|(kind, entity)| kind.fits(&entity));
-    (!is_valid).then(|| format!("the quota {}={} of {parts:?} is invalid", quota.key, quota.value))
+    (!is_valid).then(|| {
+        format!("the client quota {}={} for the entity {parts:?} is invalid", quota.key, quota.value)
+    })
 }

@@ -101,10 +101,11 @@ impl Finding {
         // NOT_COORDINATOR until they restart.
         let missing =
             PARTITION_COUNTS.iter().find(|(key, topic)| *key == name && image.topic_by_name(topic).is_none());
-        let effect =
-            missing.map(|(_, topic)| format!(", so they would disagree on the coordinators in {topic}"));
+        let effect = missing.map(|(_, topic)| {
+            format!(", so the two brokers would choose different coordinators from {topic}")
+        });
         let problem = format!(
-            "{name} is `{theirs}` at broker {broker} and `{ours}` here{}",
+            "{name} is `{theirs}` on broker {broker}, but `{ours}` on this broker{}",
             effect.unwrap_or_default()
         );
         let remedy =
@@ -165,34 +166,36 @@ impl Applicant {
     /// Warns of the restrictions in the metadata that the broker would not enforce. A running broker logs them itself.
     pub fn check_restrictions(image: &ClusterImage) -> Vec<Finding> {
         let problems = unenforced_topic_configs(image).into_iter().chain(unenforced_acls_and_quotas(image));
-        let remedy = "if you rely on it, use a newer version of Strait or keep the affected partitions on Kafka's brokers";
+        let remedy = "if you rely on this restriction, upgrade Strait or keep the affected partitions on Apache Kafka brokers";
         problems.map(|problem| Finding::warning(problem, remedy)).collect()
     }
 
     fn check_id(&self, image: &ClusterImage) -> Option<Finding> {
         let id = self.node_id;
         let is_free = |id: &i32| image.broker(*id).is_none() && !image.controllers().contains_key(id);
-        let remedy = format!("use a free id, such as --node-id {}", (1..).find(is_free).unwrap_or_default());
+        let remedy =
+            format!("use an unused node id, such as --node-id {}", (1..).find(is_free).unwrap_or_default());
         let broker = image.broker(id);
         if image.controllers().contains_key(&id) && !self.is_member(image) {
             let remedy = if self.origin == FolderOrigin::Own {
                 remedy
             } else {
-                format!("{remedy}, and an empty folder")
+                format!("{remedy}, and start with an empty data folder")
             };
-            return Some(Finding::error(format!("node.id {id} is a controller's"), remedy));
+            return Some(Finding::error(format!("node.id {id} is already used by a controller"), remedy));
         }
         Some(match broker.filter(|_| !self.is_registered(image))?.fenced {
             false => Finding::error(
-                format!("broker {id} is running"),
-                format!("stop it to replace it, or {remedy}"),
+                format!("a broker with node.id {id} is already running"),
+                format!("stop that broker if you want to replace it, or {remedy}"),
             ),
             true => Finding::warning(
                 format!(
-                    "broker {id} had another data folder, so its replicas begin empty, and {} partitions have no other replica in sync",
+                    "broker {id} was registered with a different data folder, so its replicas would start \
+                     empty, and {} of its partitions have no other in-sync replica",
                     only_replicas(image, id)
                 ),
-                format!("unless it is to be replaced, {remedy}"),
+                format!("unless you intend to replace that broker, {remedy}"),
             ),
         })
     }
@@ -206,7 +209,7 @@ impl Applicant {
         };
         Some(Finding::error(
             format!("directory.id {directory} in meta.properties {problem}"),
-            "use an empty folder",
+            "use an empty data folder",
         ))
     }
 
@@ -214,19 +217,25 @@ impl Applicant {
     fn check_logs(&self, image: &ClusterImage) -> Option<Finding> {
         let id = self.node_id;
         if let Some(broker) = image.broker(id).filter(|_| self.is_registered(image)) {
-            let problem = format!("broker {id} has {} log.dirs, and Strait uses one", broker.log_dirs.len());
-            let remedy = "use an empty folder, to which all replicas are copied";
+            let problem = format!(
+                "broker {id} is registered with {} log directories (log.dirs), but Strait supports only one",
+                broker.log_dirs.len()
+            );
+            let remedy =
+                "use an empty data folder; the broker then fetches all its replicas from their leaders";
             return (broker.log_dirs.len() > 1).then(|| Finding::error(problem, remedy));
         }
         let remedy = match self.origin {
             FolderOrigin::Own => return None,
-            FolderOrigin::Kafka => "name the folder of that broker's log.dirs, or an empty one",
+            FolderOrigin::Kafka => {
+                "use the directory in that broker's log.dirs as the data folder, or use an empty folder"
+            }
             FolderOrigin::SingleNode => {
-                "start the controllers from its export, with `strait metadata restore`"
+                "export this node with `strait cluster export`, and start the controllers from the export with `strait metadata restore`"
             }
         };
         Some(Finding::error(
-            format!("the cluster does not know this data folder as that of broker {id}"),
+            format!("this data folder is not registered in the cluster as a log directory of broker {id}"),
             remedy,
         ))
     }
@@ -238,10 +247,11 @@ impl Applicant {
             let id = broker.broker_id;
             if broker.endpoint(inter_broker).is_none() {
                 let names: Vec<_> = broker.end_points.iter().map(|endpoint| endpoint.name.as_str()).collect();
-                let problem =
-                    format!("broker {id} has no listener {inter_broker}, so nothing would be replicated");
+                let problem = format!(
+                    "broker {id} has no listener named {inter_broker}, so this broker could not replicate from it"
+                );
                 let remedy = format!(
-                    "use the cluster's names ({}) in listeners and inter.broker.listener.name",
+                    "use the cluster's listener names ({}) in listeners and inter.broker.listener.name",
                     names.join(", ")
                 );
                 findings.insert(inter_broker, Finding::error(problem, remedy));
@@ -260,15 +270,17 @@ impl Applicant {
     fn check_listener(&self, broker: i32, name: &str, theirs: i16) -> Option<Finding> {
         let Some(ours) = self.listeners.get(name) else {
             let problem = format!(
-                "broker {broker} has the listener {name}, whose clients would not reach partitions that are led here"
+                "broker {broker} has the listener {name}, but this broker does not, so clients of that \
+                 listener could not reach the partitions that this broker leads"
             );
             return Some(Finding::warning(problem, format!("add {name} to listeners")));
         };
         let [ours, theirs] =
             [*ours, theirs].map(|number| *PROTOCOLS.get(number as usize).unwrap_or(&"unknown"));
-        let problem = format!("the listener {name} is {theirs} at broker {broker} and {ours} here");
+        let problem =
+            format!("the listener {name} uses {theirs} on broker {broker}, but {ours} on this broker");
         (ours != theirs).then(|| {
-            Finding::error(problem, format!("put {name}:{theirs} into listener.security.protocol.map"))
+            Finding::error(problem, format!("set {name}:{theirs} in listener.security.protocol.map"))
         })
     }
 
@@ -276,7 +288,7 @@ impl Applicant {
         let is_missing = !self.has_rack && self.peers(image).any(|broker| broker.rack.is_some());
         is_missing.then(|| {
             Finding::warning(
-                "other brokers have racks, and this one would count as a rack of its own",
+                "other brokers set broker.rack, but this broker does not, so it would count as a rack of its own",
                 "set broker.rack",
             )
         })
@@ -285,7 +297,7 @@ impl Applicant {
     fn check_clock(&self, image: &ClusterImage) -> Option<Finding> {
         let difference = self.now_ms.abs_diff(image.timestamp());
         let problem = format!(
-            "the time of the controller's newest record differs from this machine's by {} s",
+            "the timestamp of the controller's newest metadata record differs from this machine's clock by {} s",
             difference / 1_000
         );
         (difference > LARGEST_CLOCK_DIFFERENCE_MS)
@@ -313,7 +325,7 @@ fn check_feature(name: &str, level: i16) -> Option<Finding> {
         _ => format!("if no application needs it, run `kafka-features downgrade --feature {name}={max}`"),
     };
     let supported = if min == max { format!("only {min}") } else { format!("{min} to {max}") };
-    Some(Finding::error(format!("the cluster has {name}={level}, and Strait supports {supported}"), remedy))
+    Some(Finding::error(format!("the cluster uses {name}={level}, but Strait supports {supported}"), remedy))
 }
 
 fn check_tiered_topics(image: &ClusterImage) -> Option<Finding> {
@@ -328,6 +340,7 @@ fn check_tiered_topics(image: &ClusterImage) -> Option<Finding> {
             "Strait can't replicate topics with remote.storage.enable=true, such as {first} ({} in all)",
             tiered.len()
         ),
-        "turn tiered storage off for them with kafka-configs, which deletes their remote data, or keep Kafka's brokers",
+        "disable tiered storage for these topics with kafka-configs, which deletes their remote data, or \
+         keep them on Apache Kafka brokers",
     ))
 }

@@ -12,7 +12,9 @@ const IDS_PER_EPOCH: i64 = 100_000;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
-    #[error("an epoch or an offset is too large to be raised by the margin")]
+    #[error(
+        "an epoch or offset in the backup would overflow when raised by the safety margin: use a smaller --margin"
+    )]
     Overflow,
     #[error(transparent)]
     Replay(#[from] ReplayError),

@@ -98,9 +98,9 @@ mod tests {
         let refuses = |image: &ClusterImage, why| {
             applicant.check(image).iter().any(|finding| finding.is_blocking && finding.problem.contains(why))
         };
-        assert!(refuses(&ClusterImage::default(), "does not know"));
+        assert!(refuses(&ClusterImage::default(), "is not registered in the cluster"));
         let log_dirs = vec![node.directory_id, Uuid([9; 16])];
         image.replay(BrokerRegistration { log_dirs, ..node.registration() }.into()).unwrap();
-        assert!(refuses(&image, "2 log.dirs"));
+        assert!(refuses(&image, "2 log directories"));
     }
 }

@@ -59,9 +59,9 @@ pub fn read_snapshot(batches: &[ClosedBatch], id: LogPosition) -> Result<Cluster
 
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotWriteError {
-    #[error("a metadata record can't be encoded: {0}")]
+    #[error("cannot encode a metadata record: {0}")]
     Record(#[from] EncodeError),
-    #[error("a batch of metadata can't be encoded: {0}")]
+    #[error("cannot encode a batch of metadata records: {0}")]
     Batch(#[from] BatchError),
 }
 

@@ -119,10 +119,14 @@ fn epochs_rise_as_at_the_controller() {
 fn violations_are_named() {
     assert_eq!(check_invariants(&image(&[])), Violations::default());
     for (record, is_error, text) in [
-        (partition(1, 2).into(), true, "lacks partition 1"),
-        (topic(2), true, "lacks partition 0"),
+        (partition(1, 2).into(), true, "is missing partition 1"),
+        (topic(2), true, "is missing partition 0"),
         (PartitionRecord { isr: vec![2], ..partition(1, 0) }.into(), true, "leader is not in the ISR"),
-        (PartitionRecord { isr: vec![1, 3], ..partition(1, 0) }.into(), true, "ISR is not a replica"),
+        (
+            PartitionRecord { isr: vec![1, 3], ..partition(1, 0) }.into(),
+            true,
+            "ISR contains a broker that is not in the replica list",
+        ),
         (
             PartitionRecord { directories: vec![id(1), id(9)], ..partition(1, 0) }.into(),
             false,
@@ -182,7 +186,7 @@ fn obstacles_keep_new_brokers_out_and_let_members_restart() {
             &Applicant { node_id: 2, ..new.clone() },
             FenceBrokerRecord { id: 2, epoch: 0 }.into(),
             false,
-            "begin empty",
+            "would start empty",
         ),
         (
             &Applicant { listeners: [("INNER".to_owned(), 1)].into(), ..new.clone() },
@@ -277,7 +281,7 @@ fn levels_and_restrictions_of_a_newer_kafka_are_reported() {
         acl(3, "*", 99).into(),
         ClientQuotaRecord { entity, key: "record_rate".to_owned(), value: 1.0, remove: false }.into(),
     ]);
-    assert!(check_invariants(&newer).warnings[0].starts_with("metadata.version=34 is newer"));
+    assert!(check_invariants(&newer).warnings[0].starts_with("metadata.version=34 is too new"));
     let findings = Applicant::check_restrictions(&newer);
     let parts = [
         "compression.type=brotli",

@@ -40,7 +40,10 @@ fn unenforced_acl(acl: &AccessControlEntryRecord) -> Option<String> {
         Ok(_) => return None,
         Err(field) => format!("its {field} is unknown"),
     };
-    Some(format!("an ACL of {} for {} is not enforced, because {reason}", acl.principal, acl.resource_name))
+    Some(format!(
+        "an ACL for principal {} on resource {} is not enforced, because {reason}",
+        acl.principal, acl.resource_name
+    ))
 }
 
 fn unenforced_quota(quota: &ClientQuotaRecord) -> Option<String> {
@@ -49,7 +52,7 @@ fn unenforced_quota(quota: &ClientQuotaRecord) -> Option<String> {
     (!is_known).then(|| {
         let kinds: Vec<&str> = parts.map(|(kind, _)| kind).collect();
         format!(
-            "the quota {} for an entity of the type {} is unknown and not enforced",
+            "the client quota {} for the entity type {} is unknown to Strait and is not enforced",
             quota.key,
             kinds.join(" and ")
         )

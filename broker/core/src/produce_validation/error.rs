@@ -14,37 +14,40 @@ pub struct RecordError {
 /// What is wrong with one partition's part of a Produce request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProduceError {
-    #[error("produce requests need a record batch for each partition")]
+    #[error("a Produce request must contain a record batch for each partition that it names")]
     NoBatch,
-    #[error("produce requests may hold one record batch for each partition")]
+    #[error("a Produce request must contain only one record batch per partition")]
     SeveralBatches,
-    #[error("produce requests may hold record batches with magic 2 only")]
+    #[error("a Produce request must contain only record batches in message format 2 (magic 2)")]
     OldMagic,
-    #[error("produce requests of version {version} may not be compressed with zstd")]
+    #[error("version {version} of the Produce request does not allow zstd compression")]
     ZstdTooEarly { version: i16 },
-    #[error("the base offset is {base_offset}, it should be 0")]
+    #[error("the base offset of a produced record batch must be 0, but is {base_offset}")]
     BaseOffset { base_offset: i64 },
-    #[error("the batch has {size} bytes, {limit} are allowed")]
+    #[error("the record batch is {size} bytes, which exceeds max.message.bytes ({limit})")]
     TooLarge { size: usize, limit: usize },
-    #[error("the batch has {size} bytes, a segment has {limit}")]
+    #[error("the record batch is {size} bytes, which exceeds segment.bytes ({limit})")]
     LargerThanSegment { size: usize, limit: usize },
     #[error("Invalid record size: {size} exceeds the configured maximum record size of {limit}.")]
     RecordTooLarge { size: usize, limit: usize },
     #[error("corrupt record batch: invalid format or CRC mismatch")]
     Corrupt,
-    #[error("the header announces {count} records and a last offset delta of {last_offset_delta}")]
+    #[error(
+        "invalid record batch header: the record count {count} must be positive and one more than the last \
+         offset delta {last_offset_delta}"
+    )]
     Count { count: i32, last_offset_delta: i32 },
-    #[error("clients may not write control batches")]
+    #[error("clients are not allowed to write control batches")]
     Control,
-    #[error("base sequence {sequence} with a producer id")]
+    #[error("the record batch has a producer id, but its base sequence {sequence} is negative")]
     Sequence { sequence: i32 },
-    #[error("producer id {producer_id} without an epoch")]
+    #[error("the record batch has producer id {producer_id}, but no producer epoch")]
     Epoch { producer_id: i64 },
-    #[error("the records are not numbered from 0 on without gaps")]
+    #[error("the offset deltas of the records in the batch must be consecutive and start at 0")]
     Numbering,
-    #[error("record {index} is cut or malformed: {what}")]
+    #[error("record {index} of the batch is truncated or malformed: {what}")]
     MalformedRecord { index: i32, what: &'static str },
-    #[error("the batch can't be opened or written: {0}")]
+    #[error("cannot decompress or rebuild the record batch: {0}")]
     Unreadable(BatchError),
     /// Of `total` records that were refused the first are listed. `timestamp` is true when one was refused for its time.
     #[error("{}", records_message(*.timestamp, *.total, .errors))]

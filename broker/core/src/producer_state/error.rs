@@ -6,31 +6,41 @@ use strait_wire::error_code::ErrorCode;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
     /// A client aborts its transaction and tries again: not the fatal `PRODUCER_FENCED`.
-    #[error("epoch {epoch} is below the last seen epoch {current}")]
+    #[error("producer epoch {epoch} is older than the last seen epoch {current}")]
     OldEpoch { epoch: i16, current: i16 },
-    #[error("sequence {sequence} opens epoch {epoch} after epoch {current}")]
+    #[error(
+        "the first batch of the new producer epoch {epoch} must have sequence number 0, but has {sequence} (previous epoch: {current})"
+    )]
     NewEpochNotAtZero { sequence: i32, epoch: i16, current: i16 },
-    #[error("sequence {sequence} follows sequence {last}")]
+    #[error("out of order sequence number {sequence}: the last sequence number was {last}")]
     OutOfOrder { sequence: i32, last: i32 },
     /// A batch with a lower sequence waits for the coordinator's answer (KIP-890).
-    #[error("sequence {sequence} comes before sequence {lowest}, which was seen earlier")]
+    #[error(
+        "out of order sequence number {sequence}: the batch with sequence number {lowest} has not been written yet"
+    )]
     BeforeVerified { sequence: i32, lowest: i32 },
     /// A producer whose epoch grows with each transaction starts each at 0 (KIP-890).
-    #[error("sequence {sequence} is the first of a transaction")]
+    #[error("the first batch of a transaction must have sequence number 0, but has {sequence}")]
     TransactionNotAtZero { sequence: i32 },
-    #[error("a batch outside the transaction that is open since offset {open_since}")]
+    #[error(
+        "received a non-transactional batch while the producer has a transaction open since offset {open_since}"
+    )]
     OutsideTransaction { open_since: i64 },
-    #[error("a transactional batch without an ongoing transaction")]
+    #[error("received a transactional batch, but the producer has no ongoing transaction on this partition")]
     NotVerified,
-    #[error("marker of coordinator epoch {epoch}, the last had epoch {current}")]
+    #[error(
+        "the transaction marker has coordinator epoch {epoch}, which is older than the current coordinator epoch {current}"
+    )]
     OldCoordinator { epoch: i32, current: i32 },
-    #[error("a marker of the epoch {epoch}, which is not above the last epoch {current}")]
+    #[error(
+        "the transaction marker has producer epoch {epoch}, which must be greater than the current epoch {current}"
+    )]
     MarkerEpochNotRaised { epoch: i16, current: i16 },
 }
 
 /// A batch or marker that the producer's state does not allow.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("producer {producer_id} at offset {offset}: {rejection}")]
+#[error("rejected a write of producer {producer_id} at offset {offset}: {rejection}")]
 pub struct ProducerStateError {
     pub producer_id: i64,
     pub offset: i64,

@@ -41,7 +41,7 @@ pub enum FetchedBatchError {
     #[error(transparent)]
     Corrupt(#[from] CorruptBatchError),
     #[error(
-        "offset {offset} has message format {magic}; only format 2, of Kafka 0.11 and later, can be replicated"
+        "the batch at offset {offset} has message format {magic}; Strait can replicate only format 2 (Kafka 0.11 and later)"
     )]
     OldFormat { offset: i64, magic: i8 },
 }

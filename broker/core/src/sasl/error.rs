@@ -35,7 +35,7 @@ pub enum SaslError {
         "SASL mechanism '{asked}' requested by client is not supported for re-authentication of mechanism '{before}'"
     )]
     OtherMechanism { asked: String, before: Mechanism },
-    #[error("no token is expected")]
+    #[error("received a SASL authentication message before the handshake or after authentication had ended")]
     NotExpected,
 }
 

@@ -48,11 +48,11 @@ impl TopicConfigs {
         let mut configs = Self::default();
         match configs.set(name, value) {
             Err(ConfigError::UnknownName { .. }) => {
-                Some(format!("the topic config {name} is unknown and not enforced"))
+                Some(format!("the topic config {name} is unknown to Strait and is not enforced"))
             }
-            Err(_) => {
-                Some(format!("the topic config {name}={value} has an unknown value and is not enforced"))
-            }
+            Err(_) => Some(format!(
+                "the topic config {name}={value} is not enforced, because Strait does not recognize the value"
+            )),
             Ok(()) => configs.flag(REMOTE_STORAGE_ENABLE).then(|| {
                 format!(
                     "the topic config {name}={value} is not enforced, because Strait has no tiered storage"

@@ -65,13 +65,13 @@ pub enum ConfigError {
         "conflict topic config setting min.compaction.lag.ms ({min_ms}) > max.compaction.lag.ms ({max_ms})"
     )]
     CompactionLag { min_ms: i64, max_ms: i64 },
-    #[error("tiered storage is not supported: remote.storage.enable can't be set")]
+    #[error("tiered storage is not supported, so remote.storage.enable can't be set")]
     RemoteStorage,
-    #[error("{name} is not a list: APPEND and SUBTRACT are not possible")]
+    #[error("APPEND and SUBTRACT are not allowed for {name}, because it is not a list")]
     NotAList { name: &'static str },
-    #[error("{name} is set without a value")]
+    #[error("the request sets the config {name} without a value")]
     NoValue { name: String },
-    #[error("{name} is changed twice in one request")]
+    #[error("the request changes the config {name} more than once")]
     Repeated { name: String },
 }
 

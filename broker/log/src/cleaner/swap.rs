@@ -70,7 +70,7 @@ pub(crate) fn finish_swaps(
 /// The offset after the last batch of a file.
 fn end_offset(store: &dyn Store, path: &Path, base_offset: i64) -> Result<i64, LogError> {
     let file = store.open(path).at("open", path, 0)?;
-    let length = file.length().at("look at", path, 0)?;
+    let length = file.length().at("stat", path, 0)?;
     let mut scanner = Scanner::new(file, path, 0, length);
     let mut end = base_offset;
     while let Some(batch) = scanner.next_undamaged()? {

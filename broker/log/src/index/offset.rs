@@ -61,10 +61,11 @@ impl OffsetIndex {
 
     pub(crate) fn push(&mut self, offset: i64, position: u64) -> Result<(), LogError> {
         let path = self.table.path();
-        let relative = i32::try_from(offset - self.base_offset)
-            .map_err(|_| LogError::corrupt(path, 0, "an offset is too far from the segment's base"))?;
-        let place =
-            i32::try_from(position).map_err(|_| LogError::corrupt(path, 0, "a position is above 2 GiB"))?;
+        let relative = i32::try_from(offset - self.base_offset).map_err(|_| {
+            LogError::corrupt(path, 0, "an offset is too far from the segment's base offset to be indexed")
+        })?;
+        let place = i32::try_from(position)
+            .map_err(|_| LogError::corrupt(path, 0, "a file position above 2 GiB cannot be indexed"))?;
         let mut entry = [0; WIDTH];
         entry[..4].copy_from_slice(&relative.to_be_bytes());
         entry[4..].copy_from_slice(&place.to_be_bytes());

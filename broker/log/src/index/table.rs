@@ -183,7 +183,7 @@ impl<const WIDTH: usize> Table<WIDTH> {
         let position = first * WIDTH as u64;
         let read = file.read_at(position, bytes).at("read", &self.path, position)?;
         if read < bytes.len() {
-            return Err(LogError::corrupt(&self.path, position, "an index entry is cut"));
+            return Err(LogError::corrupt(&self.path, position, "an index entry is truncated"));
         }
         Ok(())
     }

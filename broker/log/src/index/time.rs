@@ -64,8 +64,9 @@ impl TimeIndex {
             return Ok(());
         }
         let path = self.table.path();
-        let relative = i32::try_from(time.offset - self.base_offset)
-            .map_err(|_| LogError::corrupt(path, 0, "an offset is too far from the segment's base"))?;
+        let relative = i32::try_from(time.offset - self.base_offset).map_err(|_| {
+            LogError::corrupt(path, 0, "an offset is too far from the segment's base offset to be indexed")
+        })?;
         let mut entry = [0; WIDTH];
         entry[..8].copy_from_slice(&time.timestamp.to_be_bytes());
         entry[8..].copy_from_slice(&relative.to_be_bytes());

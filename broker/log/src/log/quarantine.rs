@@ -61,7 +61,7 @@ impl PartitionLog {
     fn copy_between(&self, index: usize, holes: &[SegmentRange], path: &Path) -> Result<u64, LogError> {
         let file = self.store.open_to_write(path).at("open", path, 0)?;
         file.truncate(0).at("truncate", path, 0)?;
-        let length = self.segments[index].reader()?.length().at("look at", self.segments[index].path(), 0)?;
+        let length = self.segments[index].reader()?.length().at("stat", self.segments[index].path(), 0)?;
         let begins = std::iter::once(0).chain(holes.iter().map(|hole| hole.bytes.end));
         let ends = holes.iter().map(|hole| hole.bytes.start).chain(std::iter::once(length));
         let mut copied = 0;
@@ -149,7 +149,11 @@ impl PartitionLog {
 
     pub(super) fn ensure_may_cut(&self, path: &Path, position: u64) -> Result<(), LogError> {
         match self.config.refuses_damage {
-            true => Err(LogError::corrupt(path, position, "records that were flushed can't be read")),
+            true => Err(LogError::corrupt(
+                path,
+                position,
+                "records that had been flushed to disk can no longer be read",
+            )),
             false => Ok(()),
         }
     }

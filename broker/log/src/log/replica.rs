@@ -82,7 +82,7 @@ impl PartitionLog {
         let to = self.next_base(index).unwrap_or(from);
         self.end_after(index)?;
         let file = self.store.open_to_write(&path).at("open", &path, 0)?;
-        let length = file.length().at("look at", &path, 0)?;
+        let length = file.length().at("stat", &path, 0)?;
         if position < length {
             let quarantine = self.copy_to_quarantine(index, position..length, from)?;
             file.truncate(position).and_then(|()| file.sync()).at("truncate", &path, position)?;

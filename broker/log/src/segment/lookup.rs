@@ -8,7 +8,7 @@ use crate::index::{BatchTime, OffsetPosition};
 use crate::scan::{Expected, Located, Scanner, batch_at};
 use crate::store::StoreFile;
 
-const WRONG_OFFSET: &str = "the offset of a batch is wrong";
+const WRONG_OFFSET: &str = "a batch has an unexpected base offset";
 /// Index entries that are tried, from the best one on back, before a segment is searched from its begin.
 const TRIED_ENTRIES: usize = 8;
 
@@ -116,7 +116,11 @@ impl Segment {
     ) -> Result<(), LogError> {
         let expected = before.map_or(start, |before| before.position + before.size as u64);
         if batch.position > expected {
-            return Err(LogError::corrupt(&self.path, expected, "no batch begins here"));
+            return Err(LogError::corrupt(
+                &self.path,
+                expected,
+                "no valid record batch begins at this position",
+            ));
         }
         before.map_or(Ok(()), |before| scanner.read(before).map(drop))
     }
@@ -209,7 +213,7 @@ impl Segment {
             return Err(LogError::corrupt(
                 self.time_index.path(),
                 0,
-                "the largest timestamp is of no record",
+                "the largest timestamp in the time index matches no batch in the segment",
             ));
         }
         let mut largest = self.largest.filter(|_| start > 0);

@@ -66,7 +66,7 @@ impl Segment {
         lengths: Lengths,
     ) -> Result<Self, LogError> {
         let mut segment = Self::new(store, folder, base_offset, "", lengths)?;
-        segment.created_ms = segment.store.modified_ms(&segment.path).at("look at", &segment.path, 0)?;
+        segment.created_ms = segment.store.modified_ms(&segment.path).at("stat", &segment.path, 0)?;
         Ok(segment)
     }
 
@@ -189,7 +189,7 @@ impl Segment {
     pub(crate) fn retention_timestamp(&self) -> Result<i64, LogError> {
         match self.largest() {
             Some(largest) => Ok(largest.timestamp),
-            None => self.store.modified_ms(&self.path).at("look at", &self.path, 0),
+            None => self.store.modified_ms(&self.path).at("stat", &self.path, 0),
         }
     }
 

@@ -84,7 +84,7 @@ impl Walk {
         base_offset: i64,
         context: RecoveryContext,
     ) -> Result<Self, LogError> {
-        let length = file.length().at("look at", path, 0)?;
+        let length = file.length().at("stat", path, 0)?;
         Ok(Self {
             scanner: Scanner::whole(file.clone(), path, 0, length),
             store,

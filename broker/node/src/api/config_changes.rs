@@ -129,9 +129,10 @@ fn change_one(
                 controller.change_keyed_configs(named, &alterations, resource.replaces, validate_only)
             })
         }
-        BROKER_LOGGER_RESOURCE => {
-            invalid("The level of this broker's log is set at its start, by --log-level.".to_owned())
-        }
+        BROKER_LOGGER_RESOURCE => invalid(
+            "This broker's log level cannot be changed at runtime. Restart the broker with --log-level."
+                .to_owned(),
+        ),
         other => invalid(format!("Unknown resource type {other}")),
     }
 }

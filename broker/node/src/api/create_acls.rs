@@ -27,7 +27,10 @@ pub(crate) async fn handle(
         [resource_type, resource_pattern_type, operation, permission_type].contains(&&UNKNOWN)
     };
     if creations.iter().any(is_unknown) {
-        return HandlerResponse::Close("ACLs of unknown types".to_owned());
+        return HandlerResponse::Close(
+            "the CreateAcls request has an UNKNOWN resource type, pattern type, operation or permission type"
+                .to_owned(),
+        );
     }
     if let Err((error, message)) = may_change(context) {
         let results = creations.iter().map(|_| refused(error, message));

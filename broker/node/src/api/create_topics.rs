@@ -96,7 +96,7 @@ fn create(
         },
         Err(error) => {
             if error.code() == ErrorCode::KAFKA_STORAGE_ERROR {
-                tracing::warn!(topic = name, %error, "topic not created");
+                tracing::warn!(topic = name, %error, "failed to create the topic");
             }
             failed(name, &error)
         }

@@ -25,7 +25,7 @@ pub(crate) async fn handle(
         [resource_type_filter, pattern_type_filter, operation, permission_type].contains(&&UNKNOWN)
     };
     if request.filters.iter().any(is_unknown) {
-        return HandlerResponse::Close("ACL filters of unknown types".to_owned());
+        return HandlerResponse::Close("the DeleteAcls request has a filter with an UNKNOWN resource type, pattern type, operation or permission type".to_owned());
     }
     if let Err((error, message)) = may_change(context) {
         let results = request.filters.iter().map(|_| refused(error, message));

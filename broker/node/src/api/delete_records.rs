@@ -47,7 +47,7 @@ pub(crate) async fn handle(context: &RequestContext, request: DeleteRecordsReque
     let mut topics: Vec<_> = topics.collect();
     // Files are removed later; the new log starts are on disk before the response is sent.
     if let Err(error) = blocking(|| context.node.controller.checkpoint_log_starts()) {
-        tracing::error!(%error, "log start offsets not stored: deleted records may reappear");
+        tracing::error!(%error, "failed to checkpoint the log start offsets; deleted records may reappear after a restart");
     }
     // All partitions wait at once, so that each keeps its outcome if its leader changes while another is still waiting.
     let mut waits = Vec::new();

@@ -21,7 +21,7 @@ pub(crate) async fn handle(
     let DescribeAclsRequest { resource_type_filter, pattern_type_filter, operation, permission_type, .. } =
         request;
     if [resource_type_filter, pattern_type_filter, operation, permission_type].contains(&UNKNOWN) {
-        return HandlerResponse::Close("an ACL filter of unknown types".to_owned());
+        return HandlerResponse::Close("the DescribeAcls request has an UNKNOWN resource type, pattern type, operation or permission type".to_owned());
     }
     if !context.may_on_cluster(Operation::Describe) {
         return refused(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, "Cluster authorization failed.");

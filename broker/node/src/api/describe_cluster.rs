@@ -15,7 +15,10 @@ pub(crate) async fn handle(
     if request.endpoint_type != BROKERS {
         return DescribeClusterResponse {
             error_code: ErrorCode::MISMATCHED_ENDPOINT_TYPE.0,
-            error_message: Some("This listener is one of brokers.".to_owned()),
+            error_message: Some(
+                "The request was sent to a broker endpoint, but it asks for another endpoint type."
+                    .to_owned(),
+            ),
             ..Default::default()
         };
     }

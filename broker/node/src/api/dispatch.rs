@@ -26,11 +26,11 @@ pub(crate) enum Reply {
 /// A request that can't be answered.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RequestError {
-    #[error("key {key}, version {version} is not served")]
+    #[error("this broker does not support version {version} of API key {key}")]
     NotServed { key: i16, version: i16 },
     #[error("malformed request: {0}")]
     Decode(#[from] DecodeError),
-    #[error("the response can't be written: {0}")]
+    #[error("cannot encode the response: {0}")]
     Encode(#[from] EncodeError),
 }
 

@@ -35,6 +35,9 @@ pub(super) async fn handle<R: Request>(
 ) -> HandlerResponse<R::Response> {
     match cluster.forward(&context.sender(), &request, context.version).await {
         Ok(response) => HandlerResponse::Response(response),
-        Err(error) => HandlerResponse::Close(format!("{} not forwarded to the controller: {error}", R::KEY)),
+        Err(error) => HandlerResponse::Close(format!(
+            "failed to forward the {} request to the controller: {error}",
+            R::KEY
+        )),
     }
 }

@@ -93,7 +93,7 @@ fn one(
     let end = offsets.readable_end(isolation);
     let found = partition.look(|log, _| find(log, wanted.timestamp, end, partition.leader_epoch()));
     let (timestamp, offset, leader_epoch) = found.map_err(Absent::code)?.map_err(|error| {
-        tracing::warn!(topic = partition.topic, partition = partition.index, %error, "offset not found");
+        tracing::warn!(topic = partition.topic, partition = partition.index, %error, "failed to read the partition's log for a ListOffsets request");
         ErrorCode::KAFKA_STORAGE_ERROR
     })?;
     let depends_on_end =

@@ -145,7 +145,7 @@ fn created(context: &RequestContext, name: &str) -> Result<Arc<Topic>, ErrorCode
             Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         }
         Err(error) => {
-            tracing::warn!(topic = name, %error, "topic not created");
+            tracing::warn!(topic = name, %error, "failed to create the topic automatically");
             Err(error.code())
         }
     }

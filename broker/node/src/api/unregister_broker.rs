@@ -17,7 +17,10 @@ pub(crate) async fn handle(
         let error = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
         (error, denial(error).to_owned())
     } else if id == context.node.id {
-        (ErrorCode::INVALID_REQUEST, format!("Broker ID {id} is the only one of the cluster"))
+        (
+            ErrorCode::INVALID_REQUEST,
+            format!("Broker ID {id} cannot be unregistered, because it is the only broker in the cluster"),
+        )
     } else {
         (ErrorCode::BROKER_ID_NOT_REGISTERED, format!("Broker ID {id} is not currently registered"))
     };

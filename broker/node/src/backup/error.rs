@@ -54,21 +54,21 @@ pub enum BackupError {
     Io { path: PathBuf, source: io::Error },
     #[error(transparent)]
     Damaged(#[from] Damage),
-    #[error("{} has no backup", .0.display())]
+    #[error("{} does not contain a metadata backup", .0.display())]
     NoBackup(PathBuf),
-    #[error("{} is a generation: name the backup folder that contains it", .0.display())]
+    #[error("{} is a single generation of a backup: specify the backup folder that contains it", .0.display())]
     IsGeneration(PathBuf),
-    #[error("{} has no metadata of Apache Kafka: name the folder with meta.properties and __cluster_metadata-0", .0.display())]
+    #[error("{} does not contain Apache Kafka metadata: specify the folder that contains meta.properties and __cluster_metadata-0", .0.display())]
     NoMetadata(PathBuf),
-    #[error("{} is not the data folder of a single Strait node", .0.display())]
+    #[error("{} is not the data folder of a single-node Strait broker", .0.display())]
     NoSingleNode(PathBuf),
-    #[error("the node was not exported: {0}")]
+    #[error("failed to export the broker's metadata: {0}")]
     Export(Box<dyn std::error::Error + Send + Sync>),
-    #[error("no generation in {} has that offset or time: `strait metadata show generations` lists them", .0.display())]
+    #[error("no backup generation in {} covers the requested offset or time: run `strait metadata show generations` to list them", .0.display())]
     NotCovered(PathBuf),
     #[error("{} is encrypted: give its passphrase with --passphrase-file", .0.display())]
     NoPassphrase(PathBuf),
-    #[error("the passphrase is not that of {}", .0.display())]
+    #[error("wrong passphrase for the encrypted backup {}", .0.display())]
     WrongPassphrase(PathBuf),
     #[error("the backup could not be encrypted")]
     Encryption,
@@ -76,27 +76,31 @@ pub enum BackupError {
     InUse(PathBuf),
     #[error("{} belongs to cluster {found}, not to {expected}", path.display())]
     OtherCluster { path: PathBuf, found: String, expected: String },
-    #[error("{} has metadata up to offset {stored}, and this ends at {offset}: use another folder for older metadata", path.display())]
+    #[error("the backup {} already has metadata up to offset {stored}, but the metadata to back up ends at \
+         offset {offset}: use another folder for older metadata", path.display())]
     Older { path: PathBuf, stored: i64, offset: i64 },
-    #[error("{} exists: a restore needs a folder that is empty or only formatted", .0.display())]
+    #[error("{} already exists: restore into a folder that is empty or freshly formatted", .0.display())]
     NotEmpty(PathBuf),
     #[error(
-        "the cluster had a dynamic quorum: first run `kafka-storage format --cluster-id {0}` with --initial-controllers or --standalone; --force restores for a static quorum"
+        "the backed-up cluster used a dynamic controller quorum: first run `kafka-storage format \
+         --cluster-id {0}` with --initial-controllers or --standalone, or pass --force to restore for a \
+         static quorum"
     )]
     NoVoters(String),
-    #[error("nodes of the cluster still listen at {}: stop all brokers and controllers first, since a running broker deletes the topics that the backup lacks; --force restores anyway", .0.join(", "))]
+    #[error("nodes of the cluster are still listening at {}: stop all brokers and controllers first, because a \
+         running broker deletes the topics that are not in the backup, or pass --force to restore anyway", .0.join(", "))]
     StillRunning(Vec<String>),
-    #[error("the backup's metadata is inconsistent: {0}; --force restores anyway")]
+    #[error("the backup's metadata is inconsistent: {0}; pass --force to restore anyway")]
     Inconsistent(String),
-    #[error("{} has no jars of Apache Kafka: name its installation or its libs folder", .0.display())]
+    #[error("{} does not contain the Apache Kafka jars: specify a Kafka installation or its libs folder", .0.display())]
     NoKafka(PathBuf),
     #[error("Apache Kafka did not start from the backup: {0}")]
     KafkaFailed(String),
-    #[error("a running cluster has only its current metadata: name a backup with --from")]
+    #[error("a running cluster provides only its current metadata: specify a backup with --from")]
     NeedsBackup,
     #[error("can't serve HTTP on {address}: {source}")]
     Http { address: String, source: io::Error },
-    #[error("metrics can't be registered: {0}")]
+    #[error("failed to register the Prometheus metrics: {0}")]
     Metrics(#[from] prometheus::Error),
     #[error(transparent)]
     Quorum(#[from] QuorumError),

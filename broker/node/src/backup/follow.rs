@@ -106,7 +106,10 @@ pub(super) fn begin_generation(
     match check_invariants(read.image()).errors.first() {
         None => backup.keep_newest(keep)?,
         Some(problem) => {
-            tracing::error!(problem, "the cluster's metadata is inconsistent; older generations are kept")
+            tracing::error!(
+                problem,
+                "the cluster's metadata is inconsistent, so older backup generations are not deleted"
+            )
         }
     }
     Ok(writer)
@@ -210,7 +213,7 @@ impl Follower<'_> {
             self.schedule.keep,
         )?;
         self.stored.send_replace(stored_since(self.began, &self.writer));
-        tracing::info!(path = %self.writer.path.display(), "began a new generation");
+        tracing::info!(path = %self.writer.path.display(), "started a new generation of the metadata backup");
         Ok(())
     }
 }

@@ -71,7 +71,10 @@ fn load_segment(loader: &mut MetadataLoader, bytes: Bytes, base: i64) -> Result<
         .filter(|batch| batch.header().next_offset() > start)
         .try_for_each(|batch| loader.load(batch))?;
     if let Err(LoadError { offset, problem: LoadProblem::Truncated(_) }) = outcome {
-        tracing::warn!(offset, "a segment ends within a batch, as after a crash; that batch is left out");
+        tracing::warn!(
+            offset,
+            "a metadata log segment ends with an incomplete batch, as it can after a crash; skipping that batch"
+        );
         return Ok(());
     }
     outcome

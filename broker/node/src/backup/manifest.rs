@@ -85,7 +85,10 @@ impl Manifest {
         if manifest.format != FORMAT {
             return Err(Damage::of_file(
                 &path,
-                format!("it has format {}, and this version reads {FORMAT}", manifest.format),
+                format!(
+                    "it has backup format {}, but this version of Strait reads format {FORMAT}",
+                    manifest.format
+                ),
             ));
         }
         if manifest.checksum != manifest.expected_checksum() {

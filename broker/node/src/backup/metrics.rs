@@ -39,7 +39,7 @@ pub(super) fn serve(
     strait_http::register(&registry, move |families| collect(&for_metrics.borrow(), families))?;
     let ready = move || match for_health.borrow().at.elapsed() {
         age if age > interval.saturating_add(STALE_AFTER) => {
-            Err(format!("nothing was stored for {} s", age.as_secs()))
+            Err(format!("the metadata backup has not been updated for {} s", age.as_secs()))
         }
         _ => Ok(()),
     };

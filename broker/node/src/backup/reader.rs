@@ -103,7 +103,7 @@ impl Generation {
         let (digest, expected) = (loader.image().digest().to_string(), &self.manifest.image.digest);
         if loader.end().offset == self.manifest.log.end_offset && digest != *expected {
             let problem = format!(
-                "offset {}: the image has the digest {digest}, not {expected}",
+                "offset {}: the loaded metadata has the digest {digest}, but the manifest expects {expected}",
                 loader.image().offset()
             );
             return Err(Damage { level: Level::Image, file: self.path.join(MANIFEST), problem });
@@ -125,7 +125,10 @@ fn read_file(
         true => Ok(()),
         false => Err(Damage::of_file(
             path,
-            format!("up to offset {}: its SHA-256 is not that of the manifest", entry.last_offset()),
+            format!(
+                "the SHA-256 checksum of the data up to offset {} does not match the manifest",
+                entry.last_offset()
+            ),
         )),
     };
     if let Some(key) = key {

@@ -114,17 +114,25 @@ async fn check_cluster(
     cluster_id: &str,
     loader: &MetadataLoader,
 ) -> Result<(Outcome, String), BackupError> {
-    let Some(cluster) = cluster else { return Ok((Outcome::Skipped, "needs --bootstrap".to_owned())) };
+    let Some(cluster) = cluster else {
+        return Ok((
+            Outcome::Skipped,
+            "pass --bootstrap to compare the backup with the running cluster".to_owned(),
+        ));
+    };
     let Some(images) = cluster.align(cluster_id, loader).await? else {
         return Ok(failed(
-            "the backup ends before the controllers' log begins, so the two can't be compared",
+            "the backup ends before the start of the controllers' metadata log, so it can't be compared with the cluster",
         ));
     };
     let [(offset, digest), (live_offset, live_digest)] = images.map(|image| (image.offset(), image.digest()));
     Ok(match offset == live_offset && digest == live_digest {
-        true => (Outcome::Passed, format!("same digest at offset {offset}")),
+        true => {
+            (Outcome::Passed, format!("the backup and the cluster have the same digest at offset {offset}"))
+        }
         false => failed(format!(
-            "the backup gives {digest} at offset {offset}, the cluster {live_digest} at offset {live_offset}"
+            "the backup differs from the cluster: it has the digest {digest} at offset {offset}, and the \
+             cluster has {live_digest} at offset {live_offset}"
         )),
     })
 }
@@ -134,12 +142,16 @@ async fn check_restore(
     cluster_id: &str,
     loader: &MetadataLoader,
 ) -> Result<(Outcome, String), BackupError> {
-    let Some(kafka) = kafka else { return Ok((Outcome::Skipped, "needs --kafka".to_owned())) };
+    let Some(kafka) = kafka else {
+        return Ok((Outcome::Skipped, "pass --kafka to test a restore with Apache Kafka".to_owned()));
+    };
     let (compared, differences) = drill::run(kafka, cluster_id, loader.image()).await?;
     Ok(match differences.is_empty() {
         true => (
             Outcome::Passed,
-            format!("Kafka describes all {compared} partitions, topic configs, ACLs, quotas and users"),
+            format!(
+                "Kafka started from the backup and reports all {compared} partitions, topic configs, ACLs, quotas and users"
+            ),
         ),
         false => failed(listed(&differences)),
     })

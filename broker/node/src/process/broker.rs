@@ -38,9 +38,9 @@ pub enum BrokerError {
     Listen(#[from] ListenError),
     #[error("can't serve HTTP on {address}: {source}")]
     Http { address: String, source: io::Error },
-    #[error("metrics can't be registered: {0}")]
+    #[error("failed to register the Prometheus metrics: {0}")]
     Metrics(#[from] prometheus::Error),
-    #[error("the logs were not closed: {0}")]
+    #[error("failed to close the partition logs during shutdown: {0}")]
     Close(#[from] strait_broker_log::LogError),
     /// The broker cannot join its cluster or stay in it. The failure of a background task is also reported this way.
     #[error(transparent)]
@@ -77,7 +77,9 @@ pub async fn run_on(
         Arc::new(ConnectionLimiter::new(Arc::clone(&settings), listeners).map_err(ListenError::from)?);
     let origin = match settings.join {
         Some(_) => {
-            tracing::warn!("--join is experimental: keep replicas of all data on brokers of Apache Kafka");
+            tracing::warn!(
+                "--join is experimental: keep a replica of every partition on an Apache Kafka broker"
+            );
             Some(data_folder::check_joined(store.as_ref(), &settings.data)?)
         }
         None => data_folder::check(store.as_ref(), &settings.data).map(|()| None)?,

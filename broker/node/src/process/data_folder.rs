@@ -32,20 +32,21 @@ const CONTROL: u8 = 1 << 5;
 #[derive(Debug, thiserror::Error)]
 pub enum DataFolderError {
     #[error(
-        "{} belongs to Apache Kafka, whose metadata this broker can't read. Nothing in it was changed; this broker needs a \
-         folder of its own", path.display()
+        "{} is a log directory of Apache Kafka, whose metadata this broker can't read. Nothing in it was \
+         changed. Give this broker a data folder of its own", path.display()
     )]
     Metadata { path: PathBuf },
     #[error(
-        "{} holds data of a broker without its metadata, like one of several log.dirs of Apache Kafka. Nothing in it was \
-         changed; this broker needs a folder of its own", path.display()
+        "{} contains broker data but no cluster metadata, so it may be one of several log.dirs of an \
+         Apache Kafka broker. Nothing in it was changed. Give this broker a data folder of its own", path.display()
     )]
     NoMetadata { path: PathBuf },
-    #[error("{} belongs to a broker of an Apache Kafka cluster: start it with --join", path.display())]
+    #[error("{} belongs to a broker of an Apache Kafka cluster: start the broker with --join", path.display())]
     Joined { path: PathBuf },
     #[error(
-        "{} belongs to a single node, whose topics the cluster does not know. Nothing in it was changed; --join needs an \
-         empty folder, or controllers that start from `strait cluster export`", path.display()
+        "{} belongs to a single-node broker, whose topics are unknown to the cluster. Nothing in it was \
+         changed. To use --join, start with an empty data folder, or start the controllers from the output \
+         of `strait cluster export`", path.display()
     )]
     SingleNode { path: PathBuf },
     #[error("{}: {source}", path.display())]
@@ -137,7 +138,7 @@ pub(crate) fn restore_metadata(store: &dyn Store, folder: &Path) -> Result<(), D
         _ => {}
     }
     store.rename(&deleted, &metadata).and_then(|()| store.sync_folder(folder)).map_err(failed)?;
-    tracing::warn!(deleted = %deleted.display(), "the metadata log had been deleted as a topic, and was restored");
+    tracing::warn!(deleted = %deleted.display(), "restored the metadata log, which had been deleted as if it were an ordinary topic");
     Ok(())
 }
 

@@ -87,7 +87,7 @@ fn each_partition(node: &Node, what: &str, job: impl Fn(&Partition) -> Result<()
         for partition in &topic.partitions {
             if let Err(error) = job(partition) {
                 let (topic, partition) = (&partition.topic, partition.index);
-                tracing::warn!(topic, partition, %error, what, "housekeeping failed");
+                tracing::warn!(topic, partition, %error, what, "periodic log maintenance failed for the partition");
             }
         }
     }
@@ -104,7 +104,7 @@ fn retain(node: &Node) {
         let removed = retained.unwrap_or_else(|_| Ok(Vec::new()))?;
         if !removed.is_empty() {
             let (topic, partition, segments) = (&partition.topic, partition.index, removed.len());
-            tracing::info!(topic, partition, segments, "old segments removed");
+            tracing::info!(topic, partition, segments, "deleted old log segments because of retention");
         }
         Ok(())
     });
@@ -133,7 +133,7 @@ fn checkpoint_replicas(node: &Node) {
 
 fn store_checkpoints(node: &Node) {
     if let Err(error) = node.controller.checkpoint() {
-        tracing::warn!(%error, "checkpoints not stored");
+        tracing::warn!(%error, "failed to write the log checkpoint files");
     }
 }
 
@@ -143,7 +143,7 @@ fn flush_late(node: &Node) {
         for partition in &topic.partitions {
             if let Err(error) = partition.flush_if_late(now_ms()) {
                 let (topic, partition) = (&partition.topic, partition.index);
-                tracing::error!(topic, partition, %error, "records not flushed");
+                tracing::error!(topic, partition, %error, "failed to flush records to disk");
             }
         }
     }
@@ -157,7 +157,7 @@ fn cut_in_pauses(node: &Node) {
 }
 
 fn release_idle(node: &Node) {
-    each_partition(node, "what is idle", |partition| {
+    each_partition(node, "release of idle resources", |partition| {
         partition.release_idle();
         Ok(())
     });
@@ -165,7 +165,7 @@ fn release_idle(node: &Node) {
 
 fn expire_producers(node: &Node) {
     let expiration_ms = node.settings.number(broker_keys::PRODUCER_ID_EXPIRATION_MS);
-    each_partition(node, "producers", |partition| {
+    each_partition(node, "producer id expiration", |partition| {
         // A partition that does not exist has no producers.
         let _ = partition.change(|_, producers| producers.remove_expired(now_ms(), expiration_ms));
         Ok(())
@@ -179,7 +179,7 @@ fn expire_offsets(node: &Node) {
             Outcome { response: (), effects }
         });
         if let Err(error) = expired {
-            tracing::warn!(%error, "failed to remove expired offsets");
+            tracing::warn!(%error, "failed to remove expired consumer group offsets");
         }
     }
 }

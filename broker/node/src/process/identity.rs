@@ -15,9 +15,9 @@ const FILE: &str = "meta.properties";
 pub enum IdentityError {
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
-    #[error("{}: `{key}` is `{found}`", path.display())]
+    #[error("{}: `{key}` is missing or invalid (found `{found}`)", path.display())]
     Malformed { path: PathBuf, key: &'static str, found: String },
-    #[error("{} belongs to broker {found}, this one is {wanted}", path.display())]
+    #[error("{} belongs to broker {found}, but this broker's node.id is {wanted}: correct node.id, or use another data folder", path.display())]
     OtherBroker { path: PathBuf, found: i32, wanted: i32 },
     #[error(transparent)]
     NoRandomness(#[from] NoRandomnessError),

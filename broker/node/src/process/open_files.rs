@@ -12,7 +12,7 @@ pub(crate) fn raise_limit() -> usize {
     let current = match setrlimit(Resource::Nofile, raised) {
         Ok(()) => limit.maximum,
         Err(error) => {
-            tracing::warn!(%error, limit = limit.current, "the limit of open files can't be raised");
+            tracing::warn!(%error, limit = limit.current, "failed to raise the limit on open files (ulimit -n)");
             limit.current
         }
     };

@@ -12,14 +12,15 @@ pub enum QuorumError {
     Connection(#[from] ConnectionError),
     #[error("no active controller was found: {}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
     NotFound(Vec<QuorumError>),
-    #[error("{address} knows no active controller")]
+    #[error("{address} does not know of an active controller")]
     NoLeader { address: String },
-    #[error("{address} is not a controller of Apache Kafka 4")]
+    #[error("{address} is not an Apache Kafka 4 controller")]
     NoController { address: String },
     #[error("{address} refused {api}: {code}")]
     Refused { address: String, api: ApiKey, code: ErrorCode },
     #[error(
-        "{address} refused {api}: allow it with `kafka-acls --add --cluster --operation {operation} --allow-principal User:NAME`"
+        "{address} did not authorize the {api} request: grant access with `kafka-acls --add --cluster \
+         --operation {operation} --allow-principal User:NAME`"
     )]
     NotAllowed { address: String, api: ApiKey, operation: &'static str },
     #[error("{address}: invalid response to {api}: {reason}")]
@@ -73,7 +74,8 @@ pub enum ObserverError {
     #[error("the controller {address} belongs to another cluster")]
     OtherCluster { address: String },
     #[error(
-        "the controllers no longer have the metadata that they had committed up to offset {offset}: they were reformatted or restored from a backup"
+        "the controllers have lost metadata that they had committed up to offset {offset}: they were \
+         reformatted or restored from a backup"
     )]
     Diverged { offset: i64 },
 }

@@ -62,8 +62,13 @@ impl Fetcher {
         let (response, address) = (connection.call(&request).await?, connection.address());
         QuorumError::check(address, ApiKey::FETCH, response.error_code)?;
         let partition = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        let partition =
-            partition.ok_or_else(|| QuorumError::invalid(address, ApiKey::FETCH, "no partition"))?;
+        let partition = partition.ok_or_else(|| {
+            QuorumError::invalid(
+                address,
+                ApiKey::FETCH,
+                "the response does not include the requested partition",
+            )
+        })?;
         Ok((partition, response.node_endpoints))
     }
 
@@ -79,14 +84,19 @@ impl Fetcher {
             let response = connection.call(&self.snapshot_request(id, position)).await?;
             QuorumError::check(address, api, response.error_code)?;
             let part = response.topics.into_iter().flat_map(|topic| topic.partitions).next();
-            let part = part.ok_or_else(|| QuorumError::invalid(address, api, "no partition"))?;
+            let part = part.ok_or_else(|| {
+                QuorumError::invalid(address, api, "the response does not include the requested partition")
+            })?;
             QuorumError::check(address, api, part.error_code)?;
             if part.position != position || part.unaligned_records.is_empty() || part.size > LARGEST_SNAPSHOT
             {
                 return Err(QuorumError::invalid(
                     address,
                     api,
-                    format!("not the part at byte {position} of {}", part.size),
+                    format!(
+                        "expected the snapshot chunk at byte {position}, but got an empty or different chunk, or the snapshot ({} bytes) is too large",
+                        part.size
+                    ),
                 ));
             }
             bytes.extend_from_slice(&part.unaligned_records.into_bytes());

@@ -129,7 +129,7 @@ impl Observer {
         match self.poll().await {
             Err(ObserverError::Quorum(error)) => {
                 if self.warned.is_none_or(|warned| warned.elapsed() > WARNING_INTERVAL) {
-                    tracing::warn!(%error, "the cluster's metadata can't be fetched, retrying");
+                    tracing::warn!(%error, "failed to fetch the cluster's metadata from the controllers, retrying");
                     self.warned = Some(Instant::now());
                 }
                 sleep(if error.is_permanent() { FETCH_TIMEOUT } else { RETRY_BACKOFF }).await;
@@ -139,7 +139,7 @@ impl Observer {
                 if outcome.is_ok() && self.warned.take().is_some() {
                     tracing::info!(
                         controller = self.quorum.active_id(),
-                        "the cluster's metadata is fetched again"
+                        "resumed fetching the cluster's metadata from the controllers"
                     );
                 }
                 outcome

@@ -84,7 +84,7 @@ impl Settings {
             None => {
                 tracing::warn!(
                     listener,
-                    "{} is not set, so tokens with any value are accepted",
+                    "{} is not set, so OAUTHBEARER tokens are accepted with any value for that claim",
                     expected.name()
                 );
                 Ok(())
@@ -103,7 +103,9 @@ impl Settings {
         match path.filter(|path| path.starts_with('/')) {
             Some(path) => Ok(TokenTrust::File(PathBuf::from(path))),
             None => {
-                let allowed = format!("listener {listener}: OAUTHBEARER needs a file of keys, file:///path");
+                let allowed = format!(
+                    "listener {listener}: OAUTHBEARER requires a local JWKS file, given as file:///path"
+                );
                 Err(SettingError {
                     key: SASL_OAUTHBEARER_JWKS_ENDPOINT_URL.name().to_owned(),
                     value: url.to_owned(),

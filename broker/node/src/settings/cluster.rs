@@ -26,7 +26,7 @@ impl Settings {
     /// Whether a broker can join a cluster with these settings.
     pub(super) fn check_joined(&self, join: &str) -> Result<(), SettingError> {
         if !are_addresses(parts(join)) || parts(join).next().is_none() {
-            let allowed = "must be host:port, or several separated by commas".to_owned();
+            let allowed = "must be host:port, or a comma-separated list of host:port".to_owned();
             return Err(SettingError { key: "--join".to_owned(), value: join.to_owned(), allowed });
         }
         if self.given(NODE_ID).or(self.given(BROKER_ID)).is_none() || self.node_id() < 0 {
@@ -34,13 +34,14 @@ impl Settings {
                 .refused(NODE_ID, "must be set to an id that no other node of the cluster has (--node-id)"));
         }
         if parts(self.text(PROCESS_ROLES)).any(|role| role == "controller") {
-            return Err(
-                self.refused(PROCESS_ROLES, "must be broker: the cluster's controllers are Apache Kafka's")
-            );
+            return Err(self.refused(
+                PROCESS_ROLES,
+                "must be broker, because with --join the controllers are Apache Kafka nodes",
+            ));
         }
         for key in [CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS] {
             if !are_addresses(self.addresses(key)) {
-                return Err(self.refused(key, "each controller must have host:port"));
+                return Err(self.refused(key, "each controller address must have the form host:port"));
             }
         }
         self.check_cordoned()?;
@@ -66,8 +67,10 @@ impl Settings {
         for listener in self.listeners()? {
             let host = listener.advertised.as_ref().map_or(&listener.host, |advertised| &advertised.host);
             if host.is_empty() || host.parse().is_ok_and(|address: IpAddr| address.is_unspecified()) {
-                let allowed =
-                    format!("must have the host at which others reach the listener {}", listener.name);
+                let allowed = format!(
+                    "must specify a host at which clients and other brokers can reach the listener {}",
+                    listener.name
+                );
                 return Err(self.refused(ADVERTISED_LISTENERS, &allowed));
             }
         }
@@ -100,7 +103,7 @@ impl Settings {
         let name = self.inter_broker_listener();
         let Some(listener) = self.listeners()?.into_iter().find(|listener| listener.name == name) else {
             let allowed =
-                format!("must name one of this broker's listeners, and there is no listener {name}");
+                format!("must name one of this broker's listeners, but there is no listener {name}");
             return Err(self.refused(INTER_BROKER_LISTENER_NAME, &allowed));
         };
         let bootstrap = parts(self.join.as_deref().unwrap_or_default()).map(str::to_owned).collect();
@@ -119,7 +122,7 @@ impl Settings {
         let protocol = protocol.ok_or_else(|| {
             self.refused(
                 CONTROLLER_LISTENER_NAMES,
-                &format!("listener.security.protocol.map must have {name}"),
+                &format!("listener.security.protocol.map must have an entry for {name}"),
             )
         })?;
         let keys = [CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS];
@@ -179,7 +182,9 @@ impl Settings {
         let text = self.text_of_mechanism(listener, mechanism, SASL_JAAS_CONFIG).unwrap_or_default();
         let mut options = jaas_options(text).map_err(|error| wrong(&error.to_string()))?;
         let login = options.remove("username").zip(options.remove("password"));
-        let (username, password) = login.ok_or_else(|| wrong("needs this broker's username and password"))?;
+        let (username, password) = login.ok_or_else(|| {
+            wrong("must contain the username and password with which this broker logs in to other nodes")
+        })?;
         let password = SecretSource::Value(Secret::new(password));
         Ok(match mechanism.name() {
             "SCRAM-SHA-256" => SaslConfig::Scram { hash: ScramHash::Sha256, username, password },

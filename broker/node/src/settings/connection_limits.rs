@@ -47,9 +47,9 @@ fn overrides(list: &str) -> Result<BTreeMap<String, usize>, SettingError> {
             SettingError { key, value: list.to_owned(), allowed }
         };
         let split = entry.rsplit_once(':').and_then(|(host, number)| Some((host, number.parse().ok()?)));
-        let (host, number) = split.ok_or_else(|| wrong("must be host:number"))?;
+        let (host, number) = split.ok_or_else(|| wrong("must have the form host:count"))?;
         let addresses = (host.trim_matches(['[', ']']), 0).to_socket_addrs();
-        for address in addresses.map_err(|_| wrong("this host has no address"))? {
+        for address in addresses.map_err(|_| wrong("the host name does not resolve to any address"))? {
             limits.insert(address.ip().to_canonical().to_string(), number);
         }
     }

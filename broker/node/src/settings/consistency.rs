@@ -64,8 +64,9 @@ impl Settings {
         match key.or(is_broker_only.then_some(PROCESS_ROLES)) {
             None => Ok(()),
             Some(key) => {
-                let allowed = "this configuration is for a broker of a larger cluster. Without --join this broker is a \
-                               cluster of its own, with the roles broker,controller, and would start empty";
+                let allowed = "this configuration is for a broker in a multi-node cluster. Pass --join to join that \
+                     cluster. Without --join, the broker would start as an empty single-node cluster with \
+                     the roles broker,controller";
                 Err(self.wrong(&key.key, allowed.to_owned()))
             }
         }
@@ -143,7 +144,7 @@ mod tests {
             &[(ROLES, "controller,broker"), (BOOTSTRAP, "a:9093,b:9093")],
         ] {
             let refused = refusal(pairs).expect("refused");
-            assert!(refused.contains("larger cluster"), "{refused}");
+            assert!(refused.contains("multi-node cluster"), "{refused}");
         }
         assert_eq!(refusal(&[(ROLES, "broker,controller"), (VOTERS, "1@localhost:9093")]), None);
         assert_eq!(refusal(&[(ROLES, "broker,controller"), (BOOTSTRAP, "localhost:9093")]), None);

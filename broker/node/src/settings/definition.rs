@@ -175,8 +175,11 @@ impl Key {
             Kind::Class(own) => {
                 let is_own = trimmed.is_empty() || own.contains(&trimmed);
                 (!is_own).then(|| match own {
-                    [] => "this broker can't load classes".to_owned(),
-                    own => format!("this broker can't load classes, it has only {}", own.join(", ")),
+                    [] => "this broker can't load Java classes".to_owned(),
+                    own => format!(
+                        "this broker can't load Java classes; it has built-in support only for {}",
+                        own.join(", ")
+                    ),
                 })
             }
             Kind::Choice(words) => {

@@ -87,11 +87,13 @@ impl Settings {
             listeners.push(Listener { name, protocol, host, port, advertised });
         }
         if listeners.is_empty() {
-            return Err(error("no listener for clients is left".to_owned()));
+            return Err(error(
+                "must contain at least one listener that is not a controller listener".to_owned(),
+            ));
         }
         match advertised.keys().find(|name| !listeners.iter().any(|listener| &listener.name == *name)) {
             Some(name) => {
-                let allowed = format!("{name} is not in listeners");
+                let allowed = format!("the advertised listener {name} is not defined in listeners");
                 Err(wrong(
                     ADVERTISED_LISTENERS,
                     self.given(ADVERTISED_LISTENERS).unwrap_or_default(),
@@ -121,7 +123,7 @@ impl Settings {
         let mut advertised = BTreeMap::new();
         for (name, endpoint) in entries(ADVERTISED_LISTENERS, given)? {
             if endpoint.host == "0.0.0.0" {
-                let allowed = "clients can't connect to 0.0.0.0".to_owned();
+                let allowed = "0.0.0.0 can't be advertised, because clients can't connect to it; use a routable address".to_owned();
                 return Err(wrong(ADVERTISED_LISTENERS, given, allowed));
             }
             if !controllers.contains(&name) {
@@ -140,7 +142,8 @@ impl Settings {
             let found = split.and_then(|(name, protocol)| Some((name, Protocol::named(protocol.trim())?)));
             let Some((name, protocol)) = found else {
                 let names: Vec<&str> = Protocol::ALL.iter().map(|(name, _)| *name).collect();
-                let allowed = format!("{entry} must be NAME:PROTOCOL with one of {}", names.join(", "));
+                let allowed =
+                    format!("{entry} must be NAME:PROTOCOL, where PROTOCOL is one of {}", names.join(", "));
                 return Err(wrong(LISTENER_SECURITY_PROTOCOL_MAP, given, allowed));
             };
             protocols.insert(name.trim().to_uppercase(), protocol);
@@ -242,8 +245,8 @@ mod tests {
             (&[(LISTENERS, "PLAINTEXT://:1,SASL_PLAINTEXT://:1")], "different port"),
             (&[(LISTENERS, "PLAINTEXT:1")], "must be NAME://host:port"),
             (&[(LISTENERS, "PLAINTEXT://:x")], "must be NAME://host:port"),
-            (&[(LISTENERS, "PLAINTEXT://:1"), (CONTROLLERS, "PLAINTEXT")], "no listener for clients"),
-            (&[(LISTENERS, "PLAINTEXT://:1"), (ADVERTISED, "SSL://a:1")], "SSL is not in listeners"),
+            (&[(LISTENERS, "PLAINTEXT://:1"), (CONTROLLERS, "PLAINTEXT")], "not a controller listener"),
+            (&[(LISTENERS, "PLAINTEXT://:1"), (ADVERTISED, "SSL://a:1")], "SSL is not defined in listeners"),
             (&[(LISTENERS, "PLAINTEXT://:1"), (ADVERTISED, "PLAINTEXT://0.0.0.0:1")], "can't connect"),
             (&[(LISTENERS, "PLAINTEXT://:1"), (PROTOCOL_MAP, "PLAINTEXT:TLS")], "NAME:PROTOCOL"),
         ];

@@ -410,7 +410,7 @@ mod tests {
             "listener.name.east.plain.sasl.server.callback.handler.class",
         ] {
             let error = settings.set(key, "com.example.Strict").expect_err(key);
-            assert!(error.key == key && error.allowed.contains("can't load classes"), "{error}");
+            assert!(error.key == key && error.allowed.contains("can't load Java classes"), "{error}");
             assert_eq!(settings.set(key, ""), Ok(true), "{key}");
         }
         let own = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";

@@ -68,7 +68,10 @@ impl Settings {
         let names = given.split(',').map(str::trim).filter(|name| !name.is_empty());
         let error = |name: &str| {
             let served: Vec<&str> = Mechanism::ALL.iter().map(|mechanism| mechanism.name()).collect();
-            let allowed = format!("listener {listener} has {name}, supported are {}", served.join(", "));
+            let allowed = format!(
+                "listener {listener} enables {name}, but must enable one or more of the supported SASL mechanisms: {}",
+                served.join(", ")
+            );
             SettingError { key: SASL_ENABLED_MECHANISMS.name().to_owned(), value: given.to_owned(), allowed }
         };
         let found: Result<Vec<Mechanism>, SettingError> =
@@ -156,7 +159,7 @@ mod tests {
     #[test]
     fn what_is_wrong_is_named_and_no_password_is_shown() {
         let error = settings(&[]).sasl("EAST").expect_err("no Kerberos here");
-        assert!(error.to_string().contains("has GSSAPI"), "{error}");
+        assert!(error.to_string().contains("enables GSSAPI"), "{error}");
         let broken = format!("{MODULE} user_alice=\"canary;");
         let error = settings(&[(MECHANISMS, "PLAIN"), (JAAS, &broken)]).sasl("EAST").expect_err("cut");
         assert!(error.to_string().contains("quote") && !error.to_string().contains("canary"), "{error}");

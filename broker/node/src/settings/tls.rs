@@ -75,8 +75,12 @@ impl Settings {
         let identity = self.identity(name);
         let ciphers = self.text_for(name, SSL_CIPHER_SUITES).split(',').map(str::trim);
         Ok(TlsSettings {
-            identity: identity
-                .ok_or_else(|| wrong(SSL_KEYSTORE_LOCATION, "the broker needs a certificate".to_owned()))?,
+            identity: identity.ok_or_else(|| {
+                wrong(
+                    SSL_KEYSTORE_LOCATION,
+                    "a TLS listener requires a key store with the broker's certificate".to_owned(),
+                )
+            })?,
             trust: self.trust(name),
             client_auth: self.client_auth(listener),
             has_tls_1_2: has("TLSv1.2"),

@@ -64,7 +64,11 @@ fn address_quotas(quotas: &Quotas) -> AddressQuotas {
             Some(Part::Named(name)) => {
                 let resolved = addresses(name);
                 if resolved.is_empty() {
-                    tracing::warn!(name, limit, "the connection quota of this host has no address");
+                    tracing::warn!(
+                        name,
+                        limit,
+                        "the connection rate quota for this host is not enforced, because its name does not resolve to any address"
+                    );
                 }
                 found.by_address.extend(resolved.into_iter().map(|address| (address, *limit)));
             }

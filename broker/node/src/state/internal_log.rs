@@ -17,11 +17,11 @@ use crate::system::clock::now_ms;
 /// A topic of the broker's own can't be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InternalReadError {
-    #[error("partition {partition}: {reason}")]
+    #[error("cannot read partition {partition}: {reason}")]
     Read { partition: i32, reason: String },
-    #[error("a batch can't be opened: {0}")]
+    #[error("cannot decode a record batch: {0}")]
     Batch(#[from] BatchError),
-    #[error("offset {offset}: {source}")]
+    #[error("invalid record at offset {offset}: {source}")]
     Record { offset: i64, source: RecordDecodeError },
 }
 

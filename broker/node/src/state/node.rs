@@ -149,7 +149,7 @@ impl Node {
         *ids = match &self.cluster {
             Some(cluster) => cluster.take_producer_ids().ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)?,
             None => blocking(|| self.controller.allocate_producer_ids()).map_err(|error| {
-                tracing::warn!(%error, "no producer id");
+                tracing::warn!(%error, "failed to allocate a block of producer ids");
                 ErrorCode::COORDINATOR_NOT_AVAILABLE
             })?,
         };

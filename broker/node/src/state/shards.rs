@@ -96,7 +96,7 @@ impl<S: Shard> Shards<S> {
         blocking(|| {
             let made = controller.ensure_internal(self.name);
             made.inspect_err(
-                |error| tracing::warn!(topic = self.name, %error, "topic of a coordinator not created"),
+                |error| tracing::warn!(topic = self.name, %error, "failed to create the coordinator's internal topic"),
             )
             .map_err(|_| ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
             Ok(self.follow(load))

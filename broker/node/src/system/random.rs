@@ -5,7 +5,7 @@ use strait_wire::ids::Uuid;
 
 /// The system gave no randomness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the operating system provides no random bytes")]
+#[error("the operating system's random number generator failed")]
 pub struct NoRandomnessError;
 
 /// A random id of version 4. Like Kafka's it never begins with a hyphen, which tools would take for an option

@@ -73,7 +73,7 @@ impl TaskWatch {
 
     fn report(&self, task: &'static str, how: String) {
         let failure = TaskFailure { task, how };
-        tracing::error!("{failure}, so the process stops");
+        tracing::error!("{failure}, so the process is shutting down");
         self.0.send_modify(|first| {
             first.get_or_insert(failure);
         });

@@ -33,9 +33,9 @@ pub enum TlsError {
     Security(#[from] SecurityError),
     #[error("TLS: {0}")]
     Tls(#[from] rustls::Error),
-    #[error("ssl.cipher.suites = {given}: none is supported, supported are {known}")]
+    #[error("ssl.cipher.suites = {given}: none of these cipher suites is supported; expected any of {known}")]
     Ciphers { given: String, known: String },
-    #[error("certificates of clients can't be checked: {0}")]
+    #[error("cannot set up the verification of client certificates: {0}")]
     Verifier(#[from] rustls::server::VerifierBuilderError),
 }
 
@@ -87,7 +87,7 @@ impl Tls {
             match self.broker.as_if_started(&configs).tls(&self.listener) {
                 Ok(settings) => current.settings = settings,
                 Err(error) => {
-                    tracing::warn!(%error, "changed TLS settings are invalid, the previous ones stay in force")
+                    tracing::warn!(%error, "the updated TLS settings are invalid; keeping the previous settings")
                 }
             }
             current.configs = configs;
@@ -96,11 +96,11 @@ impl Tls {
         if is_changed || files != current.files {
             match blocking(|| config(&current.settings)) {
                 Ok(config) => {
-                    tracing::info!("certificates reloaded");
+                    tracing::info!("reloaded the listener's TLS certificates");
                     current.config = config;
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "changed certificates are invalid, the previous ones stay in force")
+                    tracing::warn!(%error, "the updated TLS certificates are invalid; keeping the previous certificates")
                 }
             }
             current.files = files;

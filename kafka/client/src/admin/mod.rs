@@ -44,7 +44,7 @@ fn results_in_order<'a, K: Ord + 'a>(
 ) -> Vec<Result<(), BrokerError>> {
     let response: BTreeMap<K, Result<(), BrokerError>> = response.collect();
     let missing = || {
-        let message = Some("no answer to this change".to_owned());
+        let message = Some("the broker's response has no result for this change".to_owned());
         Err(BrokerError { code: ErrorCode::UNKNOWN_SERVER_ERROR, message })
     };
     changes.map(|change| response.get(change).cloned().unwrap_or_else(missing)).collect()

@@ -64,7 +64,7 @@ impl BootstrapServer {
             let (stream, peer) = match self.socket.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
-                    warn!(%error, "connection not accepted");
+                    warn!(%error, "failed to accept a client connection on the bootstrap address");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                     continue;
                 }
@@ -72,7 +72,10 @@ impl BootstrapServer {
             while clients.try_join_next().is_some() {}
             let place = Arc::clone(&self.places).try_acquire_owned().ok();
             if place.is_none() && !was_full {
-                warn!(clients = clients.len(), "no more clients are served at once, connections are closed");
+                warn!(
+                    clients = clients.len(),
+                    "the bootstrap address has reached its connection limit; closing new connections"
+                );
             }
             was_full = place.is_none();
             let Some(place) = place else { continue };
@@ -89,7 +92,7 @@ async fn client(
     mut active: watch::Receiver<Active>,
 ) {
     let Some(cluster) = active.borrow_and_update().clone() else {
-        debug!(%peer, "no cluster is active, the client has to ask again");
+        debug!(%peer, "closing a bootstrap connection, because no cluster is active; the client must retry");
         return;
     };
     let outcome = tokio::select! {
@@ -97,9 +100,13 @@ async fn client(
         () = changed(&mut active, &cluster) => Ok(()),
     };
     match outcome {
-        Ok(()) => debug!(%peer, cluster = cluster.name, "client served"),
-        Err(error) if is_gone(&error) => debug!(%peer, cluster = cluster.name, "client gone"),
-        Err(error) => info!(%peer, cluster = cluster.name, %error, "connection closed"),
+        Ok(()) => debug!(%peer, cluster = cluster.name, "finished serving a bootstrap client"),
+        Err(error) if is_gone(&error) => {
+            debug!(%peer, cluster = cluster.name, "a bootstrap client disconnected")
+        }
+        Err(error) => {
+            info!(%peer, cluster = cluster.name, %error, "closed a bootstrap connection after an error")
+        }
     }
 }
 
@@ -145,7 +152,10 @@ async fn connect(cluster: &ActiveCluster) -> io::Result<BoxedStream> {
             Err(error) => failures.push(format!("{address}: {error}")),
         }
     }
-    Err(io::Error::other(format!("no broker accepts: {}", failures.join(", "))))
+    Err(io::Error::other(format!(
+        "could not connect to any broker of the active cluster: {}",
+        failures.join(", ")
+    )))
 }
 
 async fn pass_requests(

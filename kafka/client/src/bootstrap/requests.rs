@@ -26,11 +26,11 @@ const PASSED: [ApiKey; 9] = [
 /// Why a client's connection is closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Refusal {
-    #[error("a request of {length} bytes, {} to {MOST_BYTES} are allowed", HEAD - COUNTED)]
+    #[error("invalid request size of {length} bytes, expected {} to {MOST_BYTES}", HEAD - COUNTED)]
     Length { length: i32 },
-    #[error("{} (API key {}) is not a request for a bootstrap address", key.name(), key.0)]
+    #[error("the bootstrap address does not serve {} requests (API key {})", key.name(), key.0)]
     Request { key: ApiKey },
-    #[error("SASL without SaslAuthenticate requests (SaslHandshake 0) is not supported")]
+    #[error("SaslHandshake version 0 (SASL without SaslAuthenticate requests) is not supported")]
     BareTokens,
 }
 
@@ -83,6 +83,6 @@ mod tests {
         }
         assert!(is_tls(0x16) && !is_tls(head(1 << 20, 3, 13)[0]));
         let refusal = check(head(50, 0, 9)).expect_err("it writes").to_string();
-        assert_eq!(refusal, "PRODUCE (API key 0) is not a request for a bootstrap address");
+        assert_eq!(refusal, "the bootstrap address does not serve PRODUCE requests (API key 0)");
     }
 }

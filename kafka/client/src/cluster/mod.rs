@@ -101,7 +101,7 @@ impl Cluster {
     /// Connects with the first call, so the cluster need not be available yet.
     pub(crate) fn lazy(config: ClientConfig) -> Self {
         if config.sends_secrets_in_clear() && is_first_warning(&config.bootstrap) {
-            warn!(bootstrap = ?config.bootstrap, "credentials are sent without encryption: SASL without TLS");
+            warn!(bootstrap = ?config.bootstrap, "SASL is used without TLS, so credentials are sent unencrypted");
         }
         let inner = Inner {
             config,
@@ -283,7 +283,7 @@ async fn request_from(
     response.map_err(|error| match error {
         // Kafka closes the connection of a client that does not authenticate, without a reason.
         ConnectionError::Closed { address, reason } if config.security.sasl.is_none() => {
-            ConnectionError::Closed { address, reason: format!("{reason}; it may require SASL") }
+            ConnectionError::Closed { address, reason: format!("{reason}; the listener may require SASL") }
         }
         error => error,
     })

@@ -47,8 +47,11 @@ impl<R: AsyncRead + Unpin> Frames<R> {
             usize::try_from(announced).ok().filter(|length| (4..=self.max_frame_bytes).contains(length));
         let Some(length) = length else {
             let reason = match speaks_tls {
-                true => "the broker speaks TLS here".to_owned(),
-                false => format!("a frame of {announced} bytes, the limit is {}", self.max_frame_bytes),
+                true => "the broker's listener uses TLS, but the client is not configured for TLS".to_owned(),
+                false => format!(
+                    "invalid response size of {announced} bytes (the maximum is {})",
+                    self.max_frame_bytes
+                ),
             };
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         };

@@ -120,10 +120,16 @@ async fn read_all(
         let correlation = frame.first_chunk::<4>().map(|bytes| i32::from_be_bytes(*bytes));
         let waiter = lock(waiters).pop_front();
         let Some((expected, response)) = waiter else {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "a response without a request"));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the broker sent a response although no request was in flight",
+            ));
         };
         if correlation != Some(expected) {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "a response out of order"));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the broker sent a response with an unexpected correlation id",
+            ));
         }
         if let Some(shared) = shared.upgrade() {
             shared.on_completed();

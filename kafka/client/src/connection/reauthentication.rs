@@ -43,14 +43,14 @@ pub(super) fn keep_authenticated(connection: &Connection, authenticator: Authent
             };
             match (outcome, &authenticator) {
                 (Ok(next), _) => {
-                    debug!(broker = address, "authenticated again");
+                    debug!(broker = address, "SASL re-authentication succeeded");
                     (began, lifetime, wait) = (Instant::now(), next, pause(next, &mut jitter));
                 }
                 (Err(error), Authenticator::Configured(_)) => return connection.shared.close_refused(&error),
                 // Renewed credentials may belong to another principal, which brokers accept only on a new connection.
                 // That connection shows whether the credentials are really refused.
                 (Err(error), Authenticator::Login(_)) => {
-                    debug!(broker = address, %error, "could not authenticate again");
+                    debug!(broker = address, %error, "SASL re-authentication failed");
                     return connection.shared.close("its SASL session could not be renewed");
                 }
             }

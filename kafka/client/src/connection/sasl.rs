@@ -155,10 +155,13 @@ impl SaslExchange<'_> {
         let reason = match ErrorCode(response.error_code) {
             ErrorCode::NONE => return Ok(()),
             ErrorCode::UNSUPPORTED_SASL_MECHANISM => {
-                format!("the broker does not support {mechanism}, only {}", response.mechanisms.join(", "))
+                format!(
+                    "the broker does not support the SASL mechanism {mechanism}, only {}",
+                    response.mechanisms.join(", ")
+                )
             }
             ErrorCode::ILLEGAL_SASL_STATE => "the broker does not expect SASL on this listener".to_owned(),
-            code => format!("{mechanism} refused: {code}"),
+            code => format!("the broker rejected the SASL handshake for {mechanism}: {code}"),
         };
         Err(self.connection.unauthorized(&reason))
     }
@@ -173,7 +176,8 @@ impl SaslExchange<'_> {
         }
         let reason = response.error_message.unwrap_or_else(|| code.to_string());
         if let Some(refusal) = TEMPORARY_REFUSALS.iter().find(|refusal| reason.contains(**refusal)) {
-            let error = LoginError::temporary(format!("the broker turned the login away for now: {refusal}"));
+            let error =
+                LoginError::temporary(format!("the broker temporarily rejected the login: {refusal}"));
             return Err(login_failure(self.connection.address(), error));
         }
         Err(self.connection.unauthorized(&format!("{}: {reason}", self.mechanism)))
@@ -192,7 +196,8 @@ impl SaslExchange<'_> {
                 Err(error) => return Err(login_failure(self.connection.address(), error)),
             }
         }
-        let reason = format!("{}: not complete after {MAX_MESSAGES} messages", self.mechanism);
+        let reason =
+            format!("{} authentication did not complete within {MAX_MESSAGES} messages", self.mechanism);
         Err(self.connection.unauthorized(&reason))
     }
 

@@ -16,7 +16,7 @@ pub enum ConsumerError {
     Setting(#[from] SettingError),
     #[error("{0}")]
     Cluster(Arc<ClientError>),
-    #[error("invalid pattern: {reason}")]
+    #[error("invalid topic subscription pattern: {reason}")]
     Pattern { reason: String },
     #[error(
         "To use the group management or offset commit APIs, you must provide a valid group.id in the consumer \
@@ -49,9 +49,9 @@ pub enum ConsumerError {
         "Offset commit cannot be completed since the consumer is undergoing a rebalance; poll, then try again"
     )]
     RebalanceInProgress,
-    #[error("too many pending commits")]
+    #[error("too many offset commits are pending")]
     TooManyCommits,
-    #[error("invalid message of the group protocol: {reason}")]
+    #[error("invalid consumer group protocol message: {reason}")]
     Protocol { reason: String },
     #[error("the consumer is closed")]
     Closed,

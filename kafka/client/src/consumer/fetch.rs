@@ -139,7 +139,7 @@ impl Consumer {
         match outcome {
             Ok(response) if response.error_code == 0 => self.on_response(id, partitions, response),
             Ok(response) => {
-                tracing::debug!(node = id, code = %ErrorCode(response.error_code), "fetch refused");
+                tracing::debug!(node = id, code = %ErrorCode(response.error_code), "the broker rejected a Fetch request");
                 self.hold(id, from);
             }
             Err(error) => {
@@ -224,7 +224,7 @@ impl Consumer {
                     topic = partition.0,
                     partition = partition.1,
                     offset,
-                    "offset out of range, resetting"
+                    "the fetch offset is out of range; resetting it according to auto.offset.reset"
                 );
                 // Can't fail: the partition is assigned.
                 let _ = self.subscriptions.set_state(&partition, FetchState::AwaitReset(policy));

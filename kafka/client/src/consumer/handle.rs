@@ -251,7 +251,7 @@ impl Consumer {
         if !owned.is_empty() {
             let commits = self.listener.on_revoked(&owned);
             if let Err(error) = self.commit_offsets(commits).await {
-                tracing::warn!(group = group.id, %error, "commit of the listener's offsets failed");
+                tracing::warn!(group = group.id, %error, "failed to commit the offsets that the rebalance listener returned");
             }
         }
         self.flags.abort_join();

@@ -139,7 +139,7 @@ impl Consumer {
     fn on_auto_committed(&mut self, outcome: Result<(), ConsumerError>) {
         self.flags.committing = false;
         if let Err(error) = outcome {
-            tracing::warn!(%error, "automatic commit failed, it is repeated after auto.commit.interval.ms");
+            tracing::warn!(%error, "the automatic offset commit failed; retrying after auto.commit.interval.ms");
         }
     }
 }

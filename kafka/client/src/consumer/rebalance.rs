@@ -87,7 +87,7 @@ impl Consumer {
         if self.config.commits_automatically()
             && let Err(error) = self.commit().await
         {
-            tracing::warn!(%error, "commit before a rebalance failed");
+            tracing::warn!(%error, "failed to commit offsets before a rebalance");
         }
         if revoked.is_empty() {
             return;
@@ -100,7 +100,7 @@ impl Consumer {
         self.fetched.retain(|fetched| !revoked.contains(&fetched.partition));
         // Last, so that a poll that is dropped here does not call the listener again.
         if let Err(error) = self.commit_offsets(commits).await {
-            tracing::warn!(%error, "commit of the listener's offsets before a rebalance failed");
+            tracing::warn!(%error, "failed to commit the rebalance listener's offsets before a rebalance");
         }
     }
 
@@ -137,7 +137,7 @@ impl Consumer {
                 });
             }
             if let Err(error) = self.commit_offsets_async(commits) {
-                tracing::warn!(group = group.id, %error, "commit after a rebalance failed");
+                tracing::warn!(group = group.id, %error, "failed to commit offsets after a rebalance");
             }
             group.request_rejoin("need to revoke partitions and re-join");
         }
@@ -160,7 +160,7 @@ impl Consumer {
         if matches!(self.subscriptions.kind, SubscriptionType::Pattern(_))
             && *before != self.subscribed_topics()
         {
-            group.request_rejoin("topics of the pattern changed");
+            group.request_rejoin("the topics that match the subscription pattern have changed");
         }
         let Some(assigned) = self.flags.leader_counts.as_ref().filter(|_| group.state().joined) else {
             return;

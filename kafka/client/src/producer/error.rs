@@ -40,7 +40,7 @@ pub enum ProducerError {
     Topic { topic: String, error: BrokerError },
     #[error("{0}")]
     Cluster(Arc<ClientError>),
-    #[error("a batch can't be encoded: {0}")]
+    #[error("cannot encode a record batch: {0}")]
     Batch(BatchError),
     #[error("the producer is closed")]
     Closed,
@@ -52,12 +52,12 @@ pub enum ProducerError {
     #[error("{action} is not allowed while the producer is {state}")]
     InvalidState { action: &'static str, state: &'static str },
     /// The transaction failed and must be aborted.
-    #[error("the transaction can only be aborted: {0}")]
+    #[error("the transaction has failed and must be aborted: {0}")]
     Abortable(Arc<ProducerError>),
     #[error("Failing batch since transaction was aborted")]
     Aborted,
     /// The producer can only be closed: it is fenced, or not authorized.
-    #[error("the producer can only be closed: {0}")]
+    #[error("the producer had a fatal error and must be closed: {0}")]
     Fatal(Arc<ProducerError>),
 }
 

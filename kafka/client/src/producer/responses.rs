@@ -90,7 +90,7 @@ impl Sender {
         let error = BrokerError { code, message };
         batch.last_error = Some(error.to_string());
         let verdict = self.verdict(&partition, &batch, code, log_start_offset);
-        tracing::debug!(topic = partition.0, partition = partition.1, %error, ?verdict, "batch not written");
+        tracing::debug!(topic = partition.0, partition = partition.1, %error, ?verdict, "the broker returned an error for a produced batch");
         match verdict {
             Verdict::Written | Verdict::Duplicate => {
                 let unknown = BatchMetadata { base_offset: None, log_append_time_ms: None };

@@ -23,12 +23,12 @@ impl Phase {
     fn name(&self) -> &'static str {
         match self {
             Self::Uninitialized => "uninitialized",
-            Self::Ready => "ready, without a transaction",
+            Self::Ready => "not in a transaction",
             Self::Open => "in a transaction",
             Self::Committing => "committing",
             Self::Aborting => "aborting",
             Self::Failed(_) => "in a failed transaction",
-            Self::Fatal(_) => "in a fatal error",
+            Self::Fatal(_) => "in a fatal error state",
         }
     }
 }
@@ -111,7 +111,7 @@ impl Transaction {
                 self.phase = Phase::Open;
                 Ok(())
             }
-            _ => self.refuse("a new transaction"),
+            _ => self.refuse("beginning a transaction"),
         }
     }
 
@@ -138,7 +138,7 @@ impl Transaction {
         match &self.phase {
             Phase::Open | Phase::Aborting => {}
             Phase::Failed(_) => self.bump = true,
-            _ => return self.refuse("an abort"),
+            _ => return self.refuse("aborting a transaction"),
         }
         self.phase = Phase::Aborting;
         Ok(())

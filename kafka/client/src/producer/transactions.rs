@@ -74,7 +74,7 @@ impl Producer {
         let coordinator = self.coordinator()?;
         let identity = {
             let mut state = self.shared.state();
-            state.transaction.check_open("a commit of offsets")?;
+            state.transaction.check_open("committing offsets")?;
             if offsets.is_empty() {
                 return Ok(());
             }

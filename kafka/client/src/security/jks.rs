@@ -21,7 +21,7 @@ pub(super) enum JksError {
     WrongPassword,
     #[error("the password of its key is wrong")]
     WrongKeyPassword,
-    #[error("its key has an unknown encryption")]
+    #[error("its private key is encrypted with an unsupported algorithm")]
     UnknownProtection,
 }
 

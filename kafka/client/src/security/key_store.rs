@@ -54,7 +54,7 @@ impl Store {
             }
         };
         match found.is_empty() {
-            true => Err(unusable(path, "it has no trusted certificate")),
+            true => Err(unusable(path, "it contains no trusted certificate")),
             false => Ok(found.into_iter().map(CertificateDer::from).collect()),
         }
     }
@@ -76,7 +76,7 @@ impl Store {
             Format::Jks => {
                 let refused = |error: jks::JksError| unusable(path, &error.to_string());
                 let store = jks::read(&bytes, password.as_ref().map(Secret::expose)).map_err(refused)?;
-                let entry = store.keys.first().ok_or_else(|| unusable(path, "it has no key"))?;
+                let entry = store.keys.first().ok_or_else(|| unusable(path, "it contains no private key"))?;
                 let key = entry.open(expose(key_password.as_ref())).map_err(refused)?;
                 let chain = entry.chain.iter().cloned().map(CertificateDer::from).collect();
                 Ok(Identity { chain, key: PrivatePkcs8KeyDer::from(key.to_vec()).into() })
@@ -151,20 +151,22 @@ enum Format {
 fn format_of(path: &Path, bytes: &[u8]) -> Result<Format, SecurityError> {
     match bytes {
         [0xfe, 0xed, 0xfe, 0xed, ..] => Ok(Format::Jks),
-        [0xce, 0xce, 0xce, 0xce, ..] => {
-            Err(unusable(path, "it is JCEKS; `keytool -importkeystore -deststoretype PKCS12` converts it"))
-        }
+        [0xce, 0xce, 0xce, 0xce, ..] => Err(unusable(
+            path,
+            "JCEKS key stores are not supported; convert it with `keytool -importkeystore -deststoretype PKCS12`",
+        )),
         [0x30, ..] => Ok(Format::Pkcs12),
         _ if bytes.windows(11).any(|window| window == b"-----BEGIN ") => Ok(Format::Pem),
-        _ => Err(unusable(path, "it is neither PEM nor PKCS#12 nor JKS")),
+        _ => Err(unusable(path, "it is not in PEM, PKCS#12 or JKS format")),
     }
 }
 
 fn pkcs12_identity(path: &Path, bytes: &[u8], password: &str) -> Result<Identity, SecurityError> {
     let store = KeyStore::from_pkcs12(bytes, password, Pkcs12ImportPolicy::Strict)
         .map_err(|error| unusable(path, &error.to_string()))?;
-    let (_, entry) =
-        store.private_key_chain().ok_or_else(|| unusable(path, "it has no key with a certificate"))?;
+    let (_, entry) = store
+        .private_key_chain()
+        .ok_or_else(|| unusable(path, "it contains no private key with a certificate"))?;
     let chain = entry.certs().iter().map(|certificate| CertificateDer::from(certificate.as_der().to_vec()));
     let key = PrivatePkcs8KeyDer::from(entry.key().as_der().to_vec());
     Ok(Identity { chain: chain.collect(), key: key.into() })
@@ -173,7 +175,7 @@ fn pkcs12_identity(path: &Path, bytes: &[u8], password: &str) -> Result<Identity
 fn pem_certificates(path: &Path, bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, SecurityError> {
     let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
     match certificates {
-        Ok(certificates) if certificates.is_empty() => Err(unusable(path, "it has no certificate in PEM")),
+        Ok(certificates) if certificates.is_empty() => Err(unusable(path, "it contains no PEM certificate")),
         Ok(certificates) => Ok(certificates),
         Err(error) => Err(unusable(path, &error.to_string())),
     }
@@ -186,7 +188,10 @@ fn pem_key(
 ) -> Result<PrivateKeyDer<'static>, SecurityError> {
     let text = std::str::from_utf8(bytes).map_err(|error| unusable(path, &error.to_string()))?;
     if text.contains("Proc-Type: 4,ENCRYPTED") {
-        return Err(unusable(path, "its key has an outdated encryption; `openssl pkcs8 -topk8` converts it"));
+        return Err(unusable(
+            path,
+            "its private key uses legacy PEM encryption; convert it with `openssl pkcs8 -topk8`",
+        ));
     }
     let Some(encrypted) = text.find("-----BEGIN ENCRYPTED PRIVATE KEY-----") else {
         return PrivateKeyDer::from_pem_slice(bytes).map_err(|error| unusable(path, &error.to_string()));

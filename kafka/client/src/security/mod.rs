@@ -76,11 +76,11 @@ pub enum SecurityError {
     Unusable { file: PathBuf, reason: String },
     #[error("the environment variable {name} is missing or not valid text")]
     NoVariable { name: String },
-    #[error("the system has no trusted certificates: {reason}")]
+    #[error("no trusted CA certificates were found on this system: {reason}")]
     NoSystemTrust { reason: String },
     #[error("{host} is not a valid host name for TLS")]
     NoServerName { host: String },
-    #[error("the system has no random numbers")]
+    #[error("the operating system's random number generator failed")]
     NoRandomness,
     #[error("a password can't be hashed: {reason}")]
     NotHashed { reason: String },

@@ -42,11 +42,11 @@ impl ScramHash {
 pub(crate) enum ScramError {
     #[error("SCRAM: the broker's {message} message has no valid `{attribute}`")]
     Malformed { message: &'static str, attribute: char },
-    #[error("SCRAM: the broker's nonce does not begin with ours")]
+    #[error("SCRAM: the broker's nonce does not begin with the client's nonce")]
     Nonce,
-    #[error("SCRAM: the broker requires {found} iterations, the client accepts {} to {}", ITERATIONS.start(), ITERATIONS.end())]
+    #[error("SCRAM: the broker requires {found} iterations, but the client accepts only {} to {}", ITERATIONS.start(), ITERATIONS.end())]
     Iterations { found: u32 },
-    #[error("SCRAM: the broker does not know the password")]
+    #[error("SCRAM: the broker's signature is invalid, so it has not proved that it knows the password")]
     ServerSignature,
     #[error("SCRAM: {reason}")]
     Refused { reason: String },

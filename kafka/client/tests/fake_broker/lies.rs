@@ -32,7 +32,9 @@ fn frame(length: i32, body: &[u8]) -> Vec<u8> {
 async fn lengths_that_can_not_be_are_refused() {
     for length in [i32::MIN, -1, 0, 3, i32::MAX] {
         let error = first_fails(Script::Bytes(frame(length, b"junk"))).await;
-        assert!(matches!(&error, ConnectionError::Closed { reason, .. } if reason.contains("a frame of")));
+        assert!(
+            matches!(&error, ConnectionError::Closed { reason, .. } if reason.contains("invalid response size"))
+        );
     }
 }
 
@@ -50,7 +52,9 @@ async fn a_frame_that_ends_early_is_no_answer() {
 async fn answers_to_other_requests_are_no_answers() {
     for by in [1, -1, 1_000_000] {
         let error = first_fails(Script::Shifted(by)).await;
-        assert!(matches!(&error, ConnectionError::Closed { reason, .. } if reason.contains("out of order")));
+        assert!(
+            matches!(&error, ConnectionError::Closed { reason, .. } if reason.contains("unexpected correlation id"))
+        );
     }
 }
 

@@ -76,7 +76,7 @@ impl Chain<'_> {
         }
         metadata::of_instance(environment).map_err(|error| {
             let reason =
-                format!("no AWS credentials in the environment, a profile or a container, and {error}");
+                format!("found no AWS credentials in the environment, a profile or a container, and {error}");
             if error.is_temporary() { LoginError::temporary(reason) } else { LoginError::refused(reason) }
         })
     }

@@ -23,7 +23,7 @@ pub(super) fn container_url(environment: &Environment) -> Result<Option<String>,
     match url.starts_with("https://") || is_loopback(&host) || CONTAINER_AGENTS.contains(&host.as_str()) {
         true => Ok(Some(url.to_owned())),
         false => Err(LoginError::refused(format!(
-            "{FULL_URI} must use HTTPS, or name loopback or a container agent"
+            "{FULL_URI} must use HTTPS, or point to a loopback address or the ECS or EKS container agent"
         ))),
     }
 }

@@ -137,9 +137,9 @@ async fn socks5(stream: &mut BoxedStream, target: &str, user: User<'_>) -> io::R
                 return Err(io::Error::other("it refused the user name or the password"));
             }
         }
-        ([SOCKS_VERSION, _], None) => return Err(io::Error::other("it requires a login")),
+        ([SOCKS_VERSION, _], None) => return Err(io::Error::other("it requires a user name and password")),
         ([SOCKS_VERSION, _], Some(_)) => {
-            return Err(io::Error::other("it does not accept a login by password"));
+            return Err(io::Error::other("it does not accept authentication with a user name and password"));
         }
         _ => return Err(io::Error::other("it does not speak SOCKS5")),
     }
@@ -190,7 +190,7 @@ async fn http_connect(stream: &mut BoxedStream, target: &str, user: User<'_>) ->
     Err(io::Error::other(match status {
         Some(200..=299) => return Ok(()),
         Some(407) if user.is_some() => "it refused the user name or the password (HTTP 407)".to_owned(),
-        Some(407) => "it requires a login (HTTP 407)".to_owned(),
+        Some(407) => "it requires a user name and password (HTTP 407)".to_owned(),
         Some(status) => format!("it answered CONNECT with HTTP {status}"),
         None => "it does not speak HTTP".to_owned(),
     }))
@@ -251,12 +251,12 @@ mod tests {
     async fn failures_say_what_the_proxy_answered() {
         let endless = [b'x'; LONGEST_HTTP_HEAD];
         for (protocol, target, has_user, replies, part) in [
-            (Protocol::Socks5, "k:1", false, &b"\x05\xff"[..], "requires a login"),
+            (Protocol::Socks5, "k:1", false, &b"\x05\xff"[..], "requires a user name and password"),
             (Protocol::Socks5, "k:1", true, b"\x05\x02\x01\x01", "refused the user name"),
             (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x04\0\x01", "host unreachable"),
             (Protocol::Socks5, "k:1", false, b"\x05\0\x05\x63\0\x01", "not valid SOCKS5"),
             (Protocol::Socks5, "k:1", false, b"HTTP/1.1 400", "does not speak SOCKS5"),
-            (Protocol::Http, "k:1", false, b"HTTP/1.1 407 X\r\n\r\n", "requires a login"),
+            (Protocol::Http, "k:1", false, b"HTTP/1.1 407 X\r\n\r\n", "requires a user name and password"),
             (Protocol::Http, "k:1", false, b"HTTP/1.0 502 X\r\n\r\n", "HTTP 502"),
             (Protocol::Http, "k:1", false, &endless, "is longer than"),
             (Protocol::Http, "k\r\nX: y:1", false, b"", "is not host:port"),

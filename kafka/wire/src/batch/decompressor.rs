@@ -48,7 +48,9 @@ impl Decompressor {
         let opened = match codec {
             Compression::None => return Ok(data),
             // A context would decompress empty input to nothing.
-            Compression::Zstd if data.is_empty() => return Err(codec.malformed("no frame")),
+            Compression::Zstd if data.is_empty() => {
+                return Err(codec.malformed("the compressed data is empty"));
+            }
             Compression::Lz4 => self.lz4(data, limit)?,
             Compression::Zstd if !has_large_window(data) => Some(self.zstd(data, limit)?),
             Compression::Zstd | Compression::Gzip | Compression::Snappy => None,
@@ -122,7 +124,7 @@ impl Decompressor {
             }
         }
         if frame.content_bytes.is_some_and(|announced| announced != length as u64) {
-            return Err(codec.malformed("the frame does not have its announced length"));
+            return Err(codec.malformed("the decompressed size differs from the size in the frame header"));
         }
         Ok(Some(length))
     }

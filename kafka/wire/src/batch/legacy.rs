@@ -64,9 +64,9 @@ impl LegacyMessageSet {
 fn unwrap(outer: Message, limit: DecompressionLimit, depth: usize) -> Result<Vec<Record>, BatchError> {
     let invalid = |what| BatchError::InvalidRecord { base_offset: outer.offset, index: 0, what };
     if depth == 0 {
-        return Err(invalid("wrapper in a wrapper"));
+        return Err(invalid("a compressed message is nested in another"));
     }
-    let value = outer.value.as_ref().ok_or_else(|| invalid("wrapper without value"))?;
+    let value = outer.value.as_ref().ok_or_else(|| invalid("the compressed wrapper message has no value"))?;
     let mut rest = match (outer.magic, outer.attributes.compression()?) {
         (0, Compression::Lz4) => Compression::Lz4.decompress(&with_right_checksum(value), limit)?,
         (_, codec) => codec.decompress(value, limit)?,
@@ -78,11 +78,13 @@ fn unwrap(outer: Message, limit: DecompressionLimit, depth: usize) -> Result<Vec
         let total = length.map(|length| length + LOG_OVERHEAD).filter(|total| *total <= rest.len());
         let inner = message(rest.split_to(total.ok_or_else(|| invalid("inner message"))?))?;
         if inner.attributes.compression()? != Compression::None {
-            return Err(invalid("wrapper in a wrapper"));
+            return Err(invalid("a compressed message is nested in another"));
         }
         records.push(record(inner));
     }
-    let Some(last) = records.last().map(|last| last.offset) else { return Err(invalid("empty wrapper")) };
+    let Some(last) = records.last().map(|last| last.offset) else {
+        return Err(invalid("the compressed wrapper message is empty"));
+    };
     for record in &mut records {
         // In format 1 inner offsets start at 0, and the wrapper has the offset of the last message.
         if outer.magic == 1 {

@@ -14,7 +14,7 @@ pub(super) const FRAME_VERSION: u32 = 1;
 pub enum MetadataRecordError {
     #[error("a metadata record is truncated or malformed: {0}")]
     Malformed(#[from] DecodeError),
-    #[error("unknown metadata record {key} of version {version}")]
+    #[error("unknown metadata record type {key}, version {version}")]
     Unknown { key: u32, version: u32 },
 }
 

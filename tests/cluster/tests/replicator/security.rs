@@ -186,7 +186,7 @@ fn what_is_wrong_is_said_and_put_right_by_a_new_file(clusters: &Clusters) {
 
     let east = Way { tls: None, ..ssl(files) };
     let mut strait = clusters.strait("no-tls", &east, &ssl(files));
-    wait_refused(&mut strait, &["east", "speaks TLS"]);
+    wait_refused(&mut strait, &["east", "listener uses TLS"]);
 
     let east = Way { sasl: None, ..plain(files) };
     let mut strait = clusters.strait("no-sasl", &east, &ssl(files));

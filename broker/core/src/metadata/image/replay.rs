@@ -21,21 +21,21 @@ const MIGRATING: Uuid = Uuid::ZERO;
 /// A record that contradicts those before it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReplayError {
-    #[error("no topic has the id {0}")]
+    #[error("the record refers to the unknown topic id {0}")]
     UnknownTopic(Uuid),
-    #[error("topic {topic} has no partition {index}")]
+    #[error("the record refers to partition {index} of topic id {topic}, which does not exist")]
     UnknownPartition { topic: Uuid, index: i32 },
-    #[error("a topic with the name `{name}` or the id {id} exists already")]
+    #[error("a topic with the name `{name}` or the id {id} already exists")]
     DuplicateTopic { name: String, id: Uuid },
-    #[error("broker {id} is not registered with epoch {epoch}")]
+    #[error("the record refers to broker {id} with broker epoch {epoch}, which is not registered")]
     UnknownBroker { id: i32, epoch: i64 },
-    #[error("the next producer id goes back from {from} to {to}")]
+    #[error("the next producer id to allocate decreases from {from} to {to}")]
     ProducerIdsGoBack { from: i64, to: i64 },
-    #[error("a transaction begins inside another")]
+    #[error("a metadata transaction begins while another is still open")]
     NestedTransaction,
-    #[error("a transaction ends that did not begin")]
+    #[error("the record ends a metadata transaction, but none is open")]
     NoTransaction,
-    #[error("this version of Strait cannot apply a record of the type {0}")]
+    #[error("this version of Strait cannot apply a metadata record of type {0}")]
     Unsupported(&'static str),
 }
 

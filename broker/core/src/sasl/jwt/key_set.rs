@@ -14,7 +14,7 @@ use super::JwtError;
 pub enum KeySetError {
     #[error("invalid JSON key set: {reason}")]
     Malformed { reason: String },
-    #[error("no key for RS256 or ES256")]
+    #[error("the JSON Web Key Set contains no key for RS256 or ES256")]
     Empty,
 }
 
@@ -46,7 +46,7 @@ impl KeySet {
         let malformed = |reason: String| KeySetError::Malformed { reason };
         let set: Value = serde_json::from_slice(text).map_err(|error| malformed(error.to_string()))?;
         let listed = set.get("keys").and_then(Value::as_array);
-        let listed = listed.ok_or_else(|| malformed("there is no list `keys`".to_owned()))?;
+        let listed = listed.ok_or_else(|| malformed("the `keys` array is missing".to_owned()))?;
         let keys: Vec<Key> = listed.iter().filter_map(Key::read).collect();
         if keys.is_empty() { Err(KeySetError::Empty) } else { Ok(Self { keys }) }
     }

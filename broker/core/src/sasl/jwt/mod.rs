@@ -40,17 +40,17 @@ pub enum JwtError {
     Malformed,
     #[error("unsupported token algorithm {found}")]
     Algorithm { found: String },
-    #[error("no key matches the token's signature")]
+    #[error("the token's signature cannot be verified with any key in the JSON Web Key Set")]
     Signature,
-    #[error("the token has no valid claim {claim}")]
+    #[error("the token's claim {claim} is missing or invalid")]
     Claim { claim: String },
     #[error("the token has expired")]
     Expired,
     #[error("the token is not valid yet")]
     NotYet,
-    #[error("the token is for another audience")]
+    #[error("the token's audience does not match sasl.oauthbearer.expected.audience")]
     Audience,
-    #[error("the token has another issuer")]
+    #[error("the token's issuer does not match sasl.oauthbearer.expected.issuer")]
     Issuer,
 }
 

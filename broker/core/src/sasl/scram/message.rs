@@ -6,13 +6,13 @@ use base64::engine::general_purpose::STANDARD;
 /// Why an exchange fails. The client does not get the reason.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScramError {
-    #[error("the client's {which} message is malformed")]
+    #[error("the client's {which} SCRAM message is malformed")]
     Malformed { which: &'static str },
     #[error("Authentication failed: Client requested an authorization id that is different from username")]
     OtherIdentity,
-    #[error("the client's nonce is not that of this exchange")]
+    #[error("the nonce in the client's final SCRAM message does not match the server's nonce")]
     Nonce,
-    #[error("the user is not known")]
+    #[error("the user has no SCRAM credential for this mechanism")]
     UnknownUser,
     #[error("the password is wrong")]
     WrongPassword,

@@ -185,7 +185,7 @@ fn records(
     let limits = ReadLimits { max_bytes, at_least_one, may_stay: context.sends_files };
     let read = partition.read(requested.fetch_offset, reader.isolation, limits).map_err(|error| {
         if let ReadError::Log(error) = &error {
-            tracing::warn!(topic = partition.topic, partition = partition.index, %error, "can't read");
+            tracing::warn!(topic = partition.topic, partition = partition.index, %error, "failed to read the partition's log for a Fetch request");
         }
         error.code()
     })?;

@@ -120,7 +120,7 @@ fn not_appended(
 ) -> PartitionProduceResponse {
     let Partition { topic, index, .. } = partition;
     let client = &request.context.client_id;
-    tracing::warn!(topic, partition = index, client, %error, "batch not appended");
+    tracing::warn!(topic, partition = index, client, %error, "failed to append a produced batch to the partition's log");
     failed(*index, error.code())
 }
 

@@ -147,7 +147,7 @@ impl<'a> Pending<'a> {
             Some(failed) => {
                 let (client, error) = (&context.client_id, ErrorCode(failed.error_code));
                 HandlerResponse::Close(format!(
-                    "client id `{client}`: produce without acknowledgement failed: {error}"
+                    "client id `{client}`: a Produce request with acks=0 failed: {error}"
                 ))
             }
         }

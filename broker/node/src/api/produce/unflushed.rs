@@ -31,8 +31,8 @@ impl Unflushed {
                 Ok((place, Ok(()))) => {
                     waiting.remove(&place);
                 }
-                Ok((_, Err(error))) => tracing::error!(%error, "records not flushed"),
-                Err(error) => tracing::error!(%error, "records not flushed"),
+                Ok((_, Err(error))) => tracing::error!(%error, "failed to flush records to disk"),
+                Err(error) => tracing::error!(%error, "failed to flush records to disk"),
             }
         }
         for (topic, partition) in waiting {

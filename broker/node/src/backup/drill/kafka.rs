@@ -57,7 +57,9 @@ impl TestNode {
         while !self.is_unfenced().await {
             let reason = match self.process.try_wait() {
                 Ok(Some(status)) => status.to_string(),
-                _ if began.elapsed() > START_TIMEOUT => format!("no answer within {START_TIMEOUT:?}"),
+                _ if began.elapsed() > START_TIMEOUT => {
+                    format!("the test broker was not ready within {START_TIMEOUT:?}")
+                }
                 _ => {
                     tokio::time::sleep(POLL_INTERVAL).await;
                     continue;

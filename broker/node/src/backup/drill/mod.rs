@@ -30,8 +30,12 @@ pub(super) async fn run(
         TestNode::start(installation, cluster_id, &restored_image(image, Restore::DEFAULT_MARGIN)?).await?;
     let described = describe(&node.address, image).await?;
     let expected: BTreeSet<_> = image.records().filter_map(|record| expected_line(image, record)).collect();
-    let missing = expected.difference(&described).map(|line| format!("Kafka lacks {line}"));
-    let more = described.difference(&expected).map(|line| format!("only Kafka has {line}"));
+    let missing = expected
+        .difference(&described)
+        .map(|line| format!("in the backup, but missing from the restored Kafka: {line}"));
+    let more = described
+        .difference(&expected)
+        .map(|line| format!("in the restored Kafka, but not in the backup: {line}"));
     Ok((expected.len(), missing.chain(more).collect()))
 }
 

@@ -121,17 +121,17 @@ fn judge(
         // It may have stopped a moment ago.
         Err(error) => Finding::warning(
             format!("broker {id}: {error}"),
-            format!("make sure that this machine reaches broker {id}"),
+            format!("make sure that broker {id} is reachable from this machine"),
         ),
         Ok(Answer { may_replicate: false, .. }) => Finding::error(
-            format!("broker {id} does not let this broker replicate"),
+            format!("broker {id} does not authorize this broker to replicate (ClusterAction on the cluster)"),
             "run `kafka-acls --add --cluster --operation ClusterAction --allow-principal User:NAME`",
         ),
         Ok(Answer { configs, .. }) if configs.is_empty() => Finding::warning(
             format!(
-                "broker {id} does not show its configuration, so authorizer.class.name, super.users and defaults were not compared"
+                "could not read the configuration of broker {id}, so authorizer.class.name, super.users and the defaults were not compared"
             ),
-            "allow this broker DescribeConfigs on the cluster",
+            "grant this broker's principal DescribeConfigs on the cluster",
         ),
         Ok(Answer { configs, .. }) => {
             let differences = configs.iter().filter_map(|config| compare_config(settings, image, id, config));
@@ -151,7 +151,7 @@ fn compare_config(settings: &Settings, image: &ClusterImage, id: i32, config: &C
         let problem = format!("broker {id} sets {name}, and this broker does not");
         return given
             .is_none()
-            .then(|| Finding::warning(problem, format!("copy {name} from its server.properties")));
+            .then(|| Finding::warning(problem, format!("copy {name} from that broker's server.properties")));
     }
     let ours = given.or_else(|| broker_setting(name)?.0.default).unwrap_or(settings.text_by_name(name));
     Finding::of_config(image, name, ours.trim(), id, config.value.as_deref().unwrap_or_default())
@@ -168,7 +168,8 @@ fn compare_listener(settings: &Settings, id: i32, configs: &[Config]) -> Option<
     is_missing.then(|| {
         Finding::error(
             format!(
-                "broker {id} replicates over the listener {theirs}, so it would never follow this broker"
+                "broker {id} uses the inter-broker listener {theirs}, which this broker does not have, so \
+                 it could not replicate from this broker"
             ),
             format!("add {theirs} to listeners and set inter.broker.listener.name={theirs}"),
         )

@@ -33,8 +33,12 @@ pub(super) async fn assign(node: &Node, cluster: &Cluster, directory: Uuid) {
         let request = AssignReplicasToDirsRequest { broker_id: node.id, broker_epoch, directories };
         match controller.call(&request).await.map(|response| ErrorCode(response.error_code)) {
             Ok(ErrorCode::NONE) => {}
-            Ok(error) => tracing::warn!(%error, "directory of replicas not assigned"),
-            Err(error) => tracing::warn!(%error, "directory of replicas not assigned"),
+            Ok(error) => {
+                tracing::warn!(%error, "failed to report the log directory of this broker's replicas to the controller (AssignReplicasToDirs), retrying")
+            }
+            Err(error) => {
+                tracing::warn!(%error, "failed to report the log directory of this broker's replicas to the controller (AssignReplicasToDirs), retrying")
+            }
         }
         tokio::time::sleep(PAUSE).await;
     }

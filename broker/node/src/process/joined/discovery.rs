@@ -110,7 +110,7 @@ async fn all_findings(settings: &Settings) -> Result<Vec<Finding>, Reason> {
     if let Some(stored) = stored.filter(|stored| stored.cluster_id != cluster_id) {
         let problem =
             format!("{} belongs to cluster {}, not to {cluster_id}", folder.display(), stored.cluster_id);
-        findings.push(Finding::error(problem, "use an empty folder"));
+        findings.push(Finding::error(problem, "use an empty data folder"));
     }
     findings.extend(check::ask_brokers(settings, &applicant, &image).await?);
     findings.sort_by_key(|finding| !finding.is_blocking);

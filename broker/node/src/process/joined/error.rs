@@ -40,7 +40,8 @@ pub(super) enum Reason {
     Folder(#[from] DataFolderError),
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    #[error("{} belongs to cluster {found}, but --join leads to cluster {wanted}: use an empty folder", path.display())]
+    #[error("{} belongs to cluster {found}, but the brokers in --join belong to cluster {wanted}: correct \
+         --join, or use an empty data folder", path.display())]
     OtherCluster { path: PathBuf, found: String, wanted: String },
     #[error("this broker can't join the cluster:{}", .0.iter().map(|finding| format!("\n  {finding}")).collect::<String>())]
     Obstacles(Vec<Finding>),
@@ -51,16 +52,18 @@ pub(super) enum Reason {
     #[error(transparent)]
     Lifecycle(#[from] LifecycleError),
     /// As Kafka with its only log directory, the broker stops, so that others lead.
-    #[error("the data folder has failed: {0}")]
+    #[error("the broker is stopping because of a storage error in its data folder: {0}")]
     Storage(#[from] ChangeError),
-    #[error("a log can't be written, so other brokers lead now: {0}")]
+    #[error(
+        "the broker is stopping because it can't write to a log, so that other brokers take over leadership: {0}"
+    )]
     Write(String),
     #[error(transparent)]
     NoRandomness(#[from] NoRandomnessError),
-    #[error("the thread for heartbeats can't be started: {0}")]
+    #[error("failed to start the thread that sends heartbeats to the controller: {0}")]
     Thread(#[from] io::Error),
     #[error(transparent)]
     Task(TaskFailure),
-    #[error("a task that keeps the broker in its cluster has ended")]
+    #[error("a background task that maintains this broker's cluster membership ended unexpectedly")]
     TaskEnded,
 }

@@ -140,9 +140,10 @@ impl Heartbeats {
 fn problem(code: i16) -> Option<String> {
     match ErrorCode(code) {
         ErrorCode::NONE => None,
-        ErrorCode::DUPLICATE_BROKER_REGISTRATION => {
-            Some("the session of the last broker with this node.id has not ended yet".to_owned())
-        }
+        ErrorCode::DUPLICATE_BROKER_REGISTRATION => Some(
+            "the previous broker with this node.id is still registered, and its session has not expired yet"
+                .to_owned(),
+        ),
         code => Some(code.to_string()),
     }
 }

@@ -33,7 +33,7 @@ fn unknown_broker_configs(image: &ClusterImage, node_id: i32) -> impl Iterator<I
     let own = image.configs(BROKER_RESOURCE, &node_id.to_string());
     let unknown =
         own.keys().chain(image.configs(BROKER_RESOURCE, "").keys()).filter(|name| !Settings::knows(name));
-    unknown.map(|name| format!("the broker config {name} is unknown and not enforced"))
+    unknown.map(|name| format!("the broker config {name} is unknown to Strait and is not enforced"))
 }
 
 fn warn_of_new(known: &mut BTreeSet<String>, current: BTreeSet<String>) {

@@ -14,12 +14,12 @@ const COUNTS: [Count; 4] = [
     ("strait_broker_leader_partitions", "Partitions that this broker leads.", leads),
     (
         "strait_broker_under_replicated_partitions",
-        "Led partitions with a replica outside the ISR.",
+        "Partitions led by this broker that have a replica outside the ISR.",
         |replica| leads(replica) && replica.assignment().isr.len() < replica.assignment().replicas.len(),
     ),
     (
         "strait_broker_under_min_isr_partitions",
-        "Led partitions that refuse writes with acks=all.",
+        "Partitions led by this broker that reject writes with acks=all.",
         |replica| leads(replica) && replica.is_under_min_isr(),
     ),
     ("strait_broker_out_of_sync_replicas", "Replicas on this broker that are outside the ISR.", |replica| {
@@ -41,16 +41,20 @@ pub(super) fn collect(replication: &Replication, families: &mut Families) {
     for (name, help, counter) in [
         (
             "strait_broker_replication_bytes_in_total",
-            "Bytes of batches from leaders.",
+            "Bytes of record batches fetched from leaders.",
             &traffic.received.total,
         ),
-        ("strait_broker_replication_bytes_out_total", "Bytes of batches to followers.", &traffic.sent.total),
+        (
+            "strait_broker_replication_bytes_out_total",
+            "Bytes of record batches sent to followers.",
+            &traffic.sent.total,
+        ),
         ("strait_broker_replica_fetch_errors_total", "Failed fetches from leaders.", &traffic.fetch_errors),
-        ("strait_broker_isr_expands_total", "ISRs that this broker expanded.", &traffic.isr_expands),
-        ("strait_broker_isr_shrinks_total", "ISRs that this broker shrank.", &traffic.isr_shrinks),
+        ("strait_broker_isr_expands_total", "ISR expansions by this broker.", &traffic.isr_expands),
+        ("strait_broker_isr_shrinks_total", "ISR shrinks by this broker.", &traffic.isr_shrinks),
         (
             "strait_broker_failed_isr_updates_total",
-            "Changes of an ISR that the controller refused.",
+            "ISR changes that the controller rejected.",
             &traffic.failed_isr_updates,
         ),
     ] {

@@ -74,18 +74,23 @@ impl Sum {
 
     fn show(&self, labels: &[(&str, &str)], families: &mut Families) {
         for (name, help, kind, value) in [
-            ("strait_broker_log_bytes", "Bytes of logs.", Kind::Gauge, self.log_bytes),
+            ("strait_broker_log_bytes", "Size of the logs in bytes.", Kind::Gauge, self.log_bytes),
             ("strait_broker_partitions", "Partitions.", Kind::Gauge, self.partitions),
-            ("strait_broker_records_in_total", "Records from producers.", Kind::Counter, self.records_in),
+            (
+                "strait_broker_records_in_total",
+                "Records received from producers.",
+                Kind::Counter,
+                self.records_in,
+            ),
             (
                 "strait_broker_bytes_in_total",
-                "Bytes of batches from producers.",
+                "Bytes of record batches received from producers.",
                 Kind::Counter,
                 self.bytes_in,
             ),
             (
                 "strait_broker_bytes_out_total",
-                "Bytes of batches to consumers.",
+                "Bytes of record batches sent to consumers.",
                 Kind::Counter,
                 self.bytes_out,
             ),
@@ -105,7 +110,7 @@ fn show_partition(partition: &Partition, families: &mut Families) {
     for (name, help, value) in [
         ("strait_broker_partition_log_start_offset", "First offset of a partition.", start as f64),
         ("strait_broker_partition_log_end_offset", "Offset of a partition's next record.", end as f64),
-        ("strait_broker_partition_log_bytes", "Bytes of a partition's log.", size as f64),
+        ("strait_broker_partition_log_bytes", "Size of a partition's log in bytes.", size as f64),
     ] {
         families.add(name, help, Kind::Gauge, &labels, value);
     }

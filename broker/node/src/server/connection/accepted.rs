@@ -42,7 +42,7 @@ impl AcceptedConnection {
         match opened {
             Ok(connection) => connection.run(stop).await,
             Err(error) if is_gone(&error) => {}
-            Err(error) => tracing::info!(%peer, %error, "failed authentication"),
+            Err(error) => tracing::info!(%peer, %error, "client authentication failed"),
         }
     }
 
@@ -77,7 +77,8 @@ async fn encrypted(tls: &Tls, stream: TcpStream, idle: Option<Duration>) -> io::
         Some(idle) => tokio::time::timeout(idle, shaken).await.map_err(|_| io::ErrorKind::TimedOut)??,
         None => shaken.await?,
     };
-    let unnamed = || io::Error::other("no rule of ssl.principal.mapping.rules fits the client's certificate");
+    let unnamed =
+        || io::Error::other("no rule in ssl.principal.mapping.rules matches the client's certificate");
     let principal = tls.principal(&stream).ok_or_else(unnamed)?;
     Ok((halves(stream), principal))
 }

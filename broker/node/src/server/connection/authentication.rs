@@ -84,7 +84,7 @@ impl Connection {
             Err(Failure::Gone) => Ok(false),
             Err(Failure::Io(error)) => Err(error),
             Err(Failure::Refused { reason, answer }) => {
-                tracing::info!(peer = %self.session.peer, reason, "failed authentication");
+                tracing::info!(peer = %self.session.peer, reason, "client authentication failed");
                 // As in Kafka the response is delayed, to slow down guessing.
                 tokio::time::sleep(sasl.settings.failure_delay).await;
                 if let Some(answer) = answer {

@@ -155,7 +155,8 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
         let announced = i32::from_be_bytes(*announced);
         let length = usize::try_from(announced).ok().filter(|length| self.allowed.contains(length));
         if length.is_none() {
-            let reason = format!("a request of {announced} bytes, {} are allowed", self.allowed.end());
+            let reason =
+                format!("invalid request size of {announced} bytes (the maximum is {})", self.allowed.end());
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
         Ok(length)
@@ -204,7 +205,7 @@ impl<R: AsyncRead + Readable + Unpin> Frames<R> {
 
     async fn take_memory(&self, bytes: usize) -> io::Result<RequestShare> {
         let taken = self.memory.take(bytes).await;
-        taken.ok_or_else(|| io::Error::other("queued.max.request.bytes: other requests take all memory"))
+        taken.ok_or_else(|| io::Error::other("no memory is available for the request, because other requests have used up queued.max.request.bytes"))
     }
 
     /// Completes when the client has disconnected, which only reading shows: a little is read ahead.

@@ -54,7 +54,7 @@ impl Connection {
         if let Err(error) = self.serve(stop).await
             && !is_gone(&error)
         {
-            tracing::info!(peer = %self.session.peer, principal = self.session.principal, %error, "connection closed");
+            tracing::info!(peer = %self.session.peer, principal = self.session.principal, %error, "closed the client connection");
         }
         let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.writer.shutdown()).await;
     }
@@ -91,7 +91,7 @@ impl Connection {
                 }
             }
             if self.is_expired() {
-                return self.close("its authentication has expired".to_owned());
+                return self.close("the client's SASL session expired without re-authentication".to_owned());
             }
             let requests = self.with_following(request).await;
             let Some((call, replies)) = self.replies(requests).await else { return Ok(()) };
@@ -104,7 +104,7 @@ impl Connection {
 
     /// Closes the connection for a reason that is logged.
     fn close(&self, reason: String) -> io::Result<()> {
-        tracing::info!(peer = %self.session.peer, principal = self.session.principal, reason, "connection closed");
+        tracing::info!(peer = %self.session.peer, principal = self.session.principal, reason, "closed the client connection");
         Ok(())
     }
 

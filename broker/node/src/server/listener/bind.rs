@@ -19,7 +19,7 @@ pub(super) async fn bind(host: &str, port: u16, backlog: u32) -> io::Result<TcpL
     } else {
         in_order_of_java(lookup_host((host, port)).await?)
     };
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host has no address");
+    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host name does not resolve to any address");
     for address in addresses {
         match listen(address, backlog) {
             Ok(listener) => return Ok(listener),

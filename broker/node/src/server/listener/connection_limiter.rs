@@ -80,7 +80,7 @@ impl ConnectionLimiter {
         match self.settings.as_if_started(&configs).connection_limits(&self.listeners) {
             Ok(limits) => counted.limits.configure(limits),
             Err(error) => {
-                tracing::warn!(%error, "changed connection limits are invalid, the previous ones stay in force")
+                tracing::warn!(%error, "the updated connection limits are invalid; keeping the previous limits")
             }
         }
         counted.configs = configs;
@@ -105,11 +105,20 @@ impl ConnectionLimiter {
                     return Decision::Serve(ConnectionPermit { limiter, listener, ip });
                 }
                 (Acceptance::Now, Some(Admission::CloseAfter { ms })) => {
-                    tracing::debug!(listener, ip, ms, "connection rate of this address exceeded");
+                    tracing::debug!(
+                        listener,
+                        ip,
+                        ms,
+                        "closing the connection, because its IP address exceeded the connection rate quota"
+                    );
                     return Decision::CloseAfter(Duration::from_millis(ms.unsigned_abs()));
                 }
                 (Acceptance::Now, _) => {
-                    tracing::info!(listener, ip, "too many connections from this address");
+                    tracing::info!(
+                        listener,
+                        ip,
+                        "rejected the connection, because its IP address has reached the connection limit (max.connections.per.ip)"
+                    );
                     return Decision::Close;
                 }
                 (Acceptance::After { ms }, _) => {

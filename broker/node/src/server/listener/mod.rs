@@ -141,7 +141,7 @@ impl Listener {
             let (stream, peer) = match self.socket.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => {
-                    tracing::warn!(listener = self.name(), %error, "connection not accepted");
+                    tracing::warn!(listener = self.name(), %error, "failed to accept a client connection");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                     continue;
                 }
@@ -161,7 +161,7 @@ impl Listener {
             connections.spawn(async move {
                 // One client must not be able to stop the broker, so a panic only ends its connection.
                 if AssertUnwindSafe(accepted.serve()).catch_unwind().await.is_err() {
-                    tracing::error!(%peer, "a request has caused a panic, and its connection was closed; please report this");
+                    tracing::error!(%peer, "a request caused a panic, and its connection was closed; please report this as a bug");
                 }
                 drop(permit);
             });
@@ -205,7 +205,10 @@ fn sasl(settings: &Settings, listener: &Configured) -> Result<Sasl, ListenError>
             tracing::warn!(listener = name, "SASL PLAIN without TLS: passwords are sent unencrypted");
         }
         if settings.users.is_empty() {
-            tracing::warn!(listener = name, "sasl.jaas.config names no user for SASL PLAIN");
+            tracing::warn!(
+                listener = name,
+                "sasl.jaas.config defines no users for SASL PLAIN, so no client can log in with PLAIN"
+            );
         }
     }
     Sasl::new(settings).map_err(failed)

@@ -38,7 +38,9 @@ impl Tokens {
     pub(super) fn new(settings: BearerSettings) -> Result<Self, TokenKeysError> {
         let current = match &settings.trust {
             TokenTrust::Nobody => {
-                tracing::warn!("unsigned tokens are accepted: clients can use any name");
+                tracing::warn!(
+                    "OAUTHBEARER accepts unsigned tokens, so clients can authenticate as any principal"
+                );
                 Current { issuer: Issuer::Nobody, changed: None }
             }
             TokenTrust::File(file) => Current { issuer: Issuer::Keys(read(file)?), changed: changed(file) },
@@ -55,7 +57,7 @@ impl Tokens {
         match jwt::validate(token, &current.issuer, &self.settings.rules, now_ms) {
             Ok(token) => Some(token),
             Err(error) => {
-                tracing::info!(%error, "token refused");
+                tracing::info!(%error, "rejected an OAUTHBEARER token");
                 None
             }
         }
@@ -71,7 +73,9 @@ impl Current {
         self.changed = changed;
         match read(file) {
             Ok(keys) => self.issuer = Issuer::Keys(keys),
-            Err(error) => tracing::warn!(%error, "changed keys are invalid, the previous ones stay in force"),
+            Err(error) => {
+                tracing::warn!(%error, "the updated OAUTHBEARER key file (JWKS) is invalid; keeping the previous keys")
+            }
         }
     }
 }

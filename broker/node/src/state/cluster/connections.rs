@@ -16,7 +16,7 @@ const MOST_CONNECTIONS: usize = 32;
 /// Another broker did not answer.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum BrokerCallError {
-    #[error("broker {id} is not registered with the listener {listener}")]
+    #[error("broker {id} has not registered an endpoint for the listener {listener}")]
     NoEndpoint { id: i32, listener: String },
     #[error("broker {0} is fenced")]
     Fenced(i32),

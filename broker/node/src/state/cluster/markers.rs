@@ -31,7 +31,13 @@ impl Cluster {
             let Some((TopicPartition { topic, partition }, error)) = failed.first_key_value() else { return };
             if attempt.is_multiple_of(ATTEMPTS_PER_WARNING) {
                 let transactional_id = &markers.transactional_id;
-                tracing::warn!(transactional_id, topic, partition, error, "marker still not written");
+                tracing::warn!(
+                    transactional_id,
+                    topic,
+                    partition,
+                    error,
+                    "the transaction marker has still not been written to the partition, retrying"
+                );
             }
             left = failed.into_keys().collect();
             tokio::time::sleep(backoff).await;

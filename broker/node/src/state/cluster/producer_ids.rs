@@ -45,7 +45,7 @@ impl Cluster {
                 Ok(refused) => ErrorCode(refused.error_code).to_string(),
                 Err(error) => error.to_string(),
             };
-            tracing::warn!(error, "no producer ids from the controller");
+            tracing::warn!(error, "failed to get a block of producer ids from the controller, retrying");
             tokio::time::sleep(BACKOFF).await;
         }
     }

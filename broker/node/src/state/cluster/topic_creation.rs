@@ -30,7 +30,7 @@ impl Cluster {
             let refusal =
                 cluster.request_topic(topic, sender).await.unwrap_or_else(|error| Some(error.to_string()));
             if let Some(error) = refusal {
-                tracing::warn!(topic = name, error, "topic not created");
+                tracing::warn!(topic = name, error, "failed to create the topic automatically");
                 tokio::time::sleep(BACKOFF).await;
             }
             cluster.topics_in_creation.lock().unwrap_or_else(PoisonError::into_inner).remove(&name);

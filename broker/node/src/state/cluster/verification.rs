@@ -109,13 +109,13 @@ impl Cluster {
         };
         let request = AddPartitionsToTxnRequest { transactions: vec![transaction], ..Default::default() };
         let response = self.call(&self.for_verifications, coordinator, &request).await.map_err(|error| {
-            tracing::debug!(transactional_id, %error, "transaction not verified");
+            tracing::debug!(transactional_id, %error, "could not verify the transaction with its coordinator");
             ErrorCode::COORDINATOR_NOT_AVAILABLE
         })?;
         if response.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0 {
             tracing::error!(
                 coordinator,
-                "transaction not verified: this broker lacks the ClusterAction permission"
+                "could not verify a transaction with its coordinator: grant this broker's principal ClusterAction on the cluster"
             );
             return Err(ErrorCode::INVALID_TXN_STATE);
         }

@@ -171,7 +171,11 @@ impl Controller {
 
 fn remove_replica(partition: &Partition, replication: &Replication) -> Result<Option<PathBuf>, ChangeError> {
     replication.remove(partition);
-    tracing::info!(topic = partition.topic, partition = partition.index, "replica removed");
+    tracing::info!(
+        topic = partition.topic,
+        partition = partition.index,
+        "removing the partition's replica from this broker"
+    );
     Ok(partition.delete(random::uuid()?)?)
 }
 

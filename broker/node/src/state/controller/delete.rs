@@ -29,12 +29,14 @@ impl Controller {
             // What can't be renamed is found at the next start: no topic has its id.
             match partition.delete(random::uuid()?) {
                 Ok(folder) => folders.extend(folder),
-                Err(error) => tracing::warn!(%error, "folder of a deleted partition not renamed"),
+                Err(error) => {
+                    tracing::warn!(%error, "failed to rename the folder of a deleted partition for removal")
+                }
             }
         }
         // Checkpoints of its logs must not count for a topic of the same name.
         if let Err(error) = self.checkpoint_with(&state) {
-            tracing::warn!(%error, "checkpoints not stored");
+            tracing::warn!(%error, "failed to write the log checkpoint files");
         }
         tracing::info!(topic = %current.name, topic_id = %current.id, "topic deleted");
         Ok(folders)
@@ -43,7 +45,7 @@ impl Controller {
     /// Removes a folder that was renamed for its removal.
     pub(crate) fn remove_folder(&self, folder: &std::path::Path) {
         if let Err(error) = self.folder.remove_deleted(folder) {
-            tracing::warn!(%error, "folder of a deleted partition not removed");
+            tracing::warn!(%error, "failed to remove the folder of a deleted partition");
         }
     }
 }

@@ -52,7 +52,7 @@ pub(crate) enum ChangeError {
     Metadata(#[from] MetadataError),
     #[error("{0}")]
     Log(#[from] LogError),
-    #[error("the folder belongs to the topic with id {found}")]
+    #[error("the partition's folder belongs to a different topic, with topic id {found}")]
     OtherTopic { found: Uuid },
     #[error("{0}")]
     Stray(#[from] StrayError),

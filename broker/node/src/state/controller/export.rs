@@ -23,7 +23,7 @@ impl Controller {
                     tracing::warn!(
                         resource,
                         name,
-                        "not exported: Kafka's controllers do not know this config"
+                        "skipped a Strait-specific config in the export, because Kafka's controllers do not support it"
                     );
                 }
                 record => records.push(record.into_kafka()),

@@ -132,7 +132,11 @@ fn tell_unused(group: &str, changes: &[Alteration<'_>]) {
     let is_unused =
         |change: &&Alteration<'_>| ["share.", "streams."].iter().any(|kind| change.name.starts_with(kind));
     for Alteration { name, .. } in changes.iter().filter(is_unused) {
-        tracing::warn!(group, key = name, "a setting without effect: this broker has no groups of this kind");
+        tracing::warn!(
+            group,
+            key = name,
+            "the group config has no effect, because this broker does not support share groups or streams groups"
+        );
     }
 }
 

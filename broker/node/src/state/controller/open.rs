@@ -45,8 +45,12 @@ impl Controller {
             match removed {
                 Ok(Ok(folder)) => folder.iter().for_each(|folder| self.remove_folder(folder)),
                 // What is left belongs to no topic, which the next start notices.
-                Ok(Err(error)) => tracing::warn!(%error, "folder of a discarded partition not renamed"),
-                Err(error) => tracing::warn!(%error, "folder of a discarded partition not renamed"),
+                Ok(Err(error)) => {
+                    tracing::warn!(%error, "failed to rename the folder of a discarded partition for removal")
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "failed to rename the folder of a discarded partition for removal")
+                }
             }
         }
     }
@@ -56,7 +60,7 @@ impl Controller {
     pub(super) fn open_known_partitions(&self, partitions: &[(OpenedTopic<'_>, i32)]) -> Vec<Arc<Partition>> {
         let opened = threads::each(partitions, |(topic, index)| {
             self.open_partition(self.opening(*topic, *index, false)).unwrap_or_else(|error| {
-                tracing::error!(topic = topic.name, partition = index, %error, "partition is offline");
+                tracing::error!(topic = topic.name, partition = index, %error, "the partition is offline, because its log could not be opened");
                 Partition::offline(topic.name, *index, topic.rules)
             })
         });

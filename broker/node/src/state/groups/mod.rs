@@ -87,7 +87,7 @@ impl GroupCoordinator {
         for (shard, is_here) in self.shards.with_keys() {
             for group in shard.look(|groups| groups.misplaced(is_here)).unwrap_or_default() {
                 if let Err(error) = self.move_group(&shard, &group) {
-                    tracing::warn!(group, %error, "group not moved to its partition");
+                    tracing::warn!(group, %error, "failed to move the consumer group to its new __consumer_offsets partition after partitions were added");
                 }
             }
         }
@@ -159,7 +159,7 @@ impl GroupCoordinator {
                 effects: groups.topic_deleted(topic),
             });
             if let Err(error) = forgotten {
-                tracing::warn!(topic, %error, "offsets of a deleted topic not removed");
+                tracing::warn!(topic, %error, "failed to remove the committed offsets of a deleted topic");
             }
         }
     }

@@ -84,11 +84,14 @@ impl GroupShard {
         let read = load::groups(&self.leadership, self.settings).map_err(|error| error.to_string());
         let partition = self.leadership.partition.index;
         match &read {
-            Ok(_) if state.unreadable.is_some() => tracing::info!(partition, "groups can be read again"),
+            Ok(_) if state.unreadable.is_some() => tracing::info!(
+                partition,
+                "loaded the consumer groups from this __consumer_offsets partition after an earlier failure"
+            ),
             Err(error)
                 if state.unreadable.as_ref() != Some(error) && !is_deleted(&self.leadership.partition) =>
             {
-                tracing::error!(partition, %error, "groups of this partition can't be read");
+                tracing::error!(partition, %error, "failed to load the consumer groups from this __consumer_offsets partition");
             }
             Ok(_) | Err(_) => {}
         }
@@ -163,7 +166,7 @@ impl GroupShard {
                 give_up(state);
                 return Err(ErrorCode::NOT_COORDINATOR);
             }
-            tracing::error!(partition = self.leadership.partition.index, %error, "groups not written, reading them again");
+            tracing::error!(partition = self.leadership.partition.index, %error, "failed to write to this __consumer_offsets partition; reloading its consumer groups from the log");
             give_up(state);
             self.read(state);
             self.restart_timers(state);

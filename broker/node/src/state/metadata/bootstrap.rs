@@ -72,7 +72,9 @@ fn read_file(store: &dyn Store, path: PathBuf) -> Result<Vec<MetadataRecord>, Bo
 fn usable(record: MetadataRecord) -> Option<MetadataRecord> {
     let MetadataRecord::FeatureLevel { name, level } = record else { return Some(record) };
     if let Some(problem) = unknown_level(&name, level) {
-        tracing::warn!("the data folder was formatted with a level that the broker cannot use: {problem}");
+        tracing::warn!(
+            "the data folder was formatted with a feature level that this broker does not support: {problem}"
+        );
     }
     let feature = FEATURES.iter().find(|feature| feature.name == name && feature.default_level > 0)?;
     Some(MetadataRecord::FeatureLevel { name, level: level.clamp(feature.min_level, feature.max_level) })
@@ -82,7 +84,10 @@ fn whole(store: &dyn Store, path: &Path) -> io::Result<Bytes> {
     let file = store.open(path)?;
     let length = file.length()?;
     if length > LARGEST {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("{length} bytes are too many")));
+        return Err(io::Error::new(
+            io::ErrorKind::FileTooLarge,
+            format!("the file is too large ({length} bytes)"),
+        ));
     }
     let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
     let read = file.read_at(0, &mut bytes)?;

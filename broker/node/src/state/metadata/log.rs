@@ -21,13 +21,13 @@ pub(crate) const METADATA_LEADER_EPOCH: i32 = 0;
 pub enum MetadataError {
     #[error(transparent)]
     Log(#[from] LogError),
-    #[error("the metadata log holds a batch that can't be opened: {0}")]
+    #[error("the metadata log contains a batch that can't be decoded: {0}")]
     Batch(#[from] BatchError),
-    #[error("offset {offset} of the metadata log: {source}")]
+    #[error("invalid record at offset {offset} of the metadata log: {source}")]
     Record { offset: i64, source: MetadataRecordError },
-    #[error("a metadata record can't be written: {0}")]
+    #[error("cannot encode a metadata record: {0}")]
     Encode(#[from] EncodeError),
-    #[error("only the controllers of the cluster change its metadata")]
+    #[error("this broker cannot change the cluster's metadata; only the controllers can")]
     NotController,
 }
 
@@ -55,7 +55,7 @@ impl MetadataLog {
         };
         let mut log = folder.open_log((METADATA_TOPIC, 0), config, now_ms, &mut |_| {})?;
         for damage in log.take_damages() {
-            tracing::error!(%damage, "metadata log damaged");
+            tracing::error!(%damage, "found damaged data in the metadata log");
         }
         let mut replay = Replay { was_topic, ..Replay::default() };
         let mut offset = log.start_offset();
@@ -116,7 +116,10 @@ impl Replay {
             // This broker writes neither. Control batches are left by a Kafka that was started on this folder and
             // refused it.
             if attributes.is_control() || producer_id >= 0 {
-                tracing::warn!(offset = base_offset, "batch of another writer in the metadata log skipped");
+                tracing::warn!(
+                    offset = base_offset,
+                    "skipped a batch in the metadata log that this broker did not write"
+                );
                 continue;
             }
             for record in open(&batch, OPENED)? {
@@ -135,7 +138,7 @@ impl Replay {
                 self.image.replay(record);
             }
             Err(error) if self.was_topic => {
-                tracing::warn!(offset, %error, "record of a client in the metadata log skipped");
+                tracing::warn!(offset, %error, "skipped an invalid record in the metadata log, which a client had produced to it as if it were a topic");
             }
             Err(source) => return Err(MetadataError::Record { offset, source }),
         }

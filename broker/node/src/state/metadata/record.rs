@@ -62,10 +62,10 @@ pub(crate) enum MetadataRecord {
 /// A record of the metadata log that can't be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MetadataRecordError {
-    #[error("a metadata record is cut or malformed: {0}")]
+    #[error("a metadata record is truncated or malformed: {0}")]
     Malformed(#[from] DecodeError),
-    #[error("unknown metadata record {key} of version {version}")]
+    #[error("unknown metadata record type {key}, version {version}")]
     Unknown { key: u32, version: u32 },
-    #[error("unknown {what} of an ACL")]
+    #[error("an ACL record has an unknown {what}")]
     UnknownRule { what: &'static str },
 }

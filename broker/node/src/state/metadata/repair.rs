@@ -44,9 +44,9 @@ pub(crate) fn repair(store: &dyn Store, data: &Path) -> Result<bool, RepairError
     }
     let copy = copy.display();
     if is_damaged {
-        tracing::error!(%copy, "other writers damaged the metadata log: topics may be missing");
+        tracing::error!(%copy, "the metadata log was damaged by writes that did not come from this broker; topics may be missing");
     } else if has_others {
-        tracing::warn!(%copy, "records of other writers removed from the metadata log: nothing is missing");
+        tracing::warn!(%copy, "removed records that this broker did not write from the metadata log; no metadata was lost");
     }
     Ok(true)
 }

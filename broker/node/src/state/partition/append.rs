@@ -41,7 +41,7 @@ pub(crate) enum AppendError {
     Log(#[from] LogError),
     #[error(transparent)]
     Flush(#[from] FlushError),
-    #[error("a marker can't be encoded: {0}")]
+    #[error("cannot encode a transaction marker: {0}")]
     Marker(#[from] BatchError),
 }
 

@@ -45,7 +45,7 @@ pub(crate) struct Opening<'a> {
 pub(crate) enum OpenError {
     #[error(transparent)]
     Log(#[from] LogError),
-    #[error("the folder belongs to the topic with id {found}")]
+    #[error("the partition's folder belongs to a different topic, with topic id {found}")]
     OtherTopic { found: Uuid },
 }
 
@@ -139,7 +139,7 @@ impl State {
     ) -> Result<Self, OpenError> {
         let Opening { topic, topic_id, index, rules, is_new, budgets, .. } = opening;
         for damage in log.take_damages() {
-            tracing::error!(topic, partition = index, %damage, "log damaged");
+            tracing::error!(topic, partition = index, %damage, "found damaged data in the partition's log");
         }
         log.set_random(crate::system::random::jitter);
         log.share_recent_batches_budget(Arc::clone(&budgets.recent_batches));

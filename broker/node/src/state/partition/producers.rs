@@ -61,7 +61,7 @@ pub(super) fn index_aborted(log: &mut PartitionLog, completed: Option<CompletedT
 /// A snapshot is only a shorter way for the next start: without it more of the log is read.
 pub(super) fn keep_snapshot(log: &mut PartitionLog, producers: &Producers, offset: i64) {
     if let Err(error) = write_snapshot(log, producers, offset) {
-        tracing::warn!(%error, "producer snapshot not written");
+        tracing::warn!(%error, "failed to write the producer state snapshot; the next start may take longer");
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) struct PartitionRead {
 pub(crate) enum ReadError {
     #[error(transparent)]
     Absent(#[from] Absent),
-    #[error("offset {offset} is outside the log")]
+    #[error("offset {offset} is out of range for the partition's log")]
     OutOfRange { offset: i64 },
     #[error(transparent)]
     Log(#[from] LogError),

@@ -88,9 +88,9 @@ impl LocalLog<'_> {
         let (folder, to) = (self.log.folder().display(), self.log.end_offset());
         *self.first_dirty = to.min(*self.first_dirty);
         if to < high_watermark {
-            tracing::warn!(%folder, from, to, high_watermark, "log truncated below its high watermark");
+            tracing::warn!(%folder, from, to, high_watermark, "truncated the replica's log below its high watermark; committed records may have been lost");
         } else {
-            tracing::info!(%folder, from, to, "log truncated to match the leader's");
+            tracing::info!(%folder, from, to, "truncated the replica's log to match the leader");
         }
         Ok(())
     }

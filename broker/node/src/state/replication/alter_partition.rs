@@ -34,7 +34,7 @@ pub(super) async fn run(context: Arc<Context>, inbox: Arc<Inbox>) {
         for proposed in proposed.chunks(MOST_PARTITIONS) {
             let answers = ask(&context, proposed).await.unwrap_or_else(|error| {
                 if failures == 0 {
-                    tracing::warn!(error, "AlterPartition failed; it is sent again");
+                    tracing::warn!(error, "the AlterPartition request to the controller failed, retrying");
                 }
                 Answers::new()
             });
@@ -115,12 +115,12 @@ impl Proposed {
                 &context.traffic.isr_expands
             }
             Ok(CommittedIsr { isr, .. }) if isr.len() < from.len() => {
-                tracing::warn!(topic, partition, ?from, to = ?isr, "ISR shrunk: a follower is behind");
+                tracing::warn!(topic, partition, ?from, to = ?isr, "ISR shrunk, because a follower fell behind");
                 &context.traffic.isr_shrinks
             }
             Ok(_) | Err(ErrorCode::NEW_LEADER_ELECTED) => return,
             Err(error) => {
-                tracing::info!(topic, partition, %error, "the controller refused a change of the ISR");
+                tracing::info!(topic, partition, %error, "the controller rejected an ISR change");
                 &context.traffic.failed_isr_updates
             }
         };

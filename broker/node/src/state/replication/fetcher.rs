@@ -196,7 +196,7 @@ impl Fetcher {
     async fn fetch_failed(&mut self, error: &FetchError) {
         self.context.traffic.fetch_errors.fetch_add(1, Ordering::Relaxed);
         if self.failures % LOGGED_EVERY == LOGGED_FAILURE {
-            tracing::warn!(leader = self.leader.id, %error, "can't fetch from the leader");
+            tracing::warn!(leader = self.leader.id, %error, "the replica fetcher failed to fetch from the leader");
         }
         self.session.reset();
         self.rest(self.context.fetch.backoff(self.failures)).await;
@@ -210,9 +210,9 @@ impl Fetcher {
         if *failures % LOGGED_EVERY == LOGGED_FAILURE {
             let (topic, partition, leader) = (&partition.topic, partition.index, self.leader.id);
             if matches!(error, FetchError::Batch(_) | FetchError::Log(_) | FetchError::Flush(_)) {
-                tracing::error!(topic, partition, leader, %error, "can't store the leader's records");
+                tracing::error!(topic, partition, leader, %error, "the replica fetcher failed to append the leader's records to the local log");
             } else {
-                tracing::warn!(topic, partition, leader, %error, "can't fetch from the leader");
+                tracing::warn!(topic, partition, leader, %error, "the replica fetcher failed to fetch from the leader");
             }
         }
         let pause = self.context.fetch.backoff(*failures);

@@ -25,7 +25,7 @@ pub(super) enum FetchError {
     Connect(String),
     #[error(transparent)]
     Connection(#[from] ConnectionError),
-    #[error("the leader answered {0}")]
+    #[error("the leader responded with {0}")]
     Refused(ErrorCode),
     #[error(transparent)]
     Batch(#[from] FetchedBatchError),

@@ -76,7 +76,7 @@ impl MarkerWriter {
         if let Err(error) = &written
             && !usual.contains(&error.code())
         {
-            tracing::warn!(topic = partition.topic, partition = partition.index, %error, "marker not written");
+            tracing::warn!(topic = partition.topic, partition = partition.index, %error, "failed to write a transaction marker to the partition");
         }
         written
     }

@@ -79,7 +79,7 @@ impl TransactionCoordinator {
         for (shard, is_here) in self.shards.with_keys() {
             for id in shard.look(|known| known.misplaced(is_here)).unwrap_or_default() {
                 if let Err(error) = self.move_id(&shard, &id) {
-                    tracing::warn!(transactional_id = id, %error, "transaction not moved to its partition");
+                    tracing::warn!(transactional_id = id, %error, "failed to move the transactional id to its new __transaction_state partition after partitions were added");
                 }
             }
         }

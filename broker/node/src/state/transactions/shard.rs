@@ -118,7 +118,7 @@ impl TransactionShard {
         effects.records.extend(expired.records);
         effects.markers.extend(expired.markers.into_iter().chain(unwritten));
         if let Err(error) = self.settle(&mut state, effects) {
-            tracing::warn!(partition = self.leadership.partition.index, %error, "transaction housekeeping failed");
+            tracing::warn!(partition = self.leadership.partition.index, %error, "failed to abort timed-out transactions or to expire transactional ids");
         }
     }
 
@@ -141,7 +141,7 @@ impl TransactionShard {
                     return Err(ErrorCode::NOT_COORDINATOR);
                 }
                 let partition = self.leadership.partition.index;
-                tracing::error!(partition, %error, "transactions not written, reading them again");
+                tracing::error!(partition, %error, "failed to write to this __transaction_state partition; reloading its transactions from the log");
                 state.unwritten = self.read(state).markers;
                 return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
             }
@@ -208,12 +208,15 @@ impl TransactionShard {
         let partition = self.leadership.partition.index;
         match &read {
             Ok(_) if state.unreadable.is_some() => {
-                tracing::info!(partition, "transactions can be read again")
+                tracing::info!(
+                    partition,
+                    "loaded the transactions from this __transaction_state partition after an earlier failure"
+                )
             }
             Err(error)
                 if state.unreadable.as_ref() != Some(error) && !is_deleted(&self.leadership.partition) =>
             {
-                tracing::error!(partition, %error, "transactions of this partition can't be read");
+                tracing::error!(partition, %error, "failed to load the transactions from this __transaction_state partition");
             }
             Ok(_) | Err(_) => {}
         }

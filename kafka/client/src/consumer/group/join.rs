@@ -88,7 +88,10 @@ impl Group {
         self.check(ErrorCode(joined.error_code), &joined.member_id).await?;
         let strategy = joined.protocol_name.as_deref().and_then(Strategy::named);
         let unknown = || ConsumerError::Protocol {
-            reason: format!("the group has chosen the unknown strategy {:?}", joined.protocol_name),
+            reason: format!(
+                "the group selected the unknown partition assignment strategy {:?}",
+                joined.protocol_name
+            ),
         };
         let strategy = strategy.ok_or_else(unknown)?;
         let (assignments, counts) = match joined.leader == joined.member_id {

@@ -132,7 +132,7 @@ impl Group {
         if is_overdue {
             tracing::warn!(
                 group = self.id,
-                "max.poll.interval.ms has passed since the last poll, leaving the group until the next one"
+                "the time since the last poll exceeded max.poll.interval.ms; the consumer is leaving the group until its next poll"
             );
             self.leave("consumer poll timeout has expired.").await;
             return;
@@ -166,7 +166,9 @@ impl Group {
             ErrorCode::FENCED_INSTANCE_ID | ErrorCode::GROUP_AUTHORIZATION_FAILED => {
                 state.fatal = Some(self.refused(BrokerError { code, message: None }));
             }
-            _ => tracing::debug!(group = self.id, %error, "heartbeat failed"),
+            _ => {
+                tracing::debug!(group = self.id, %error, "the consumer's heartbeat to the group coordinator failed")
+            }
         }
         self.changed.notify_one();
     }
@@ -183,7 +185,7 @@ impl Group {
             return;
         }
         if let Err(error) = self.send_leave(member_id, reason).await {
-            tracing::debug!(group = self.id, %error, "leave request failed");
+            tracing::debug!(group = self.id, %error, "the LeaveGroup request failed");
         }
     }
 

@@ -113,7 +113,7 @@ fn a_flipped_bit_is_reported_and_costs_one_batch() {
     write(&broker, "t", 0, &["d"]).expect("written");
     assert_eq!(read(&broker, "t", 0, 2).expect("read"), (records(2, &["c", "d"]), None));
     assert_eq!(read(&broker, "t", 1, 0).expect("read"), (records(0, &["x", "y"]), None));
-    let told = format!("t-0/00000000000000000000.log is damaged at {at}");
+    let told = format!("t-0/00000000000000000000.log is damaged at byte {at}");
     assert!(broker.log().contains(&told), "{told}:\n{}", broker.log());
     // A start after a sudden end reads all, and moves what is damaged out of the log.
     broker.kill().expect("killed");
@@ -139,8 +139,9 @@ fn damage_after_a_sudden_end_costs_one_batch() {
     let aside =
         fs::read(path.with_file_name("00000000000000000001.aside")).expect("a file with the damaged batch");
     assert_eq!((aside.len(), &aside[..65]), (end - at, &whole[at..at + 65]));
-    let told =
-        format!("t-0/00000000000000000000.log is damaged at {at}: offsets 1 to before 2 can't be read");
+    let told = format!(
+        "t-0/00000000000000000000.log is damaged at byte {at}: offsets from 1 up to but excluding 2 can't be read"
+    );
     assert!(broker.log().contains(&told), "{told}:\n{}", broker.log());
     assert_eq!(read(&broker, "t", 1, 0).expect("read"), (records(0, &["x", "y"]), None));
     // The next start finds a whole log.
@@ -148,7 +149,7 @@ fn damage_after_a_sudden_end_costs_one_batch() {
     broker.restart().expect("started");
     write(&broker, "t", 0, &["d"]).expect("written");
     assert_eq!(read(&broker, "t", 0, 0).expect("read"), ([left, records(3, &["d"])].concat(), None));
-    assert_eq!(broker.log().matches("log damaged").count(), 1, "{}", broker.log());
+    assert_eq!(broker.log().matches("found damaged data").count(), 1, "{}", broker.log());
 }
 
 #[test]
@@ -194,7 +195,7 @@ fn a_cut_segment_is_reported_and_its_offsets_are_not_used_again() {
     write(&broker, "t", 0, &["d"]).expect("written");
     let (found, error) = read(&broker, "t", 0, 0).expect("read");
     assert_eq!((found, error), ([records(0, &["a", "b"]), records(3, &["d"])].concat(), None));
-    assert!(broker.log().contains("offsets 2 to before 3 are missing"), "{}", broker.log());
+    assert!(broker.log().contains("offsets from 2 up to but excluding 3 are missing"), "{}", broker.log());
     // Missing indexes are rebuilt.
     assert_eq!(read(&broker, "t", 1, 0).expect("read"), (records(0, &["x", "y"]), None));
     assert!(segment(&broker, "t-1").with_extension("index").exists());
@@ -240,7 +241,10 @@ fn a_damaged_metadata_log_is_not_taken_for_an_empty_one() {
         .expect("started");
     assert_eq!(refused.status.code(), Some(1));
     let message = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(message.contains("__cluster_metadata-0/00000000000000000000.log is damaged at 0"), "{message}");
+    assert!(
+        message.contains("__cluster_metadata-0/00000000000000000000.log is damaged at byte 0"),
+        "{message}"
+    );
     assert!(fs::read(&path).expect("a file") == before, "nothing was changed");
     assert!(broker.data().join("t-0").is_dir(), "no folder was taken for a stray");
     // Put right, all is there.
@@ -290,7 +294,7 @@ fn damaged_groups_are_reported_and_the_others_are_served() {
     let listed = client.fetch_group_list(None, LIMIT).expect("groups");
     let listed = listed.groups().iter().filter(|group| group.name().starts_with("group-")).count();
     assert_eq!(listed, served, "those that can be read are listed");
-    let told = format!("__consumer_offsets-{damaged}/00000000000000000000.log is damaged at 0");
+    let told = format!("__consumer_offsets-{damaged}/00000000000000000000.log is damaged at byte 0");
     assert!(broker.log().contains(&told), "{}", broker.log());
     assert_eq!(read(&broker, "t", 0, 0).expect("read"), (records(0, &["a", "b", "c"]), None));
 }

@@ -20,11 +20,11 @@ pub(super) fn are_shown_to_new_clients(pair: &Pair) {
     let good = std::fs::read(pair.files.path("broker.jks")).expect("a store");
     let before = shown_certificate(&address);
     std::fs::write(pair.files.path("broker.jks"), b"no store").expect("written");
-    wait_for_log(pair, "changed certificates are invalid", || drop(shown_certificate(&address)));
+    wait_for_log(pair, "updated TLS certificates are invalid", || drop(shown_certificate(&address)));
     assert_eq!(shown_certificate(&address), before, "the last good certificate stays");
     // Signed by no authority that the client trusts.
     std::fs::copy(pair.files.path("stranger.p12"), pair.files.path("broker.jks")).expect("copied");
-    wait_for_log(pair, "certificates reloaded", || drop(shown_certificate(&address)));
+    wait_for_log(pair, "reloaded the listener's TLS certificates", || drop(shown_certificate(&address)));
     assert_ne!(shown_certificate(&address), before);
     let said = list("stranger");
     assert!(!said.is_success && tools::refusal(&said.output).contains("SSL"), "{}", said.output);

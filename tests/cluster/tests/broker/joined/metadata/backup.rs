@@ -185,5 +185,5 @@ pub(super) fn is_encrypted_and_pruned(commands: &Commands) -> Result<()> {
         commands.folder.join("sealed").join(generations[0]["generation"].as_str().context("a name")?);
     assert!(!String::from_utf8_lossy(&fs::read(generation.join("snapshot.checkpoint"))?).contains("canary"));
     commands.expect("metadata show topics --from sealed --passphrase-file passphrase", 0, "orders")?;
-    commands.expect("metadata verify --from sealed --passphrase-file admin", 2, "passphrase is not").map(drop)
+    commands.expect("metadata verify --from sealed --passphrase-file admin", 2, "wrong passphrase").map(drop)
 }

@@ -117,14 +117,14 @@ impl Trial<'_> {
 
     fn append_wrong_records(&self) -> Result<()> {
         let offset = self.append(&Bytes::from_static(&[1, 99, 0, 0]))?;
-        self.expect(2, &format!("{LOG}: offset {offset}: unknown metadata record 99"))?;
+        self.expect(2, &format!("{LOG}: offset {offset}: unknown metadata record type 99"))?;
         self.append(&MetadataRecord::from(RemoveTopicRecord { topic_id: Uuid([7; 16]) }).encode(0)?)?;
-        self.expect(3, &format!("{LOG}: offset {offset}: no topic has the id"))?;
+        self.expect(3, &format!("{LOG}: offset {offset}: the record refers to the unknown topic id"))?;
         self.append(
             &MetadataRecord::from(FeatureLevelRecord { name: "more".to_owned(), feature_level: 1 })
                 .encode(0)?,
         )?;
-        self.expect(3, &format!("{MANIFEST}: offset {offset}: the image has the digest"))
+        self.expect(3, &format!("{MANIFEST}: offset {offset}: the loaded metadata has the digest"))
     }
 
     /// Appends a record with valid checksums, as a faulty writer would, and gives its offset.

@@ -63,16 +63,16 @@ pub(super) fn names_each_obstacle(cluster: &MixedCluster, commands: &Commands) -
     assert!(!commands.folder.join("applicant").exists());
 
     let count = "transaction.state.log.num.partitions";
-    applicant.is_refused(&format!("{count}=50"), 3, "the coordinators in __transaction_state")?;
+    applicant.is_refused(&format!("{count}=50"), 3, "different coordinators from __transaction_state")?;
     admin::create(cluster.broker(1), "__transaction_state", 5, &[])?;
     applicant.check(0, &format!("set {count}=5"))?;
 
-    applicant.is_refused("node.id=2", 3, "broker 2 is running")?;
-    applicant.is_refused("node.id=100", 3, "is a controller's")?;
+    applicant.is_refused("node.id=2", 3, "node.id 2 is already running")?;
+    applicant.is_refused("node.id=100", 3, "is already used by a controller")?;
     applicant.is_refused(
         "listeners=OTHER://127.0.0.1:0\ninter.broker.listener.name=OTHER",
         3,
-        "has no listener OTHER",
+        "has no listener named OTHER",
     )?;
     applicant.is_refused("authorizer.class.name=", 3, AUTHORIZER)?;
     applicant.is_refused(&security("nobody"), 1, "--operation ClusterAction")?;

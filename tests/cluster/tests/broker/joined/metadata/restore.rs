@@ -33,7 +33,7 @@ pub(super) fn after_loss_of_all_controllers(cluster: &MixedCluster, commands: &C
             controller.folder()?.display()
         );
         commands.expect(&line, 0, &cluster.id)?;
-        commands.expect(&line, 5, "empty or only formatted")?;
+        commands.expect(&line, 5, "empty or freshly formatted")?;
     }
     let written = began.elapsed();
     start_all(cluster.controllers.iter().chain(cluster.brokers.values()))?;

@@ -221,7 +221,7 @@ pub(super) fn replacement_in_place(run: &mut Run) -> Result<()> {
             let name = entry?.file_name();
             ensure!(!name.to_string_lossy().ends_with("-stray"), "{name:?}");
         }
-        ensure!(!broker.log()?.contains("log damaged"), "{}", broker.log()?);
+        ensure!(!broker.log()?.contains("found damaged data"), "{}", broker.log()?);
         partitions::lead(cluster, &load.all_topics(), id)?;
         load.advance()?;
     }

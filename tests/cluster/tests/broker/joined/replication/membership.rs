@@ -49,8 +49,7 @@ pub(super) fn an_unregistered_controller_stops_nothing(cluster: &MixedCluster) -
 
 /// The controller accepts `internal.segment.bytes`, which Strait does not know.
 pub(super) fn an_unenforced_config_is_reported(cluster: &MixedCluster) -> Result<()> {
-    const WARNING: &str =
-        "the topic config internal.segment.bytes is unknown and not enforced (topic unenforced-1)";
+    const WARNING: &str = "the topic config internal.segment.bytes is unknown to Strait and is not enforced (topic unenforced-1)";
     Topic::create(cluster, "unenforced", &[1], &["internal.segment.bytes=100000"])?;
     until("the broker warns", || cluster.broker(1).log(), |log| log.contains(WARNING))?;
     let folder = tempfile::tempdir()?;
