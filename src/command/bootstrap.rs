@@ -179,7 +179,7 @@ fn follow_flow(daemon: &DaemonArguments, flow: &str, clusters: &Clusters, sender
                 tracing::warn!(
                     flow,
                     error,
-                    "the replicator did not say which cluster is active, so clients are still sent to the previous cluster"
+                    "failed to get the active cluster from the replicator, so clients are still sent to the last known active cluster"
                 );
                 was_answered = false;
             }

@@ -19,7 +19,7 @@ const LOGGED_CHANGES: [&str; 5] = [
     "flow was changed on request",
     "partitions were changed on request",
     "configuration reloaded",
-    "remote topic is deleted",
+    "deleted the remote topic at the target",
     "log filter is changed",
 ];
 

@@ -48,7 +48,7 @@ pub enum BenchError {
     NeedsOwnBrokers,
     #[error("a load generator of the benchmark exited before it had finished")]
     DriverEnded,
-    #[error("{api} of {topic}: {error}")]
+    #[error("the {api} request for topic {topic} failed: {error}")]
     Broker { api: ApiKey, topic: String, error: BrokerError },
     #[error(
         "the partitions of topic {topic} have several leaders ({leaders:?}), but the benchmark needs a cluster with a single broker"

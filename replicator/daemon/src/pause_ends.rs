@@ -30,7 +30,8 @@ pub(crate) async fn resume_when_due(control: Control, failover: Failover) {
                 Ok(_) if resumes => {}
                 Ok(_) => warn!(
                     flow = id,
-                    "the flow stays paused after the end of its pause, because a failover operation ran meanwhile"
+                    "the timed pause has expired, but the flow was not resumed, because a failover operation ran during the pause; check \
+                     which cluster is active before you resume the flow"
                 ),
                 Err(error) => {
                     if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {

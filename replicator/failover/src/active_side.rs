@@ -47,7 +47,7 @@ pub enum UnknownSide {
         "cluster {0} has not answered since this daemon started, so Strait cannot tell whether clients have failed over to it"
     )]
     Unread(String),
-    #[error("the record on cluster {0} that says which cluster is active cannot be parsed")]
+    #[error("failed to parse the active-cluster record that is stored on cluster {0}")]
     Damaged(String),
     #[error("the stored failover operation of flow {0} cannot be parsed")]
     DamagedOperation(String),

@@ -80,7 +80,10 @@ impl Taking<'_> {
     fn take(&mut self, Entry { key, value, line }: &Entry) -> Result<(), String> {
         let line = Some(*line).filter(|line| *line > 0);
         if self.listens_by_option && key == "listeners" {
-            tracing::warn!(line, "the option --listen overrides listeners");
+            tracing::warn!(
+                line,
+                "the `listeners` setting is ignored, because the option --listen overrides it"
+            );
             return Ok(());
         }
         if providers::is_of_provider(key) {

@@ -79,7 +79,10 @@ impl Bench<'_> {
                     cpu_seconds_per_gib = run.cpu_seconds_per_gib, "measured one round of replication"
                 );
                 if let Some(percent) = run.other_cpu_percent.filter(|percent| *percent > BUSY_PERCENT) {
-                    warn!(round, copier = %kind, percent, "other processes used CPU time during this round, so its result may be too slow");
+                    warn!(
+                        round, copier = %kind, percent,
+                        "other processes used CPU time during this round, so the measured throughput may be too low"
+                    );
                 }
                 runs.push(run);
             }

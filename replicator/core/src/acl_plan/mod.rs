@@ -54,10 +54,12 @@ pub enum LeftOut {
     #[error("Strait does not copy WRITE permissions to the target")]
     Write,
     #[error(
-        "the topics under this prefix have no common prefix at the target: `{topic}` becomes `{remote_topic}`"
+        "the prefixed ACL has no equivalent at the target, because the renamed topics do not share a prefix: `{topic}` becomes `{remote_topic}`"
     )]
     NotOnePrefix { topic: String, remote_topic: String },
-    #[error("another flow copied it from the target to the source, so it is not copied back")]
+    #[error(
+        "it originated at the target and reached the source through another flow, so Strait does not copy it back"
+    )]
     FromTarget,
 }
 

@@ -18,13 +18,13 @@ pub(super) fn is_placeholder(acl: &TopicAcl) -> bool {
 #[non_exhaustive]
 pub enum Restriction {
     #[error(
-        "the subnet {subnet} is copied as a single address, because one of the clusters does not support subnets; upgrade it to \
-         metadata.version 4.4-IV1, or replace the subnet with addresses at the source"
+        "the ACL's subnet {subnet} is copied as a single address, because the source and the target do not both support subnets; upgrade \
+         both to metadata.version 4.4-IV1, or replace the subnet with addresses at the source"
     )]
     Narrowed { subnet: String },
     #[error(
-        "this ALLOW is withheld, because the target cannot enforce the DENY that limits it at the source ({} for {} from {} on \
-         {} `{}`); rewrite that DENY with literal topic names and single addresses",
+        "this ALLOW is withheld from the target: a DENY limits it at the source ({} for {} from {} on {} `{}`), and the target cannot \
+         enforce that DENY; rewrite the DENY with literal topic names and single addresses",
         .deny.operation, .deny.principal, .deny.host, .deny.topics.kind.name(), .deny.topics.name
     )]
     Withheld { deny: TopicAcl },

@@ -78,7 +78,7 @@ pub enum IntakeError {
     Poison(#[from] Poison),
     /// Nothing was taken in. The caller has the [`Intake::unknown_producers`] classified, and tries again.
     #[error(
-        "the fetch response has batches from producers of which Strait does not know yet whether they are applications or other flows"
+        "cannot process the source's fetch response yet: Strait must first identify each new producer in it as an application or another flow"
     )]
     UnknownProducers,
 }

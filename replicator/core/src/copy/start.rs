@@ -28,7 +28,7 @@ pub enum StartStep {
 
 /// The state topic does not have the producer id that was just written to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a producer id just written")]
+#[error("a producer id that Strait has just written is missing")]
 pub struct ProducerIdLost;
 
 /// What the state topic has of a shard's copy.

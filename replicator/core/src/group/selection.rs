@@ -33,9 +33,7 @@ pub enum NotSyncedReason {
         "it is a share group, and Strait does not sync the offsets of share groups; at the target it starts at share.auto.offset.reset"
     )]
     ShareGroup,
-    #[error(
-        "its name looks like that of a sink connector's group, and `connect-.*` in groups_exclude excludes such groups"
-    )]
+    #[error("groups_exclude contains `connect-.*`, and the group's name looks like that of a sink connector")]
     SinkConnector,
 }
 

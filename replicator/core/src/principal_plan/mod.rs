@@ -72,7 +72,9 @@ pub enum Finding {
 /// Why the target is not given something that differs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LeftOut {
-    #[error("another flow copied it from the target to the source, so it is not copied back")]
+    #[error(
+        "it originated at the target and reached the source through another flow, so Strait does not copy it back"
+    )]
     FromTarget,
     #[error("another flow, {flow}, created it at the target")]
     OfOtherFlow { flow: String },

@@ -56,8 +56,7 @@ pub enum ExclusionReason {
     #[error("excluded by `{pattern}`")]
     ExcludedBy { pattern: String },
     #[error(
-        "its name shows that it was replicated from the target `{target_alias}`, so it is \
-         not copied back; to copy it anyway, name it in `topics`"
+        "its name marks it as a replica of a topic on the target `{target_alias}`, so it is not copied back; to copy it anyway, name it in `topics`"
     )]
     Cycle { target_alias: String },
     #[error("failed to evaluate the pattern `{pattern}`: {reason}")]

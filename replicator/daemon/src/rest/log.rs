@@ -70,7 +70,9 @@ impl Log {
         *changed = None;
         match process.set_filter(&process.initial_filter()) {
             Ok(()) => info!("the temporary log level has expired, so the startup log level applies again"),
-            Err(error) => warn!(error, "failed to restore the log filter"),
+            Err(error) => {
+                warn!(error, "failed to restore the startup log level after the temporary log level expired")
+            }
         }
     }
 }

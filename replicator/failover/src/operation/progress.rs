@@ -117,9 +117,9 @@ pub enum Next {
 pub enum AbortError {
     #[error("it has already ended")]
     Ended,
-    #[error("clients may have begun to move at the step {}, so the operation must run to its end", .0.as_str())]
+    #[error("clients may already have begun to switch clusters in step {}, so the operation must run to its end", .0.as_str())]
     Final(Step),
-    #[error("it has superseded another operation, whose changes it cannot roll back")]
+    #[error("it replaced an earlier operation, and cannot roll back the changes of that operation")]
     Superseding,
 }
 

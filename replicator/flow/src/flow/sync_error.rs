@@ -17,7 +17,7 @@ pub(super) enum SyncError {
     #[error("target: {0}")]
     Target(ClientError),
     #[error(
-        "failed to read Strait's state topic on the source, which records the data that was replicated there from the target: {0}"
+        "failed to read Strait's state topic at the source (needed to recognize what other flows wrote to the source): {0}"
     )]
     SourceState(StateError),
     #[error(transparent)]

@@ -136,7 +136,7 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
                 continue;
             }
             Ok(CopyTaskEnd::Fenced) => {
-                error!(code = "fenced", flow = %shard, "fenced: another instance copies this flow, this one has stopped");
+                error!(code = "fenced", flow = %shard, "fenced: another instance now runs this flow, so this instance has stopped replicating it");
                 parts.status.update_shard(shard, |shard| shard.leave_to_others(StateName::Fenced));
                 return Ended::Fenced;
             }

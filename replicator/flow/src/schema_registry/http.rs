@@ -27,7 +27,7 @@ const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 
 /// Why a registry did not do what it was asked.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("the Schema Registry of {alias}: {reason}")]
+#[error("failed to use the Schema Registry of {alias}: {reason}")]
 pub struct RegistryError {
     /// The cluster that the registry belongs to.
     pub alias: String,

@@ -62,7 +62,10 @@ impl StateTopic {
     }
 
     pub(super) fn forget_copy(&self, topic_id: Uuid) {
-        warn!(topic = self.name(), "the state topic does not match its local cache, reading the whole topic");
+        warn!(
+            topic = self.name(),
+            "the local cache does not match the state topic, so Strait discards the cache and reads the whole topic"
+        );
         if let Some((store, topic)) = self.copy(topic_id)
             && let Err(error) = store.forget(&topic)
         {

@@ -176,7 +176,10 @@ impl StateTopic {
         let (topic, partition, is_copied) = (self.name(), STATE_PARTITION, view.is_unproven);
         warn!(
             topic,
-            partition, offset, is_copied, "records of the state topic before this offset were deleted"
+            partition,
+            offset,
+            is_copied,
+            "records of Strait's state topic were deleted before this offset, so stored state such as replication positions may be missing"
         );
         view.is_bridged |= is_copied;
         view.has_gap |= !is_copied;

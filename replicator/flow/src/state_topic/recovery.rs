@@ -66,7 +66,8 @@ impl StateTopic {
         if !self.is_proven(&state).await? {
             warn!(
                 topic = self.name(),
-                "ignoring the local cache of an earlier state topic, because the target has none of the records that it lists as copied"
+                "the state topic was recreated, but Strait does not restore it from the local cache: the cache lists records as copied, and \
+                 the target has none of them"
             );
             self.forget(store, &earlier);
             return Ok(());

@@ -220,7 +220,8 @@ impl Control {
                 warn!(
                     flow = id,
                     problems,
-                    "the changes that were made to this flow through the REST API are not valid with this configuration file"
+                    "ignoring some changes that were made to this flow through the REST API, because they are invalid in combination with \
+                     the configuration file"
                 );
             }
         }

@@ -48,7 +48,11 @@ impl Control {
             records.extend(end.map(|end| (PAUSE_END.to_owned(), how.author.setting(&end))));
             known.unstored_pauses.entry(before.target).or_default().insert(id.to_owned(), records);
             self.apply(&mut known);
-            warn!(flow = id, by = how.author.name, %error, "flow is paused on this daemon; the pause will be stored when the target is reachable again");
+            warn!(
+                flow = id, by = how.author.name, %error,
+                "the flow is paused on this daemon only, because the pause could not be stored at the target; Strait will store it when the \
+                 target is reachable again"
+            );
             change.report(&how.audit);
         }
         Ok(change)

@@ -36,7 +36,7 @@ const FIRST_INTERVAL: Duration = Duration::from_millis(500);
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CanaryError {
     /// Many flows may only read their source: that is not a failure.
-    #[error("no test (canary) records were sent, because Strait may not create {topic} at {alias}")]
+    #[error("no test (canary) records were sent, because Strait is not allowed to create {topic} at {alias}")]
     NotAllowed { alias: String, topic: String },
     #[error("{0}")]
     Failed(String),

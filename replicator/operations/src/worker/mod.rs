@@ -157,7 +157,10 @@ impl Worker<'_> {
         let (group, instance) = (&self.parts.group, &self.parts.instance);
         if self.generation >= 0 {
             let shares = self.shares.wanted().len();
-            warn!(%group, %instance, shares, %error, "fenced: the worker group rebalanced without this worker, so it stops copying its partitions and joins again");
+            warn!(
+                %group, %instance, shares, %error,
+                "fenced: the worker group rebalanced without this worker; this worker stops copying its partitions and rejoins the group"
+            );
         }
         self.generation = -1;
         self.shares.want(BTreeSet::new());

@@ -68,7 +68,8 @@ impl CopyTask {
         {
             warn!(
                 flow = %self.context.flow.id(), topic = topic.name, %error,
-                "failed to export the final positions to the target; if MirrorMaker 2 takes over now, it copies some records again"
+                "failed to export the final replication positions for MirrorMaker 2 to the target; if MirrorMaker 2 takes over now, it will \
+                 duplicate some records"
             );
             return;
         }

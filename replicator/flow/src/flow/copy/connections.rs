@@ -63,7 +63,7 @@ impl CopyTask {
         {
             warn!(
                 flow = %self.context.shard, broker = id, bytes,
-                "a produce request exceeded the target's `{REQUEST_LIMIT}`; requests stay within it from now on"
+                "a produce request exceeded the target's `{REQUEST_LIMIT}`; Strait keeps further requests below that limit"
             );
         }
         match (self.broker(side, id).on_result(result, now_ms), side) {

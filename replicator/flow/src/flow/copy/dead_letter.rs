@@ -51,7 +51,7 @@ pub(in crate::flow) enum DeadLetterError {
     NotCreated { topic: String, error: BrokerError },
     #[error("dead-letter topic {topic} has no leader")]
     NoLeader { topic: String },
-    #[error("dead-letter topic {topic} refuses the record: {reason}")]
+    #[error("failed to write the record to the dead-letter topic {topic} at the target: {reason}")]
     NotWritten { topic: String, reason: String },
     #[error("failed to reread the refused records for the dead-letter topic: the source returned {code}")]
     Refused { code: ErrorCode },

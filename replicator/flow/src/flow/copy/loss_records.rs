@@ -58,8 +58,11 @@ impl CopyTask {
         match result {
             Ok(()) => self.apply_loss_rules(index, |rules| rules.on_set_aside(loss)),
             Err(error) => {
-                error!(code = "set_aside_failed", flow = %self.context.flow.id(), %error, "failed to write a refused record to the dead-letter topic, or to record it as a \
-                     loss at the target, so the partition stays stopped");
+                error!(
+                    code = "set_aside_failed", flow = %self.context.flow.id(), %error,
+                    "failed to skip a record that cannot be replicated, so its partition stays stopped; Strait skips a record only after it \
+                     has stored the loss (and the dead letter, if configured) at the target"
+                );
                 self.report(error.to_string());
             }
         }
@@ -78,7 +81,7 @@ impl CopyTask {
             error!(
                 code = "data_loss",
                 %flow, topic = %name.topic, partition = name.partition, %reason, first_offset, last_offset,
-                "data loss: these records of the source are not at the target; see `strait flow losses`"
+                "data loss: the source records from first_offset to last_offset are missing at the target; see `strait flow losses`"
             );
         }
         loss.record(&flow, &self.context.route.source_cluster_id, name, unix_ms())

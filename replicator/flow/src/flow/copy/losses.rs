@@ -82,7 +82,8 @@ impl CopyTask {
                 topic,
                 partition,
                 repeated,
-                "the source has deleted records that Strait needs to find where the copy ended, so some records may be written twice"
+                "some records may be written twice to the target: the source has deleted records, and without them Strait cannot tell \
+                 exactly where to resume replication"
             ),
             LossAction::ReportCopiedAgain { first_offset, last_offset } => warn!(
                 flow,
@@ -121,7 +122,8 @@ impl CopyTask {
                     let name = &copied.assignment.name;
                     warn!(
                         flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, fetch_offset, log_end,
-                        "the source's log was truncated; the records that were already fetched are written first"
+                        "the source partition's log was truncated; Strait writes the records that it has already fetched to the target, and \
+                         then handles the truncation"
                     );
                 }
                 let leader_epoch =
@@ -227,8 +229,8 @@ async fn record_at(
             topic = reader.topic,
             partition = reader.partition,
             offset,
-            "the target no longer has the last copied record, so Strait cannot compare it with the \
-             source, and would not notice if the source's log was truncated there"
+            "cannot check the source partition for log truncation at the last copied record, because the target no longer has that record \
+             to compare with"
         );
     }
     Ok(found)

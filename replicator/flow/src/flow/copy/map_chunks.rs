@@ -51,7 +51,11 @@ impl CopyTask {
         self.map_chunks.unstored.extend(of_partition);
         let too_many = self.map_chunks.unstored.len().saturating_sub(MOST_UNSTORED);
         if too_many > 0 {
-            warn!(flow = %self.context.flow.id(), chunks = too_many, "gave up storing a chunk of the source-to-target offset map at the target");
+            warn!(
+                flow = %self.context.flow.id(), chunks = too_many,
+                "gave up storing the oldest chunks of the source-to-target offset map, because too many are waiting to be written to the \
+                 target; offsets in these chunks may not be translated"
+            );
             for of in self.map_chunks.unstored.drain(..too_many) {
                 let index = self.by_name.get(&of.name).copied();
                 if let Some(copied) = index.and_then(|index| self.copied[index].as_mut()) {

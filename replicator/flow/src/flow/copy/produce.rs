@@ -185,7 +185,8 @@ impl CopyTask {
         if throttle_ms > 0 && !side.request_limit.is_throttled(now_ms) {
             warn!(
                 flow = %self.context.shard, broker = id, throttle_ms,
-                "the target's quota for this client (`producer_byte_rate` or `request_percentage`) slows the copy down"
+                "the target is throttling replication, because Strait exceeds its client quota there; check `producer_byte_rate` and \
+                 `request_percentage`"
             );
         }
         side.request_limit.on_response(REQUEST_OVERHEAD + request.bytes, throttle_ms, now_ms);

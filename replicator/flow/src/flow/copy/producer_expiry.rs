@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 enum ProbeError {
     #[error(transparent)]
     Client(#[from] ClientError),
-    #[error("not answered within {TIMEOUT:?}")]
+    #[error("the target did not answer within {TIMEOUT:?}")]
     Timeout(#[from] tokio::time::error::Elapsed),
 }
 
@@ -34,8 +34,8 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
         Err(error) => {
             warn!(
                 flow, %error, assumed_ms = DEFAULT_PRODUCER_EXPIRATION_MS,
-                "the target does not report {PRODUCER_EXPIRATION}, so Strait assumes a value; if the \
-                 real value is shorter, a restart may copy records twice"
+                "failed to read {PRODUCER_EXPIRATION} from the target, so Strait uses an assumed value; if the real value is lower, a \
+                 restart may duplicate records"
             );
             DEFAULT_PRODUCER_EXPIRATION_MS
         }

@@ -135,8 +135,8 @@ impl CopyTask {
                 error!(
                     code = "partition_shifted",
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition,
-                    "the partition is shifted, so its offsets no longer match the source's: {late}, because \
-                     another producer or a delayed request used up offsets at the target"
+                    "the partition is shifted, so its target offsets no longer match its source offsets: {late}. Strait found those target \
+                     offsets already taken by another producer or a delayed request"
                 );
             }
         }

@@ -151,7 +151,7 @@ impl CopyTask {
         if effect.repeated > 0 {
             warn!(
                 flow = self.context.flow.id(), topic = %name.topic, partition = name.partition, repeated = effect.repeated,
-                "some records may be written twice to the target"
+                "some records may be written twice to the target: Strait cannot match the last records of the target partition to source offsets"
             );
         }
         let is_stopped = copied.replicator.state().is_stopped();

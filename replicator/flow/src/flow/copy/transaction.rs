@@ -184,8 +184,8 @@ impl CopyTask {
         if !is_required {
             warn!(
                 flow = %self.context.flow.id(), %error,
-                "the target does not allow Strait to use transactions, so records that are older than a day and \
-                 records of compacted topics are copied at least once, and may be duplicated"
+                "the target does not allow Strait to use transactions, so two kinds of records may be duplicated: records older than a day, \
+                 and records of compacted topics"
             );
         }
         let shown = is_required

@@ -19,12 +19,17 @@ use crate::internal_topic::{InternalTopic, InternalTopicError, KeyedRecord};
 pub(crate) enum ChunkTopicError {
     #[error(transparent)]
     Topic(#[from] InternalTopicError),
-    #[error("{topic}-0, record at offset {offset}: {source}")]
+    #[error(
+        "failed to decode the offset map record at offset {offset} of Strait's internal topic {topic} (partition 0) at the target: {source}"
+    )]
     Record { topic: String, offset: i64, source: StateRecordError },
-    #[error("{topic}-0, record at offset {offset}: {source}")]
+    #[error(
+        "failed to decode the offset map record at offset {offset} of Strait's internal topic {topic} (partition 0) at the target: {source}"
+    )]
     Chunk { topic: String, offset: i64, source: ChunkError },
     #[error(
-        "a chunk of this partition's offset map is missing: {topic}-0 does not have it at offset {offset}"
+        "a chunk of the source-to-target offset map is missing: Strait expected it at offset {offset} of its internal topic {topic} \
+         (partition 0) at the target"
     )]
     Missing { topic: String, offset: i64 },
 }

@@ -310,7 +310,11 @@ impl Renewed {
             return Err(error);
         }
         let parts: Vec<&Shard> = self.claims.iter().map(|claim| &claim.shard).collect();
-        error!(code = "state_lost", flow, %error, "the target has lost this flow's stored state, such as its replication positions; restoring it in the state topic");
+        error!(
+            code = "state_lost", flow, %error,
+            "the target has lost this flow's stored state, such as its replication positions; Strait is writing that state to the state \
+             topic again"
+        );
         self.view = state.restore(&self.view.state, &parts).await?;
         self.restored += 1;
         Ok(())

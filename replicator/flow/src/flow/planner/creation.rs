@@ -141,7 +141,7 @@ impl Planner {
         if self.said.insert(format!("{setting} is refused")) {
             warn!(
                 flow = %self.context.flow.id(), topic, setting, reason,
-                "the target refuses a topic config, so remote topics do not get this config"
+                "the target rejected a topic config, so Strait does not set that config on the affected target topics"
             );
         }
         let now_ms = self.now_ms();

@@ -189,7 +189,8 @@ impl Planner {
         if disproved > 0 {
             warn!(
                 flow = %self.context.flow.id(), partitions = disproved,
-                "remote partitions are empty, so Strait ignores MirrorMaker 2's offsets for them and copies them from the beginning"
+                "some target partitions are empty although MirrorMaker 2 has stored offsets for them; Strait ignores those offsets and \
+                 replicates the source partitions from the beginning"
             );
         }
         Ok(filled)
@@ -296,8 +297,8 @@ impl Planner {
                     topic,
                     partition,
                     said,
-                    "the remote partition is not empty, but Strait found no earlier copy in it to resume, \
-                         so it starts over and appends to the existing records"
+                    "the target partition already has records, but Strait does not recognize them as replicas of the source's records; \
+                     replication starts over and appends after the existing records"
                 );
                 Ok(None)
             }
@@ -312,7 +313,11 @@ impl Planner {
             }
             Ok(CopyEnd::Hidden { from }) => Err(PartitionState::BehindTransaction { first_offset: from }),
             Err(error) if error.is_unauthorized() && self.context.flow.delivery == Delivery::AtLeastOnce => {
-                warn!(flow, topic, partition, %error, "Strait may not read the remote partition to see what is already copied, so records may be duplicated");
+                warn!(
+                    flow, topic, partition, %error,
+                    "Strait is not authorized to read the target partition, so it cannot tell what is already copied; records may be \
+                     duplicated"
+                );
                 Ok(None)
             }
             Err(error) => Err(PartitionState::Unreachable { detail: error.to_string() }),
@@ -328,8 +333,8 @@ impl Planner {
                 flow,
                 topic = name.topic,
                 partition = name.partition,
-                "the target has records that the source may still receive, so the partition waits for the source's next record; \
-                 `{reset} --to-offset {source_offset}` ends the wait"
+                "replication of this partition is waiting: another flow wrote records to the target that the source does not have yet, and \
+                 only the source's next record can show where to resume; to resume now, run `{reset} --to-offset {source_offset}`"
             );
         } else if self.held.get(&name).is_none_or(|known| known.state != held.state) {
             let (flow, state_topic) = (self.context.flow.id(), self.context.state.name());

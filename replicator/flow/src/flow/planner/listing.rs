@@ -159,7 +159,10 @@ impl Lister {
             (Ok(origins), _) => Arc::new(origins),
             (Err(error), None) => return Err(PlanError::SourceState(error)),
             (Err(error), Some(_)) => {
-                warn!(flow = %context.shard, %error, "failed to read which source topics are copies from other clusters, retrying");
+                warn!(
+                    flow = %context.shard, %error,
+                    "failed to read the origins of the source's topics from Strait's state topic at the source, retrying"
+                );
                 return Ok(false);
             }
         };

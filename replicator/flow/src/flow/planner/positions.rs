@@ -121,7 +121,8 @@ impl Planner {
             error!(
                 code = "topic_recreated",
                 %flow, topic = %name.topic, partition = name.partition, first_offset,
-                "source topic was recreated: any records that the old topic had from this offset on are not at the target"
+                "possible data loss: the source topic was recreated; if the old topic had records at or after first_offset, they were never \
+                 copied to the target"
             );
         }
         Ok(())

@@ -94,8 +94,8 @@ impl Planner {
                 flow,
                 remote_topic,
                 predecessor,
-                "this flow takes over a remote topic that another flow has been writing; the other flow \
-                 stops copying the topic so that no record arrives twice"
+                "this flow is taking over a target topic from another flow; the other flow stops writing to that topic, so that no record \
+                 is duplicated"
             );
         }
         let now = Instant::now();

@@ -108,7 +108,7 @@ impl TombstoneWatches {
 enum CheckError {
     #[error("failed to read the source: {0}")]
     Source(#[from] PartitionError),
-    #[error("failed to record the loss at the target: {0}")]
+    #[error("failed to record the possible loss of tombstones in Strait's state topic at the target: {0}")]
     Ledger(#[from] StateError),
 }
 
@@ -256,8 +256,8 @@ impl Planner {
             partition,
             first_offset,
             last_offset,
-            "possible data loss: the flow was behind for longer than delete.retention.ms and the source has compacted these \
-             offsets, so the target may keep keys that the source deleted; `strait flow verify {flow}` compares the keys"
+            "possible data loss: the source may have removed tombstones before they were copied, because the flow lagged for longer than \
+             delete.retention.ms; deleted keys may remain at the target. Run `strait flow verify {flow}` to compare the keys"
         );
         self.context
             .status

@@ -125,7 +125,8 @@ impl Settings {
         {
             warn!(
                 flow = %context.flow.id(), %reason,
-                "failed to read topic configs, so new remote topics get the target's defaults and every batch is written in a transaction"
+                "failed to read topic configs; until Strait can read them, it creates target topics with the target's default configs and \
+                 writes every batch in a transaction"
             );
         }
     }

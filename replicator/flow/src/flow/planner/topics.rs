@@ -97,7 +97,10 @@ impl Planner {
         let configs = known.and_then(|settings| settings.of_source(&selected.topic.name, |entry| {
             if said.insert(format!("{}: {}", selected.remote, entry.name)) {
                 let (topic, setting) = (&selected.remote, &entry.name);
-                warn!(flow, %topic, %setting, "the target does not know a topic config of the source topic, so Strait does not copy that config");
+                warn!(
+                    flow, %topic, %setting,
+                    "the source topic has a config that the target does not support, so Strait does not copy that config"
+                );
             }
         }));
         let configs = configs.map(|configs| self.protecting_records(settings, &configs, &selected.remote));

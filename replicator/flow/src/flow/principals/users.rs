@@ -17,7 +17,7 @@ pub(super) struct Users {
 /// A password that can't be used.
 #[derive(Debug, thiserror::Error)]
 enum PasswordError {
-    #[error("invalid number of iterations at the source: {iterations}")]
+    #[error("the user's SCRAM credential at the source has an invalid number of iterations: {iterations}")]
     Iterations { iterations: i32 },
     #[error("no password configured")]
     Missing,

@@ -31,8 +31,8 @@ pub(super) enum StartError {
     #[error("cluster {alias} does not report a cluster id")]
     NoClusterId { alias: String },
     #[error(
-        "{source_alias} and {target_alias} are the same cluster, and {kept} would be copied into itself: \
-         check `bootstrap` of both, or choose a `rename` that changes every name"
+        "{source_alias} and {target_alias} are the same cluster, and {kept} would be copied into itself: check the `bootstrap` setting of \
+         both clusters, or choose a `rename` that changes every topic name"
     )]
     OneCluster { source_alias: String, target_alias: String, kept: String },
 }

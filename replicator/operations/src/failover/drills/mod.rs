@@ -61,10 +61,10 @@ struct Request {
 pub enum DrillError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
-    #[error("flow {0} is being rehearsed, and only one drill can run at a time")]
+    #[error("a drill of flow {0} is already running, and only one drill can run at a time")]
     Running(String),
     #[error(
-        "flow {0} is paused, or an operation is moving its clients; only a flow that is copying can be isolated"
+        "cannot isolate flow {0} for a drill: the flow must not be paused, and no failover operation may be moving its clients"
     )]
     NotCopying(String),
     #[error("the daemon is stopping")]

@@ -50,7 +50,7 @@ impl FailoverOperations {
                     warn!(
                         flow,
                         error,
-                        "failed to record which cluster is active on a cluster that is reachable again, retrying"
+                        "failed to update the active-cluster record on a cluster that was unreachable earlier, retrying"
                     );
                 }
             }

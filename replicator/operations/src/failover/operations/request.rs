@@ -50,22 +50,24 @@ pub enum OperationError {
     Running { flow: String, kind: OperationKind },
     #[error("the clients of flow {flow} have already moved to {cluster}")]
     Already { flow: String, cluster: String },
-    #[error("{kind} is possible only after a promote or failover, and none has moved the clients of flow {flow}", kind = .kind.as_str())]
+    #[error("cannot run {kind} for flow {flow}: its clients must first be moved by a promote or failover", kind = .kind.as_str())]
     NotMoved { flow: String, kind: OperationKind },
     #[error("it is not known which cluster is active: {0}")]
     UnknownSide(#[from] UnknownSide),
-    #[error("flow {0} is paused by a drill; resuming it ends the drill")]
+    #[error(
+        "flow {0} is paused by a drill; wait for the drill to end, or resume the flow to end the drill now"
+    )]
     Isolated(String),
     #[error("the flow is not ready: {0}; fix these checks, or add --force to start anyway")]
     NotReady(String),
     #[error(
-        "the reverse flow {reverse} would not replicate records back to the source: {reason}. Run `strait \
-         flow delete {reverse}`; Strait then creates a suitable reverse flow"
+        "the existing reverse flow {reverse} would not replicate records back to the original source: {reason}. Run `strait flow delete \
+         {reverse}`; Strait then creates a suitable reverse flow"
     )]
     Unfit { reverse: String, reason: String },
     #[error("{key} = {value}: expected {allowed}")]
     Option { key: &'static str, value: String, allowed: String },
-    #[error("the copied topics cannot be listed: {0}")]
+    #[error("failed to list the flow's replicated topics at the target: {0}")]
     Target(String),
     #[error("flow {0} has had no promote, failover, reverse or failback")]
     None(String),

@@ -93,8 +93,8 @@ impl StrayWrites {
                 flow,
                 cluster = record.source,
                 partitions = named(found),
-                "split brain: applications are still writing to the cluster that clients have left, and these records are not \
-                 copied; stop those producers"
+                "split brain: producers are still writing to the formerly active cluster, and their records are not replicated to the \
+                 active cluster; stop those producers"
             );
         }
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(flow, (record.since_ms, now_ms));

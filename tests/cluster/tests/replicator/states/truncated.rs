@@ -52,7 +52,7 @@ pub(crate) fn at_the_target_while_stopped(bridge: &Bridge) {
     stop(&mut strait);
     load(&bridge.west, &copy);
     strait.restart().expect("started");
-    strait.wait_log("does not match its local cache", SOON).expect("said");
+    strait.wait_log("the local cache does not match the state topic", SOON).expect("said");
     fill(&bridge.east, name, "old", 150..160);
     assert_target(bridge, &mut strait, name, &expected("old", 0..160));
     wait_state(&mut strait, name, "running", SOON);
@@ -70,7 +70,7 @@ fn records_that_wait_for_the_target_survive_a_truncation_of_the_source() {
     fill(&bridge.east, "orders", "old", 150..200);
     wait_for_fetch(&mut strait, 200);
     load(&bridge.east, &copy);
-    strait.wait_log("the source's log was truncated", SOON).expect("noticed");
+    strait.wait_log("the source partition's log was truncated", SOON).expect("noticed");
     // The log grows beyond its old end, so that the source could not report the truncation a second time.
     fill(&bridge.east, "orders", "new", 0..80);
     bridge.west.signal("CONT").expect("resumed");

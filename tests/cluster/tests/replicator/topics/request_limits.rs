@@ -79,7 +79,7 @@ fn limits_on_topics_in_a_request_are_learned_and_shown() -> Result<()> {
         assert_eq!(limit["name"], format!("topics_per_{request}"));
         assert!(limit["accepted"] == MOST_TOPICS && limit["refused"] == MOST_TOPICS + 1, "{limit}");
     }
-    assert!(!strait.log().contains("refuses a topic config"), "{}", strait.log_tail());
+    assert!(!strait.log().contains("rejected a topic config"), "{}", strait.log_tail());
     Ok(())
 }
 

@@ -87,7 +87,8 @@ impl CopyTask {
             if repeated > 0 {
                 warn!(
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition, repeated,
-                    "compaction at the source hides which records were already copied, so some records may be written twice"
+                    "some records may be written twice to the target: the source partition was compacted, so Strait cannot tell which \
+                     records it had already copied"
                 );
             }
             if let Err(error) = result {
@@ -139,7 +140,8 @@ impl CopyTask {
                 error!(
                     code = "source_state_unreadable",
                     flow = %self.context.flow.id(), %error,
-                    "failed to read the source's state topic, so Strait cannot tell which records another flow wrote there; the partition waits"
+                    "failed to read Strait's state topic at the source; replication of the partition waits, because Strait needs that topic \
+                     to recognize records from other flows"
                 );
                 self.report(format!("source: {error}"));
                 self.return_to_session(index);

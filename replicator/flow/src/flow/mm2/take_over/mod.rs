@@ -34,7 +34,8 @@ pub enum TakeOverError {
     #[error("{reason}")]
     Partition { reason: String, is_unauthorized: bool },
     #[error(
-        "{topic}-{partition} has an open transaction at offset {offset}; Strait cannot tell how far MirrorMaker 2 copied until it ends"
+        "cannot tell yet how far MirrorMaker 2 has replicated: {topic}-{partition} has an open transaction at offset {offset}, which must \
+         commit or abort first"
     )]
     OpenTransaction { topic: String, partition: i32, offset: i64 },
     #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]
