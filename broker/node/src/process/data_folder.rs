@@ -138,7 +138,10 @@ pub(crate) fn restore_metadata(store: &dyn Store, folder: &Path) -> Result<(), D
         _ => {}
     }
     store.rename(&deleted, &metadata).and_then(|()| store.sync_folder(folder)).map_err(failed)?;
-    tracing::warn!(deleted = %deleted.display(), "restored the metadata log, which had been deleted as if it were an ordinary topic");
+    tracing::warn!(
+        deleted = %deleted.display(),
+        "restored the metadata log: a client had deleted it, because an older release treated it as an ordinary topic"
+    );
     Ok(())
 }
 

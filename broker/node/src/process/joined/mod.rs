@@ -124,7 +124,7 @@ impl Membership {
         let timeout = settings.millis(cluster_keys::REQUEST_TIMEOUT_MS);
         if tokio::time::timeout(timeout, self.heartbeats.join_next()).await.is_err() {
             tracing::warn!(
-                "the controller did not confirm the controlled shutdown within request.timeout.ms"
+                "the controller did not confirm the controlled shutdown within request.timeout.ms; shutting down anyway"
             );
         }
     }

@@ -118,7 +118,10 @@ impl TransactionShard {
         effects.records.extend(expired.records);
         effects.markers.extend(expired.markers.into_iter().chain(unwritten));
         if let Err(error) = self.settle(&mut state, effects) {
-            tracing::warn!(partition = self.leadership.partition.index, %error, "failed to abort timed-out transactions or to expire transactional ids");
+            tracing::warn!(
+                partition = self.leadership.partition.index, %error,
+                "failed to write the results of the periodic transaction cleanup (transaction timeouts and expired transactional ids)"
+            );
         }
     }
 

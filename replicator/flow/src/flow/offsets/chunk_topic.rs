@@ -20,16 +20,16 @@ pub(crate) enum ChunkTopicError {
     #[error(transparent)]
     Topic(#[from] InternalTopicError),
     #[error(
-        "failed to decode the offset map record at offset {offset} of Strait's internal topic {topic} (partition 0) at the target: {source}"
+        "failed to decode the offset map record at offset {offset} of Strait's internal topic {topic}-0 at the target: {source}"
     )]
     Record { topic: String, offset: i64, source: StateRecordError },
     #[error(
-        "failed to decode the offset map record at offset {offset} of Strait's internal topic {topic} (partition 0) at the target: {source}"
+        "failed to decode the offset map record at offset {offset} of Strait's internal topic {topic}-0 at the target: {source}"
     )]
     Chunk { topic: String, offset: i64, source: ChunkError },
     #[error(
-        "a chunk of the source-to-target offset map is missing: Strait expected it at offset {offset} of its internal topic {topic} \
-         (partition 0) at the target"
+        "a chunk of the source-to-target offset map is missing: Strait expected it at offset {offset} of its internal topic {topic}-0 \
+         at the target"
     )]
     Missing { topic: String, offset: i64 },
 }
