@@ -28,7 +28,37 @@ pub(crate) fn parse(bytes: &[u8]) -> Result<Vec<Entry>, PropertiesError> {
     parse_text(&decode_properties(bytes)?)
 }
 
-/// The same for a file that is already decoded.
+/// The same for a file of settings, whose unknown keys are shown to the user. A secret that an editor wrapped onto a line of its own
+/// would be such a key, so it is replaced by a description.
+pub(crate) fn parse_settings(bytes: &[u8]) -> Result<Vec<Entry>, PropertiesError> {
+    let (mut entries, mut follows_secret) = (Vec::new(), false);
+    for (line, text) in logical_lines(&decode_properties(bytes)?) {
+        if follows_secret && is_bare_word(&text) {
+            let key =
+                format!("(line {line}, which is not shown because it may continue the secret before it)");
+            entries.push(Entry { key, value: String::new(), line });
+        } else {
+            let entry = entry(line, &text)?;
+            follows_secret = is_secret(&entry.key);
+            entries.push(entry);
+        }
+    }
+    Ok(entries)
+}
+
+/// Whether a key, or any text, suggests a secret value.
+pub(crate) fn is_secret(key: &str) -> bool {
+    ["password", "jaas", "secret", "passphrase", "ssl.keystore.key"].iter().any(|word| key.contains(word))
+}
+
+/// Whether a line has no separator, apart from the padding of Base64. `topics=` is a key with an empty value.
+fn is_bare_word(text: &str) -> bool {
+    let (key, rest) = text.trim_end().split_at(end_of_key(text.trim_end()));
+    let is_base64 = !key.contains('.') && key.contains(|letter: char| !letter.is_ascii_lowercase());
+    rest.is_empty() || is_base64 && matches!(rest, "=" | "==")
+}
+
+/// All pairs of a file that is already decoded.
 pub(crate) fn parse_text(text: &str) -> Result<Vec<Entry>, PropertiesError> {
     logical_lines(text).into_iter().map(|(line, text)| entry(line, &text)).collect()
 }
@@ -142,6 +172,21 @@ mod tests {
 
     fn assert_pair(text: &str, key: &str, value: &str) {
         assert_eq!(pairs(text), [(key.to_owned(), value.to_owned())], "{text:?}");
+    }
+
+    #[test]
+    fn a_secret_on_its_own_line_does_not_become_a_key() {
+        for (text, is_hidden) in [
+            ("ssl.key.password=\nhunter", true),
+            ("ssl.key.password=one\ntwo\nhunter.3", true),
+            ("ssl.key.password=\nhunter2==", true),
+            ("ssl.key.password=one\nhunter=", false),
+            ("ssl.key.password=one\nhunter=2", false),
+            ("ssl.key.password=one\nacks=all\nhunter", false),
+        ] {
+            let last = parse_settings(text.as_bytes()).expect("a file").pop().expect("an entry");
+            assert_eq!(!last.key.contains("hunter"), is_hidden, "{text:?}: {last:?}");
+        }
     }
 
     #[test]

@@ -33,9 +33,8 @@ pub(crate) struct Client {
 pub(crate) fn client(path: Option<&Path>, bootstrap: Option<&str>) -> Result<Client, Failure> {
     let shown = path.unwrap_or(Path::new("--bootstrap"));
     let entries = match path {
-        Some(path) => {
-            properties::parse(&load::bytes(path)?).map_err(|error| load::wrong(path, &error.to_string()))?
-        }
+        Some(path) => properties::parse_settings(&load::bytes(path)?)
+            .map_err(|error| load::wrong(path, &error.to_string()))?,
         None => Vec::new(),
     };
     properties::tell_repeated(&entries);

@@ -84,7 +84,7 @@ pub(crate) fn any(paths: &[PathBuf], purpose: Purpose) -> Result<Imported, Failu
 }
 
 fn mirror_maker_plan(path: &Path, targets: &[String], report: &mut Report) -> Result<Plan, Failure> {
-    let entries = properties::parse(&load::bytes(path)?);
+    let entries = properties::parse_settings(&load::bytes(path)?);
     let entries = entries.map_err(|error| load::wrong(path, &error.to_string()))?;
     Ok(mirror_maker::plan(entries, targets, report))
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
+use crate::properties::is_secret;
+
 /// Stands for the value of a key that is not given.
 pub(super) const MISSING: &str = "missing";
 
@@ -82,10 +84,6 @@ impl Report {
         }
         Some(text)
     }
-}
-
-fn is_secret(key: &str) -> bool {
-    ["password", "jaas", "secret", "passphrase", "ssl.keystore.key"].iter().any(|word| key.contains(word))
 }
 
 #[cfg(test)]

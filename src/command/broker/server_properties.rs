@@ -16,8 +16,8 @@ const PREFIX: &str = "KAFKA_";
 
 /// Takes the values of a file.
 pub(super) fn read(path: &Path, settings: &mut Settings, listens_by_option: bool) -> Result<(), Failure> {
-    let entries =
-        properties::parse(&load::bytes(path)?).map_err(|error| load::wrong(path, &error.to_string()))?;
+    let entries = properties::parse_settings(&load::bytes(path)?)
+        .map_err(|error| load::wrong(path, &error.to_string()))?;
     properties::tell_repeated(&entries);
     take(entries, settings, listens_by_option).map_err(|wrong| load::wrong(path, &wrong))
 }
