@@ -17,6 +17,7 @@ use utoipa::ToSchema;
 
 use facts::Facts;
 pub use rpo::{RpoHistory, RpoHour, RpoSample};
+pub use text::counted;
 
 /// What is checked, in the order in which it is shown.
 #[derive(

@@ -47,7 +47,7 @@ pub(super) fn some_of<T: Display>(items: impl IntoIterator<Item = T>) -> String 
 }
 
 /// `1 partition`, `3 partitions`.
-pub(super) fn counted(count: usize, noun: &str) -> String {
+pub fn counted(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 

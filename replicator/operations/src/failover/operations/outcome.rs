@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+pub(super) use strait_failover::readiness::counted;
+
 /// A step is done.
 #[derive(Debug)]
 pub(super) struct Done {
@@ -58,9 +60,4 @@ pub(super) fn unchanged(found: impl Display) -> Tried {
 
 pub(super) fn changed(found: impl Display) -> Tried {
     Ok(Done { found: found.to_string(), has_changed: true })
-}
-
-/// A number with its noun, such as "1 partition" or "3 partitions".
-pub(super) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
