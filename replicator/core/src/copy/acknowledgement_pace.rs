@@ -33,6 +33,12 @@ impl AcknowledgementPace {
     pub fn is_slow(self) -> bool {
         self.slow_responses >= SLOW_RESPONSES
     }
+
+    /// Whether new records should wait until no request is in flight. A slow broker that is near would only queue a further request,
+    /// and the records that arrive meanwhile would have to wait behind both.
+    pub fn prefers_one_request(self, round_trip_ms: u64) -> bool {
+        self.is_slow() && round_trip_ms < SLOW_MS
+    }
 }
 
 #[cfg(test)]
@@ -53,6 +59,7 @@ mod tests {
             (1..=20)
                 .for_each(|count| pace.on_response(bytes, elapsed_ms, round_trip_ms, count * interval_ms));
             assert_eq!(pace.is_slow(), is_slow, "{bytes} bytes in {elapsed_ms} ms, every {interval_ms} ms");
+            assert_eq!((pace.prefers_one_request(0), pace.prefers_one_request(60)), (is_slow, false));
         }
     }
 }

@@ -49,7 +49,10 @@ impl CopyTask {
     fn produce_to(&mut self, id: i32, at: usize, now_ms: u64) -> bool {
         let (broker, side) = self.targets.get(id);
         let pipeline = &side.pipelines[at];
-        let window = pipeline.window.size(self.budget.bounds.requests_in_flight);
+        let window = match pipeline.pace.prefers_one_request(broker.round_trip_ms) && !pipeline.has_backlog {
+            true => 1,
+            false => pipeline.window.size(self.budget.bounds.requests_in_flight),
+        };
         if pipeline.ready.is_empty() || pipeline.in_flight.len() >= window {
             return false;
         }
@@ -67,6 +70,7 @@ impl CopyTask {
         pipeline.in_flight.push_back(InFlight { response, taken, bytes, sent, sent_at: Instant::now() });
         pipeline.bytes_in_flight += bytes;
         pipeline.used_at_ms = now_ms;
+        pipeline.has_backlog = !pipeline.ready.is_empty();
         self.await_oldest(id, at);
         true
     }

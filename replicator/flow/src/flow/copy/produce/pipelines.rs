@@ -42,6 +42,8 @@ pub(super) struct Pipeline {
     /// Only the oldest is awaited, so that outcomes keep their order.
     pub(super) in_flight: VecDeque<InFlight>,
     pub(super) bytes_in_flight: usize,
+    /// The last request could not take all batches that were ready.
+    pub(super) has_backlog: bool,
     pub(super) window: ProduceWindow,
     pub(super) pace: AcknowledgementPace,
     pub(super) used_at_ms: u64,
