@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Each full request begins so many partitions after the one before. It is a prime, so that every partition is first at some time.
+const ROTATION: usize = 1_000_003;
+
 /// What to ask of a partition; its index is chosen by the caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchPosition {
@@ -32,12 +35,21 @@ pub struct FetchSession {
     sent: BTreeMap<usize, FetchPosition>,
     /// Where `wanted` may differ from `sent`.
     changed: BTreeSet<usize>,
+    /// The next request is a full one, whatever the response to a request in flight says.
+    must_start_over: bool,
+    /// The place at which the next full request begins.
+    rotation: usize,
 }
 
 impl FetchSession {
-    /// A new session for the same partitions.
-    pub fn another(&self) -> Self {
-        Self { wanted: self.wanted.clone(), ..Self::default() }
+    /// Replaces all that the next request shall ask.
+    pub fn want_only(&mut self, wanted: BTreeMap<usize, FetchPosition>) {
+        self.changed.extend(self.wanted.keys().chain(wanted.keys()));
+        self.wanted = wanted;
+    }
+
+    pub fn all_wanted(&self) -> impl Iterator<Item = (usize, FetchPosition)> {
+        self.wanted.iter().map(|(index, wanted)| (*index, *wanted))
     }
 
     /// What the next request shall ask of a partition; `None` leaves it out.
@@ -64,13 +76,25 @@ impl FetchSession {
         self.wanted.len()
     }
 
+    /// Whether the broker still watches partitions although none is wanted. A request that forgets them closes the session.
+    pub fn is_left_over(&self) -> bool {
+        self.wanted.is_empty() && !self.sent.is_empty()
+    }
+
     /// The next request; remembers it as sent.
     pub fn build(&mut self) -> SessionRequest {
+        if std::mem::take(&mut self.must_start_over) {
+            self.epoch = 0;
+        }
         let mut request =
             SessionRequest { session_id: self.id, session_epoch: self.epoch, ..Default::default() };
         let changed = std::mem::take(&mut self.changed);
         if self.epoch == 0 {
-            request.add = self.wanted.iter().map(|(index, wanted)| (*index, *wanted)).collect();
+            request.add = self.all_wanted().collect();
+            // A broker without a session serves partitions in this order, so a backlog in the first ones would starve the others.
+            let first = self.rotation % request.add.len().max(1);
+            request.add.rotate_left(first);
+            self.rotation = first + ROTATION;
             self.sent.clone_from(&self.wanted);
             return request;
         }
@@ -89,19 +113,17 @@ impl FetchSession {
 
     /// The broker answered with `session_id` (0: it keeps no session, each request is a full one).
     pub fn on_response(&mut self, session_id: i32) {
-        if session_id == 0 {
-            self.reset();
-        } else if self.id == session_id {
-            self.epoch = if self.epoch == i32::MAX { 1 } else { self.epoch + 1 };
-        } else {
-            self.id = session_id;
-            self.epoch = 1;
-        }
+        self.epoch = match session_id {
+            0 => 0,
+            _ => self.epoch.checked_add(1).unwrap_or(1),
+        };
+        self.id = session_id;
     }
 
-    /// Starts over with a full request: after a lost answer or a session error.
+    /// Starts over with a full request: after a lost response, a session error, or the removal of a partition. That request still names
+    /// the old session, so that the broker frees its slot.
     pub fn reset(&mut self) {
-        (self.id, self.epoch) = (0, 0);
+        self.must_start_over = true;
     }
 }
 
@@ -154,7 +176,33 @@ mod tests {
         session.want(1, None);
         session.reset();
         let next = session.build();
-        assert_eq!((next.session_id, next.session_epoch), (0, 0));
+        assert_eq!((next.session_id, next.session_epoch), (7, 0));
         assert_eq!(next.add, vec![(0, at(0).expect("a partition"))]);
+    }
+
+    #[test]
+    fn a_response_that_was_in_flight_does_not_undo_a_reset() {
+        let mut session = FetchSession::default();
+        session.want(0, at(0));
+        session.build();
+        session.reset();
+        session.on_response(7);
+        let next = session.build();
+        assert_eq!((next.session_id, next.session_epoch, next.add.len()), (7, 0, 1));
+        session.on_response(8);
+        let next = session.build();
+        assert_eq!((next.session_id, next.session_epoch, next.add.len()), (8, 1, 0));
+    }
+
+    #[test]
+    fn without_a_session_each_partition_is_first_in_turn() {
+        let mut session = FetchSession::default();
+        (0..12).for_each(|index| session.want(index, at(0)));
+        let first = (0..12).map(|_| {
+            let request = session.build();
+            session.on_response(0);
+            request.add[0].0
+        });
+        assert_eq!(first.collect::<BTreeSet<_>>().len(), 12);
     }
 }

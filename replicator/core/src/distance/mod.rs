@@ -8,13 +8,15 @@ mod produce_window;
 mod read_ahead;
 // The measured rate to one cluster.
 mod throughput;
-// Fetch sessions for one leader.
-mod sessions;
+// The fetch sessions with one leader.
+mod leader_sessions;
+// How many of them there are.
+mod session_count;
 
 pub use budget::{Bounds, Budget, FetchKind, Limit, Usage};
+pub use leader_sessions::{LeaderSessions, SessionResponse, Turn};
 pub use produce_window::{MOST_IN_FLIGHT, ProduceWindow};
 pub use read_ahead::{Extent, Range, ReadAhead};
-pub use sessions::{MOST_SESSIONS, session_count};
 pub use throughput::{Sent, Throughput};
 
 /// A cluster is far from this round trip on. Below it, one connection with requests of fixed sizes is as fast.

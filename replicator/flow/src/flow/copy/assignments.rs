@@ -78,8 +78,8 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         if copied.assignment.source.leader != assignment.source.leader {
             let (_, source) = self.sources.get(copied.assignment.source.leader);
-            copied.on_answered(source.answered_at_ms);
-            source.want(index, None);
+            copied.on_answered(source.sessions.answered_at_ms());
+            source.sessions.want(index, None);
             copied.is_end_followed = false;
             if std::mem::take(&mut copied.is_listed_behind) {
                 source.behind.retain(|behind| *behind != index);
@@ -155,9 +155,9 @@ impl CopyTask {
         self.by_name.remove(&copied.assignment.name);
         self.by_topic_id.remove(&(copied.assignment.source.topic_id, copied.assignment.name.partition));
         let (_, source) = self.sources.get(copied.assignment.source.leader);
-        source.want(index, None);
+        source.sessions.want(index, None);
         // Its name is gone, so that it can't be taken out of a session that continues.
-        source.reset();
+        source.sessions.reset();
         self.transaction.on_removed(index);
     }
 }

@@ -116,10 +116,6 @@ impl<T: Default> Brokers<T> {
             || self.0.values().any(|(broker, _)| broker.pool.is_throttled())
     }
 
-    pub(super) fn len(&self) -> usize {
-        self.0.len()
-    }
-
     /// To the farthest broker.
     pub(super) fn round_trip_ms(&self) -> u64 {
         self.0.values().map(|(broker, _)| broker.round_trip_ms).max().unwrap_or(0)

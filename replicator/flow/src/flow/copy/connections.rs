@@ -102,7 +102,7 @@ impl CopyTask {
         for (_, (broker, side)) in self.targets.iter_mut() {
             side.close_idle(&mut broker.pool, now_ms);
         }
-        self.sources.on_tick(now_ms, |side| side.is_fetching());
+        self.sources.on_tick(now_ms, |side| side.sessions.is_fetching());
         self.targets.on_tick(now_ms, |side| side.is_waiting());
     }
 

@@ -495,8 +495,9 @@ impl CopyTask {
             self.needing_loss_rules.insert(index);
         }
         let (_, source) = self.sources.get(copied.assignment.source.leader);
-        if source.wanted(index).is_some() {
-            copied.on_answered(source.answered_at_ms);
+        let wanted_before = source.sessions.wanted(index);
+        if wanted_before.is_some() {
+            copied.on_answered(source.sessions.answered_at_ms());
         }
         copied.update_caught_up();
         copied.end_outdated_ranges();
@@ -511,12 +512,11 @@ impl CopyTask {
         if wanted.is_none() {
             source.absent.insert(index);
         }
-        let wanted_before = source.wanted(index);
         if wanted_before != wanted {
-            if wanted_before.is_some() != wanted.is_some() {
-                copied.on_session_changed(wanted.is_some(), source.sent_at_ms);
+            if wanted_before.is_none() {
+                copied.is_end_followed &= source.sessions.is_watched(index);
             }
-            source.want(index, wanted);
+            source.sessions.want(index, wanted);
         }
         let (_, target) = self.targets.get(copied.assignment.target.leader);
         if copied.replicator.is_recovering() {

@@ -35,8 +35,6 @@ pub(in crate::flow) struct CopiedPartition {
     told_at_ms: Option<u64>,
     /// The leader's session knows the partition, so a response that does not name it means that its end is the same.
     pub(super) is_end_followed: bool,
-    /// When the last request before the partition left its session was sent.
-    left_session_after_ms: u64,
     /// Stands in its target's list of partitions to produce.
     pub(in crate::flow) ready: bool,
     /// The same for its target's list of partitions that want a round.
@@ -125,7 +123,6 @@ impl CopiedPartition {
             source: SourceLog::reaching(position.source_offset),
             told_at_ms: None,
             is_end_followed: false,
-            left_session_after_ms: 0,
             rewriter,
             replicator,
             ready: false,
@@ -263,16 +260,6 @@ impl CopiedPartition {
             *told_at_ms = at_ms.max(*told_at_ms);
         }
         self.update_caught_up();
-    }
-
-    /// The partition joins or leaves the session with its leader, whose last request was sent at `sent_at_ms`.
-    pub(super) fn on_session_changed(&mut self, is_in_session: bool, sent_at_ms: u64) {
-        if is_in_session {
-            // A request in between made the leader forget the partition, so it will report the partition once it is asked again.
-            self.is_end_followed &= sent_at_ms == self.left_session_after_ms;
-        } else {
-            self.left_session_after_ms = sent_at_ms;
-        }
     }
 
     pub(super) fn update_caught_up(&mut self) {

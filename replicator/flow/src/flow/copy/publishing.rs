@@ -178,8 +178,8 @@ impl CopyTask {
         let records_per_second = self.totals.records_rate.update(self.totals.records, now_ms);
         let bytes_per_second = self.totals.bytes_rate.update(self.totals.bytes, now_ms);
         let (started, sources) = (self.started, self.sources.iter_mut());
-        let answered =
-            sources.map(|(id, (_, side))| (id, started + Duration::from_millis(side.answered_at_ms)));
+        let answered = sources
+            .map(|(id, (_, side))| (id, started + Duration::from_millis(side.sessions.answered_at_ms())));
         let answered = answered.collect();
         let conditions = Conditions { unreachable: self.unreachable(), is_throttled: self.is_throttled() };
         let must_show = self.news.status

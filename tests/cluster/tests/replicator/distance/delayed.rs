@@ -1,4 +1,4 @@
-//! Ranges, second sessions, deep pipelines and recompression keep each record once and in order.
+//! Ranges, several sessions, deep pipelines and recompression keep each record once and in order.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::world::World;
 use strait_cluster_tests::writer::Writer;
 
-use crate::distance::Sites;
+use crate::distance::{LIMIT, Sites};
 
 const ROUND_TRIP: Duration = Duration::from_millis(30);
 
@@ -61,6 +61,31 @@ fn far_clusters_get_each_record_once() {
         let connections = strait.metric("strait_flow_connections", &[side]).expect("a metric");
         assert!(connections > 1.0, "{side}: {connections}");
     }
+}
+
+#[test]
+fn partitions_that_change_their_fetch_session_get_each_record_once() {
+    let (world, port) = (World::enter(), ports::free());
+    // Kafka's default socket buffer.
+    let line = DelayLine::start(port, 100 << 10).expect("a line");
+    line.set_round_trip(Duration::from_millis(300));
+    let source = format!("127.0.0.1:{}", line.port());
+    let east = Kafka::start_with_far_listener(kafka::source(), &format!("127.0.0.1:{port}"), &source);
+    let sites =
+        Sites { east: east.expect("a cluster"), west: Kafka::start(kafka::target()).expect("a cluster") };
+    let load = sites.load("spread", 48, "none");
+    let mut strait = Strait::start(world.folder(), &Plan::one_flow(&source, &sites.west.address(), "spread"))
+        .expect("strait");
+    strait.wait_state(FLOW, "running", LIMIT).expect("running");
+
+    let stream = Stream::start(load, 2_000).expect("a producer");
+    strait.wait_log("among more fetch sessions", LIMIT).expect("divided");
+    sites.wait_growth(&mut strait, "spread", 5_000);
+    strait.kill().expect("killed");
+    strait.restart().expect("started again");
+    sites.wait_growth(&mut strait, "spread", 10_000);
+    stream.finish().expect("produced");
+    sites.assert_copied(&mut strait, "spread");
 }
 
 /// Sizes that no estimate fits, in transactions of two producers that overlap; a third of them is aborted.

@@ -1,19 +1,15 @@
-//! Fetch sessions: one request for all partitions of a leader, which it holds until there are new records.
-//!
-//! A record that is appended just after a response waits a whole round trip for the next request. So a far leader
-//! with little traffic gets several sessions for the same partitions, spread evenly over a round trip. Records
-//! that come again are dropped by their offsets.
+//! The requests of fetch sessions, which a leader holds until there are new records, and their responses.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError};
-use strait_replicator_core::copy::{FetchAnswer, FetchPosition, FetchSession, PartitionState};
-use strait_replicator_core::distance::{FetchKind, MOST_SESSIONS, session_count};
+use strait_replicator_core::copy::{FetchAnswer, FetchPosition, PartitionState};
+use strait_replicator_core::distance::{FetchKind, LeaderSessions, SessionResponse, Turn};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::{FetchResponse, PartitionData};
-use tracing::debug;
+use tracing::{debug, info};
 
 use super::intake::Arrival;
 use super::request::Fetch;
@@ -24,7 +20,6 @@ use crate::flow::copy::{CopyTask, Event};
 const MAX_WAIT_MS: (i32, i32) = (100, 20);
 /// The same when the broker had nothing new for a while: Kafka's default (`fetch.max.wait.ms`).
 const QUIET_WAIT_MS: i32 = 500;
-const QUIET_AFTER_MS: u64 = 5_000;
 
 /// The partitions of one answer that have an error code, by code.
 type Refusals = BTreeMap<i16, Vec<usize>>;
@@ -32,149 +27,74 @@ type Refusals = BTreeMap<i16, Vec<usize>>;
 /// What is fetched from one leader.
 #[derive(Default)]
 pub(in crate::flow::copy) struct SourceSide {
-    first: Session,
-    others: Vec<Session>,
+    pub(in crate::flow::copy) sessions: LeaderSessions,
     /// Partitions that may have a range to fetch, in turn.
     pub(in crate::flow::copy) behind: VecDeque<usize>,
     /// Partitions that were not asked for when they changed last. Some may have returned, stopped or left since.
     pub(in crate::flow::copy) absent: BTreeSet<usize>,
-    /// When a fetch was answered last.
-    pub(in crate::flow::copy) answered_at_ms: u64,
-    /// When an answer last told anything new.
-    news_at_ms: u64,
-    /// When the last request was sent.
-    pub(in crate::flow::copy) sent_at_ms: u64,
+    /// A session has a request on the broker's first connection, so the others need connections of the pool.
+    uses_first_connection: bool,
     /// A timer wakes the copy task at this time.
     wakes_at_ms: u64,
-    /// Of the last response.
-    record_bytes: usize,
-}
-
-#[derive(Default)]
-struct Session {
-    state: FetchSession,
-    is_fetching: bool,
 }
 
 /// A session's request in flight.
 pub(in crate::flow::copy) struct SessionFetch {
     broker: i32,
-    /// The first session has 0.
-    number: usize,
-    /// The others take a connection of the pool.
+    session: usize,
+    /// The connection that it took from the pool.
     extra: Option<Connection>,
     max_bytes: usize,
     sent_at_ms: u64,
 }
 
 impl SourceSide {
-    pub(in crate::flow::copy) fn wanted(&self, index: usize) -> Option<FetchPosition> {
-        self.first.state.wanted(index)
-    }
-
-    pub(in crate::flow::copy) fn want(&mut self, index: usize, wanted: Option<FetchPosition>) {
-        self.sessions().for_each(|session| session.state.want(index, wanted));
-    }
-
-    pub(in crate::flow::copy) fn reset(&mut self) {
-        self.sessions().for_each(|session| session.state.reset());
-    }
-
-    pub(in crate::flow::copy) fn is_fetching(&self) -> bool {
-        self.fetching().any(|is_fetching| is_fetching)
-    }
-
-    /// Whether no partition is missing from the session that `is_awaited` back.
+    /// Whether no partition is missing from the sessions that `is_awaited` back.
     fn asks_for_all(&mut self, is_awaited: impl Fn(usize) -> bool) -> bool {
-        while self.absent.first().is_some_and(|index| self.wanted(*index).is_some() || !is_awaited(*index)) {
+        while self
+            .absent
+            .first()
+            .is_some_and(|index| self.sessions.wanted(*index).is_some() || !is_awaited(*index))
+        {
             self.absent.pop_first();
         }
         self.absent.is_empty()
     }
-
-    fn fetching(&self) -> impl Iterator<Item = bool> {
-        std::iter::once(&self.first).chain(&self.others).map(|session| session.is_fetching)
-    }
-
-    fn sessions(&mut self) -> impl Iterator<Item = &mut Session> {
-        std::iter::once(&mut self.first).chain(&mut self.others)
-    }
-
-    /// The number of the first session without a request in flight, which may be a new one.
-    fn next_free(&self) -> usize {
-        self.fetching().take_while(|is_fetching| *is_fetching).count()
-    }
-
-    fn session(&mut self, number: usize) -> &mut Session {
-        while self.others.len() < number {
-            self.others.push(Session { state: self.first.state.another(), is_fetching: false });
-        }
-        number.checked_sub(1).map_or(&mut self.first, |other| &mut self.others[other])
-    }
-
-    fn session_count(&self, round_trip_ms: u64, now_ms: u64) -> usize {
-        if self.is_quiet(now_ms) { 1 } else { session_count(round_trip_ms, self.record_bytes) }
-    }
-
-    fn is_quiet(&self, now_ms: u64) -> bool {
-        now_ms >= self.news_at_ms + QUIET_AFTER_MS
-    }
-
-    fn wants_fetch(&self, round_trip_ms: u64, now_ms: u64) -> bool {
-        self.first.state.wanted_count() > 0 && self.next_free() < self.session_count(round_trip_ms, now_ms)
-    }
 }
 
 impl CopyTask {
-    /// Who waited longest is first: memory may not suffice for all brokers at once.
+    /// One request for each broker in turn, beginning with the one that has waited longest: memory may not suffice for all at once.
     pub(super) fn fetch_sessions(&mut self, now_ms: u64) {
         let waiting = self.sources.iter_mut().filter(|(_, (broker, side))| {
-            broker.connection.is_some() && side.wants_fetch(broker.round_trip_ms, now_ms)
+            broker.connection.is_some() && side.sessions.next_turn(broker.round_trip_ms, now_ms).is_some()
         });
-        let mut brokers: Vec<(u64, i32)> = waiting.map(|(id, (_, side))| (side.sent_at_ms, id)).collect();
+        let mut brokers: Vec<(u64, i32)> =
+            waiting.map(|(id, (_, side))| (side.sessions.sent_at_ms(), id)).collect();
         brokers.sort_unstable();
-        for (_, id) in brokers {
-            let max_bytes = match self.uses_ranges(id) {
-                true => self.budget.far_session_bytes(MOST_SESSIONS * self.sources.len()),
-                false => self.budget.bounds.fetch_bytes.value,
-            };
-            let is_allowed = !self.rate_limit.is_in_debt();
-            if is_allowed
-                && self.budget.allows(FetchKind::Session, self.usage, max_bytes)
-                && self.is_turn(id, now_ms)
-            {
-                self.fetch_session(id, max_bytes, now_ms);
-                // For the timer of the next session.
-                self.is_turn(id, now_ms);
-            }
+        while !brokers.is_empty() && !self.rate_limit.is_in_debt() {
+            brokers.retain(|(_, id)| self.fetch_session(*id, now_ms));
         }
     }
 
-    /// Whether the last request is its part of a round trip ahead; if not, the task is woken then.
-    fn is_turn(&mut self, id: i32, now_ms: u64) -> bool {
-        let (broker, side) = self.sources.get(id);
-        let due_ms = side.sent_at_ms
-            + broker.round_trip_ms / side.session_count(broker.round_trip_ms, now_ms).max(2) as u64;
-        if !side.is_fetching() || now_ms >= due_ms {
-            return true;
+    /// Returns whether a request was sent.
+    fn fetch_session(&mut self, id: i32, now_ms: u64) -> bool {
+        let Some(turn) = self.due_turn(id, now_ms) else { return false };
+        let max_bytes = match self.uses_ranges(id) {
+            true => self
+                .budget
+                .far_session_bytes(self.sources.sides().map(|side| side.sessions.most_requests()).sum()),
+            false => self.budget.bounds.fetch_bytes.value,
+        };
+        if !self.budget.allows(FetchKind::Session, self.usage, max_bytes) {
+            return false;
         }
-        if side.wants_fetch(broker.round_trip_ms, now_ms)
-            && std::mem::replace(&mut side.wakes_at_ms, due_ms) != due_ms
-        {
-            let due = self.started + Duration::from_millis(due_ms);
-            self.events.push(Box::pin(async move {
-                tokio::time::sleep_until(due).await;
-                Event::Timer
-            }));
-        }
-        false
-    }
-
-    fn fetch_session(&mut self, id: i32, max_bytes: usize, now_ms: u64) {
         let (broker, side) = self.sources.get(id);
-        let number = side.next_free();
-        let connection = if number > 0 { broker.pool.take() } else { broker.connection.clone() };
-        let Some(connection) = connection else { return broker.pool.want(1) };
+        let is_extra = side.uses_first_connection;
+        let Some(connection) = (if is_extra { broker.pool.take() } else { broker.connection.clone() }) else {
+            broker.pool.want(side.sessions.groups().div_ceil(2));
+            return false;
+        };
+        side.uses_first_connection = true;
         let is_awaited = |index: usize| {
             let copied = self.copied[index].as_ref();
             copied.is_some_and(|copied| {
@@ -182,25 +102,36 @@ impl CopyTask {
             })
         };
         let max_wait_ms = match side.asks_for_all(is_awaited) {
-            true if side.is_quiet(now_ms) => QUIET_WAIT_MS,
+            true if side.sessions.is_quiet(now_ms) => QUIET_WAIT_MS,
             true => MAX_WAIT_MS.0,
             false => MAX_WAIT_MS.1,
         };
-        side.sent_at_ms = now_ms;
-        let session = side.session(number);
-        session.is_fetching = true;
         let partition_bytes = self.budget.bounds.partition_fetch_bytes.value;
-        let request = Fetch::of_session(session.state.build(), max_wait_ms, max_bytes, partition_bytes);
+        let request =
+            Fetch::of_session(side.sessions.build(turn, now_ms), max_wait_ms, max_bytes, partition_bytes);
         self.usage.session_fetches += max_bytes;
         let response = self.send_fetch(&connection, &request);
-        let fetch = SessionFetch {
-            broker: id,
-            number,
-            extra: (number > 0).then_some(connection),
-            max_bytes,
-            sent_at_ms: now_ms,
-        };
+        let extra = is_extra.then_some(connection);
+        let fetch = SessionFetch { broker: id, session: turn.session, extra, max_bytes, sent_at_ms: now_ms };
         self.events.push(Box::pin(async move { Event::Fetched(fetch, response.await) }));
+        true
+    }
+
+    /// The turn that is due now. For a later one, a timer wakes the task.
+    fn due_turn(&mut self, id: i32, now_ms: u64) -> Option<Turn> {
+        let (broker, side) = self.sources.get(id);
+        let turn = side.sessions.next_turn(broker.round_trip_ms, now_ms)?;
+        if now_ms >= turn.due_ms {
+            return Some(turn);
+        }
+        if std::mem::replace(&mut side.wakes_at_ms, turn.due_ms) != turn.due_ms {
+            let due = self.started + Duration::from_millis(turn.due_ms);
+            self.events.push(Box::pin(async move {
+                tokio::time::sleep_until(due).await;
+                Event::Timer
+            }));
+        }
+        None
     }
 
     pub(in crate::flow::copy) fn on_fetched(
@@ -208,50 +139,66 @@ impl CopyTask {
         fetch: SessionFetch,
         result: Result<FetchResponse, ConnectionError>,
     ) {
-        let (id, number, now_ms) = (fetch.broker, fetch.number, self.now_ms());
+        let (id, session, now_ms) = (fetch.broker, fetch.session, self.now_ms());
         self.usage.session_fetches -= fetch.max_bytes;
         let (broker, side) = self.sources.get(id);
+        side.uses_first_connection &= fetch.extra.is_some();
         match (fetch.extra, &result) {
             (Some(connection), Ok(_)) => broker.pool.give_back(connection, now_ms),
             (Some(_), Err(_)) => broker.pool.on_failed(),
             (None, Ok(_)) => broker.on_response(now_ms - fetch.sent_at_ms),
             (None, Err(_)) => broker.on_failed(now_ms),
         }
-        let session = side.session(number);
-        session.is_fetching = false;
         match result {
             Ok(response) if ErrorCode(response.error_code).is_ok() => {
-                session.state.on_response(response.session_id);
-                self.on_session_response(id, number, response, now_ms);
+                self.on_session_response(id, session, response, now_ms);
             }
             Ok(response) => {
-                session.state.reset();
+                side.sessions.on_failed(session);
                 let code = ErrorCode(response.error_code);
                 debug!(flow = %self.context.flow.id(), broker = id, %code, "fetch session starts over");
             }
             Err(error) => {
-                session.state.reset();
+                side.sessions.on_failed(session);
                 self.on_fetch_failed(id, &error);
             }
         }
     }
 
-    fn on_session_response(&mut self, id: i32, number: usize, response: FetchResponse, now_ms: u64) {
+    fn on_session_response(&mut self, id: i32, session: usize, response: FetchResponse, now_ms: u64) {
+        let (session_id, is_throttled) = (response.session_id, response.throttle_time_ms > 0);
+        let uses_ranges = self.uses_ranges(id);
         let parts = self.partitions_of(response);
-        let (_, side) = self.sources.get(id);
-        let answered_before_ms = std::mem::replace(&mut side.answered_at_ms, now_ms);
-        side.record_bytes = parts.iter().map(|(_, data)| record_bytes(data)).sum();
-        if !parts.is_empty() {
-            side.news_at_ms = now_ms;
+        let (broker, side) = self.sources.get(id);
+        let answered_before_ms = side.sessions.answered_at_ms();
+        // Half of the extra connections are left for ranges.
+        let extra_connections =
+            if broker.is_far() { broker.pool.limit(self.budget.extra_connections()) / 2 } else { 0 };
+        let response = SessionResponse {
+            session_id,
+            partitions: parts.len(),
+            record_bytes: parts.iter().map(|(_, data)| record_bytes(data)).sum(),
+            has_errors: parts.iter().any(|(_, data)| !ErrorCode(data.error_code).is_ok()),
+            is_throttled,
+            round_trip_ms: broker.round_trip_ms,
+            connections: 1 + extra_connections,
+        };
+        let groups_before = side.sessions.groups();
+        side.sessions.on_response(session, response, now_ms);
+        if side.sessions.groups() > groups_before {
+            info!(
+                flow = %self.context.shard, broker = id, sessions = side.sessions.groups(),
+                "dividing the partitions of a far source broker among more fetch sessions to keep up with their traffic"
+            );
         }
         let (mut refusals, mut arrivals) = (Refusals::new(), Vec::with_capacity(parts.len()));
-        let (uses_ranges, mut may_be_behind) = (self.uses_ranges(id), Vec::new());
+        let mut may_be_behind = Vec::new();
         for (index, data) in &parts {
             let index = *index;
             if let Some(copied) = self.copied[index].as_mut() {
                 copied.on_answered(answered_before_ms);
             }
-            let Some(asked) = self.sources.get(id).1.session(number).state.sent(index) else { continue };
+            let Some(asked) = self.sources.get(id).1.sessions.sent(session, index) else { continue };
             match self.on_partition(index, asked, data, now_ms) {
                 Ok(Some(offset)) => {
                     arrivals.push(Arrival { index, offset, data });
@@ -289,6 +236,9 @@ impl CopyTask {
             FetchAnswer::Outdated => {}
             FetchAnswer::Rejected(epoch_end) => self.ask_source_range(index, epoch_end),
             FetchAnswer::Refused(code) => {
+                // The leader reports the partition again when the error has ended.
+                copied.is_end_followed = false;
+                self.news.status = true;
                 self.on_partition_refused(index, code);
                 return Err(code);
             }
