@@ -42,6 +42,16 @@ fn no_seed_breaks_equal_offsets() {
     });
 }
 
+/// In these runs the source loses records that the target has beyond the position. All but the last once left late records unreported,
+/// and the last lost a record because the target had compacted the one that was to be compared.
+#[test]
+fn records_that_cannot_be_counted_are_reported() {
+    for seed in [2057, 2656, 2901, 3564, 4033, 6221, 6827, 7104, 6443] {
+        let violations = run_with_same_offsets(seed, None, false).violations;
+        assert!(violations.is_empty(), "seed {seed}: {violations:?}");
+    }
+}
+
 /// A daemon dies, and retention has deleted records that it copied after its last stored position. The partition stops, and a person
 /// resets it. Few seeds get there, and a change of the model or of a rule can lead one elsewhere, so the search begins with a known one.
 #[test]

@@ -8,6 +8,7 @@ const SAME: &str = "#same";
 const PADDING: &str = "#padding";
 const LATE: &str = "#late:";
 const LAST_COPY: &str = "#copy:";
+const LEFT_POSITION: &str = "#left:";
 
 /// Where a remote partition does not, or does not yet, have the offsets of its source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,9 +19,19 @@ pub struct Alignment {
     pub late: Vec<LateRange>,
     /// The last offset that holds a copy of a later record, until the target's log cleaner has removed that copy.
     pub last_copy: Option<i64>,
+    /// Set from a jump of the position until the target's end has shown what was written beyond the position that was left.
+    pub left_position: Option<LeftPosition>,
 }
 
-/// Source offsets whose records are at higher offsets of the target.
+/// A position that the partition left without knowing which records the target has beyond it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LeftPosition {
+    pub source_offset: i64,
+    /// The next sequence of the source's own records.
+    pub sequence: i32,
+}
+
+/// Source offsets whose records are at higher offsets of the target, or may be and could not be checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LateRange {
     pub first_offset: i64,
@@ -63,7 +74,9 @@ impl Alignment {
             .iter()
             .map(|late| format!("{LATE}{}:{}:{}", late.first_offset, late.last_offset, late.shift));
         let flags = [SAME].into_iter().chain(self.is_padding.then_some(PADDING)).map(str::to_owned);
-        flags.chain(late).chain(self.last_copy.map(|offset| format!("{LAST_COPY}{offset}")))
+        let left =
+            self.left_position.map(|left| format!("{LEFT_POSITION}{}:{}", left.source_offset, left.sequence));
+        flags.chain(late).chain(self.last_copy.map(|offset| format!("{LAST_COPY}{offset}"))).chain(left)
     }
 
     /// `None` if the position was stored without `offsets = "same"`.
@@ -80,6 +93,13 @@ impl Alignment {
             is_padding: names.clone().any(|name| name == PADDING),
             late: late.collect(),
             last_copy: names.clone().find_map(|name| name.strip_prefix(LAST_COPY)?.parse().ok()),
+            left_position: names.clone().find_map(|name| {
+                let (source_offset, sequence) = name.strip_prefix(LEFT_POSITION)?.split_once(':')?;
+                Some(LeftPosition {
+                    source_offset: source_offset.parse().ok()?,
+                    sequence: sequence.parse().ok()?,
+                })
+            }),
         })
     }
 }
@@ -102,7 +122,9 @@ mod tests {
 
     #[test]
     fn ranges_are_bounded_and_survive_storing() {
-        let mut alignment = Alignment { is_padding: true, last_copy: Some(1 << 40), ..Alignment::default() };
+        let left_position = Some(LeftPosition { source_offset: 1 << 41, sequence: 7 });
+        let mut alignment =
+            Alignment { is_padding: true, last_copy: Some(1 << 40), left_position, late: Vec::new() };
         for first_offset in (0..100).step_by(10) {
             alignment.add_late(
                 LateRange { first_offset, last_offset: first_offset + 2, shift: 1 + first_offset },

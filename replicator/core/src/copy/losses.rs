@@ -271,8 +271,7 @@ impl LossRules<'_> {
     pub fn reset(&mut self, offset: i64) -> Vec<LossAction> {
         let position = self.replicator.position().source_offset;
         self.replicator.forget_truncation();
-        self.replicator.move_to(offset);
-        self.replicator.forget_late_below(i64::MAX);
+        self.replicator.reset_to(offset);
         self.replicator.resume(self.now_ms);
         self.leave_out_refused_below(i64::MAX);
         let skipped = (offset > position).then(|| Loss::new(StateName::Skipped, (position, offset - 1)));

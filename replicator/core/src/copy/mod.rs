@@ -50,7 +50,7 @@ mod end_search;
 mod testing;
 
 pub use acknowledgement_pace::AcknowledgementPace;
-pub use alignment::{Alignment, LateRange};
+pub use alignment::{Alignment, LateRange, LeftPosition};
 pub use beginning::Beginning;
 pub use end_search::{EndQuestion, EndSearch};
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
@@ -59,7 +59,8 @@ pub use identity::{Identities, Identity, Origin};
 pub use ledger::{Loss, PartitionLedger, StoredLoss};
 pub use losses::{EpochEnd, LossAction, LossPolicy, LossRules, Policies, RefusalPolicy, RejectedFetch};
 pub use partition::{
-    Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRecord, filler_batch, marker_epoch,
+    Abilities, AtTarget, Round, RoundOutcome, RoundRoom, SameOffsetRules, TargetRecord, filler_batch,
+    marker_epoch,
 };
 pub use partition::{
     BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,

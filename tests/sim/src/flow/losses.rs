@@ -4,10 +4,11 @@
 use std::rc::Rc;
 
 use strait_replicator_core::copy::{
-    EpochEnd, Loss, LossAction, LossRules, PartitionState, RejectedFetch, TargetRecord,
+    AtTarget, EpochEnd, Loss, LossAction, LossRules, PartitionState, RejectedFetch,
 };
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::batch::DecompressionLimit;
+use strait_wire::error_code::ErrorCode;
 
 use super::copy::Copy;
 use super::positions::{name_of, place_name};
@@ -94,16 +95,14 @@ impl Copy {
             self.context.produces.call(move |cluster| cluster.fetch(&place, offset, -1, false, 0)).await;
         let (now, compares) = (self.now(), !self.context.flow.has(Bug::CountsAcrossTruncation));
         self.with(index, |copied| match fetched {
+            Ok(data) if !compares || ErrorCode(data.error_code) == ErrorCode::OFFSET_OUT_OF_RANGE => {
+                copied.replicator.on_target_record(generation, &AtTarget::Deleted);
+            }
             Ok(data) => {
                 let bytes = data.records.unwrap_or_default().into_bytes();
-                let found = TargetRecord::find(
-                    bytes,
-                    offset,
-                    &self.identities.borrow(),
-                    DecompressionLimit(16 << 20),
-                );
-                let record = found.expect("the target has whole batches").filter(|_| compares);
-                copied.replicator.on_target_record(generation, record.as_ref());
+                let found =
+                    AtTarget::find(bytes, offset, &self.identities.borrow(), DecompressionLimit(16 << 20));
+                copied.replicator.on_target_record(generation, &found.expect("the target has whole batches"));
             }
             Err(Lost) => {
                 let state = PartitionState::Unreachable { detail: "no answer".to_owned() };

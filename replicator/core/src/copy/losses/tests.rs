@@ -3,7 +3,7 @@ use strait_wire::error_code::ErrorCode;
 
 use super::*;
 use crate::copy::testing::{batch, fetch, running, send, target_with, write_all};
-use crate::copy::{BatchOutcome, Origin, Sequence, TargetRecord};
+use crate::copy::{AtTarget, BatchOutcome, Origin, Sequence, TargetRecord};
 use crate::rewrite::{Prepared, SkipReason};
 
 struct Partition {
@@ -161,7 +161,7 @@ fn counted_up_to_a_later_epoch() -> (Partition, u64) {
 #[test]
 fn after_a_restart_the_count_stops_at_an_epoch_whose_records_the_target_does_not_have() {
     let (mut partition, generation) = counted_up_to_a_later_epoch();
-    partition.replicator.on_target_record(generation, Some(&copy_of("old")));
+    partition.replicator.on_target_record(generation, &AtTarget::Record(copy_of("old")));
     assert_eq!(partition.poll(), continues_after(StateName::Diverged, (110, 139)));
     assert_eq!(partition.position(), 110);
 }
@@ -171,9 +171,10 @@ fn after_a_clean_leader_change_the_count_continues() {
     let of_another_writer = TargetRecord { written_as: None, ..copy_of("other") };
     let earlier =
         TargetRecord { written_as: Some((Origin::SOURCE, Sequence::from_offset(109))), ..copy_of("old") };
-    for copy in [Some(copy_of("new")), None, Some(of_another_writer), Some(earlier)] {
+    let records = [copy_of("new"), of_another_writer, earlier].map(AtTarget::Record);
+    for found in records.into_iter().chain([AtTarget::Deleted, AtTarget::Compacted { next_offset: 115 }]) {
         let (mut partition, generation) = counted_up_to_a_later_epoch();
-        partition.replicator.on_target_record(generation, copy.as_ref());
+        partition.replicator.on_target_record(generation, &found);
         assert_eq!((partition.poll(), partition.replicator.fetch_offset()), (vec![], Some(111)));
         fetch(&mut partition.replicator, vec![batch(111, 1, "new")]);
         assert_eq!((partition.position(), partition.replicator.is_idle()), (121, true));

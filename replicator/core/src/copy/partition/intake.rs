@@ -97,6 +97,7 @@ impl PartitionReplicator {
         if self.written_stretch_end().is_some() || !self.history_allows_fetch() {
             return;
         }
+        self.report_uncounted();
         for (origin, track) in self.tracks.iter_mut().filter(|(_, track)| track.already_written > 0) {
             let written = std::mem::take(&mut track.already_written);
             track.next_sequence = track.next_sequence.advance(written);

@@ -136,7 +136,10 @@ impl PartitionReplicator {
             .map(|runs| runs.concat());
         match found {
             Some(runs) => runs.into_iter().for_each(|run| self.map_run(run)),
-            None => self.map_is_broken = true,
+            None => {
+                self.map_is_broken = true;
+                self.report_unplaced();
+            }
         }
     }
 }

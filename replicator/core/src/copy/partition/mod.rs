@@ -51,7 +51,7 @@ pub use same_offsets::{
     Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch, marker_epoch,
 };
 use source_history::SourceHistory;
-pub use source_history::TargetRecord;
+pub use source_history::{AtTarget, TargetRecord};
 pub(super) use source_history::{Truncation, TruncationKind};
 
 /// What a partition's machine is made with.

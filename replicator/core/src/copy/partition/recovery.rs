@@ -30,7 +30,8 @@ impl PartitionReplicator {
         self.poll_target_end(now_ms).then(|| EndQuestion {
             generation: self.generation,
             from: self.position.target_offset,
-            needs_sequences: !self.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
+            needs_sequences: self.has_left_position()
+                || !self.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
             needs_extent: self.keeps_offsets(),
             needs_batches: self.searches_batches,
         })
@@ -281,6 +282,7 @@ impl PartitionReplicator {
             self.stop(PartitionState::Diverged { detail });
             return None;
         }
+        self.report_uncounted();
         // The others are still at the source, and are counted when they are fetched.
         let deleted = written.min(lost.1 + 1 - self.position.source_offset);
         let run = SourceRun { source_base: self.position.source_offset, index: 0, count: deleted };
@@ -301,10 +303,13 @@ impl PartitionReplicator {
     /// What the target holds beyond the position is not what comes next at another place: it must not be counted there.
     fn settle_sequences(&mut self) {
         if !matches!(self.phase, Phase::Running) && self.settings.delivery == Delivery::Once {
+            self.leave_position();
             // The target's end was not read: its sequences are taken over, after a restart too.
             (self.position.sequences, self.adopt_sequences) = (Sequences::default(), true);
             return;
         }
+        self.report_uncounted();
+        self.stop_counting_offsets();
         for (origin, track) in &mut self.tracks {
             let written = std::mem::take(&mut track.already_written);
             track.next_sequence = track.next_sequence.advance(written);

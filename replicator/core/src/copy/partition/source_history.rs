@@ -7,6 +7,9 @@
 //! position after a restart or a failed request. Counting off the records that the target already has would then drop new records in
 //! place of the lost ones. New records always have a later leader epoch, so the count only enters a later epoch once the target has
 //! shown that it holds that epoch's first record.
+//!
+//! With `offsets = "same"`, the target's log cleaner may have removed that record. Any later one proves as much, so the partition
+//! searches for an offset at which both sides have a record. A true copy has one: the record that replaced the first.
 
 use bytes::Bytes;
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
@@ -46,27 +49,45 @@ pub struct TargetRecord {
     pub written_as: Option<(Origin, Sequence)>,
 }
 
-impl TargetRecord {
-    /// The record at `offset` in the response to a fetch from there, or `None` if compaction has removed it.
+/// What a remote partition has at an offset.
+#[derive(Clone, Debug)]
+pub enum AtTarget {
+    Record(TargetRecord),
+    /// Compaction has removed the record, and any others below `next_offset`.
+    Compacted {
+        next_offset: i64,
+    },
+    /// The offset is outside the log.
+    Deleted,
+}
+
+impl AtTarget {
+    /// Reads the successful response to a fetch from `offset`.
     pub fn find(
         fetched: Bytes,
         offset: i64,
         identities: &Identities,
         limit: DecompressionLimit,
-    ) -> Result<Option<Self>, BatchError> {
-        let Some(Entry::Closed(batch)) = closed_batches(fetched).next().transpose()? else { return Ok(None) };
+    ) -> Result<Self, BatchError> {
+        let Some(Entry::Closed(batch)) = closed_batches(fetched).next().transpose()? else {
+            return Ok(Self::Compacted { next_offset: offset.saturating_add(1) });
+        };
         let header = batch.header();
         let sequence = Sequence::new(header.base_sequence)
             .map(|first| first.advance(offset.saturating_sub(header.base_offset)));
         let written_as = identities.origin_of(header.producer_id).zip(sequence);
-        let record = open(&batch, limit)?.into_iter().find(|record| record.offset == offset);
-        Ok(record.map(|record| Self {
-            record,
-            has_append_time: header.attributes.is_log_append_time(),
-            written_as,
-        }))
+        let has_append_time = header.attributes.is_log_append_time();
+        Ok(match open(&batch, limit)?.into_iter().find(|record| record.offset >= offset) {
+            Some(record) if record.offset == offset => {
+                Self::Record(TargetRecord { record, has_append_time, written_as })
+            }
+            Some(later) => Self::Compacted { next_offset: later.offset },
+            None => Self::Compacted { next_offset: header.next_offset() },
+        })
     }
+}
 
+impl TargetRecord {
     /// Whether the flow wrote it for this origin, with this sequence or a later one.
     fn is_written_from(&self, origin: Origin, first: Sequence) -> bool {
         self.written_as
@@ -79,8 +100,10 @@ impl TargetRecord {
 struct Comparison {
     /// Any reset of the partition voids the comparison.
     generation: u64,
+    /// That record, or a later one if the target has compacted it.
     record: Record,
     origin: Origin,
+    /// Where the position moves if the target has the record.
     source_offset: i64,
     leader_epoch: i32,
     /// `None` if the target has no record for it at all.
@@ -88,11 +111,25 @@ struct Comparison {
     is_requested: bool,
 }
 
+/// The target has compacted the record of a [`Comparison`], so the source is read on for another one. The position stays meanwhile.
+#[derive(Clone, Copy, Debug)]
+struct Search {
+    /// A reset voids the search, and so does a retention gap that moves the position.
+    generation: u64,
+    position: i64,
+    /// Those of the comparison.
+    source_offset: i64,
+    leader_epoch: i32,
+    /// The target has no record to compare below this offset.
+    from: i64,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct SourceHistory {
     /// It outlives resets: a source that keeps its leader epoch can't report it again once its log has grown.
     truncation: Option<Truncation>,
     comparison: Option<Box<Comparison>>,
+    search: Option<Search>,
     /// The position has jumped. Records written from there on could not be counted from the stored position.
     is_jump_unstored: bool,
 }
@@ -165,6 +202,10 @@ impl PartitionReplicator {
         if is_truncated || self.comparison().is_some() {
             return false;
         }
+        if let Some(search) = self.search() {
+            self.search_in(item, search);
+            return false;
+        }
         let is_counted = self.uncounted_records() > self.written_and_compacted_before(item);
         if item.leader_epoch <= self.position.leader_epoch || !is_counted || !self.is_idle() {
             return true;
@@ -192,14 +233,55 @@ impl PartitionReplicator {
     /// Takes the fetch offset back to the first item that was not admitted.
     pub(super) fn rewind_to_admitted(&mut self) {
         if self.comparison().is_some() {
-            self.fetch_from_position();
-        } else if let Some(truncation) = self.history.truncation {
+            return self.fetch_from_position();
+        }
+        let search_end = self.search().and(self.counted_offsets_end());
+        if search_end.is_some_and(|end| self.fetch_offset >= end.min(self.source_end)) {
+            // Both sides have no offset with a record in common.
+            self.on_replaced();
+        }
+        if let Some(truncation) = self.history.truncation {
             self.fetch_offset = self.fetch_offset.min(truncation.offset);
+        }
+    }
+
+    /// The end of the offsets that remain to be counted, if they are the same on both sides and the target may compact them.
+    fn counted_offsets_end(&self) -> Option<i64> {
+        self.written_stretch_end().filter(|_| self.keeps_offsets())
+    }
+
+    fn search(&self) -> Option<Search> {
+        let now = (self.generation, self.position.source_offset);
+        self.history.search.filter(|search| (search.generation, search.position) == now)
+    }
+
+    /// Asks for a comparison if the item has a record that the target may have too.
+    fn search_in(&mut self, item: &Prepared, search: Search) {
+        let Search { generation, source_offset, leader_epoch, from, .. } = search;
+        let Some(batch) = data_of(item).filter(|_| item.source_next > from) else { return };
+        let wanted = from..self.counted_offsets_end().unwrap_or(from);
+        let offsets = item.runs().into_iter().flat_map(|run| run.source_base..run.source_base + run.count);
+        let records = open(batch, self.settings.decompression_limit).unwrap_or_default();
+        if let Some((record, offset)) =
+            records.into_iter().zip(offsets).find(|(_, offset)| wanted.contains(offset))
+        {
+            self.history.comparison = Some(Box::new(Comparison {
+                generation,
+                record,
+                origin: item.origin,
+                source_offset,
+                leader_epoch,
+                target_offset: Some(offset),
+                is_requested: false,
+            }));
         }
     }
 
     /// Where the target has the first record that is not counted off yet, among those of the item's origin.
     fn next_uncounted_offset(&self, item: &Prepared) -> Option<i64> {
+        if self.counted_offsets_end().is_some() {
+            return Some(item.source_base);
+        }
         self.tracks.iter().find(|(origin, track)| *origin == item.origin && track.already_written > 0)?;
         let compacted = self.written_and_compacted_before(item);
         let Some(batches) = &self.written_batches else {
@@ -228,14 +310,36 @@ impl PartitionReplicator {
         None
     }
 
-    /// The answer to `poll_comparison` in a generation. Without a record, because the target has deleted it, the count is trusted.
-    pub fn on_target_record(&mut self, generation: u64, copy: Option<&TargetRecord>) {
-        let Some(asked) = self.comparison().filter(|asked| asked.generation == generation) else { return };
-        // While our last batch is not replicated, records of other writers can make the copy seem to be at an earlier target offset.
-        // The record there says nothing about the source.
-        let uncounted = self.position.sequences.get(asked.origin);
-        let copy = copy.filter(|copy| copy.is_written_from(asked.origin, uncounted));
-        self.end_comparison(copy.is_none_or(|copy| is_copy_of(copy, &asked.record)));
+    /// The answer to `poll_comparison` in a generation. Returns true if the count is trusted because the target no longer has the record.
+    pub fn on_target_record(&mut self, generation: u64, found: &AtTarget) -> bool {
+        let Some(asked) = self.comparison().filter(|asked| asked.generation == generation) else {
+            return false;
+        };
+        match (found, self.counted_offsets_end().is_some()) {
+            // The flow alone has written these offsets, so a marker here differs from the record too.
+            (AtTarget::Record(copy), true) => self.end_comparison(is_copy_of(copy, &asked.record)),
+            (AtTarget::Record(copy), false) => {
+                // While our last batch is not replicated, records of other writers can make the copy seem to be at an earlier target
+                // offset. The record there says nothing about the source.
+                let is_ours = copy.is_written_from(asked.origin, self.position.sequences.get(asked.origin));
+                self.end_comparison(!is_ours || is_copy_of(copy, &asked.record));
+            }
+            (AtTarget::Compacted { next_offset }, true) => {
+                self.history.search = Some(Search {
+                    generation,
+                    position: self.position.source_offset,
+                    source_offset: asked.source_offset,
+                    leader_epoch: asked.leader_epoch,
+                    from: (*next_offset).max(asked.target_offset.map_or(0, |offset| offset + 1)),
+                });
+                self.history.comparison = None;
+            }
+            (AtTarget::Compacted { .. } | AtTarget::Deleted, _) => {
+                self.end_comparison(true);
+                return true;
+            }
+        }
+        false
     }
 
     /// The record that `poll_comparison` asked for could not be read: the partition starts over from the target's end.
@@ -248,6 +352,7 @@ impl PartitionReplicator {
     fn end_comparison(&mut self, is_same: bool) {
         let Some(comparison) = self.history.comparison.take() else { return };
         if is_same {
+            self.history.search = None;
             if let Some(end) = self.written_stretch_end() {
                 self.count_offsets(end.min(comparison.source_offset), comparison.leader_epoch);
             }
@@ -256,9 +361,15 @@ impl PartitionReplicator {
             self.on_moved();
             self.fetch_from_position();
         } else {
-            let (offset, leader_epoch) = (self.position.source_offset, self.position.leader_epoch);
-            self.on_truncation(Truncation { offset, leader_epoch, kind: TruncationKind::Replaced });
+            self.on_replaced();
         }
+    }
+
+    /// What the target has beyond the position is not what the source has there.
+    fn on_replaced(&mut self) {
+        self.history.search = None;
+        let (offset, leader_epoch) = (self.position.source_offset, self.position.leader_epoch);
+        self.on_truncation(Truncation { offset, leader_epoch, kind: TruncationKind::Replaced });
     }
 
     fn fetch_from_position(&mut self) {

@@ -59,7 +59,7 @@ fn send(replicator: &mut PartitionReplicator) -> Option<Outgoing> {
 fn fetch_again(replicator: &mut PartitionReplicator, item: &Prepared) {
     replicator.on_fetched(vec![item.clone()], item.source_next);
     if replicator.poll_comparison().is_some() {
-        replicator.on_target_record(replicator.generation(), None);
+        replicator.on_target_record(replicator.generation(), &AtTarget::Deleted);
         replicator.on_fetched(vec![item.clone()], item.source_next);
     }
 }

@@ -2,8 +2,8 @@
 
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{
-    EpochEnd, Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies, RefusalPolicy,
-    RejectedFetch, TargetRecord,
+    AtTarget, EpochEnd, Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies,
+    RefusalPolicy, RejectedFetch,
 };
 use strait_replicator_core::rewrite::Poison;
 use strait_wire::batch::DecompressionLimit;
@@ -28,7 +28,8 @@ pub(super) struct SourceRange {
 pub(super) struct TargetRecordRead {
     index: usize,
     generation: u64,
-    record: Result<Option<TargetRecord>, PartitionError>,
+    offset: i64,
+    record: Result<AtTarget, PartitionError>,
 }
 
 impl CopyTask {
@@ -143,17 +144,23 @@ impl CopyTask {
         let (identities, limit) =
             (self.context.identities.clone(), self.context.settings.decompression_limit);
         self.events.push(Box::pin(async move {
-            let record = record_at(&reader, &leader, offset, &identities, limit).await;
-            Event::TargetRecord(Box::new(TargetRecordRead { index, generation, record }))
+            let record = stored_record(&reader, &leader, offset, &identities, limit).await;
+            Event::TargetRecord(Box::new(TargetRecordRead { index, generation, offset, record }))
         }));
     }
 
     pub(super) fn on_target_record(&mut self, read: TargetRecordRead) {
-        let (TargetRecordRead { index, generation, record }, now_ms) = (read, self.now_ms());
+        let (TargetRecordRead { index, generation, offset, record }, now_ms) = (read, self.now_ms());
         match record {
             Ok(record) => {
                 self.with_partition(index, |copied| {
-                    copied.replicator.on_target_record(generation, record.as_ref())
+                    if copied.replicator.on_target_record(generation, &record) {
+                        let assignment = &copied.assignment;
+                        warn!(
+                            topic = %assignment.target.topic, partition = assignment.name.partition, offset,
+                            "cannot check the source partition for log truncation at this record, because the target no longer has its copy to compare with"
+                        );
+                    }
                 });
             }
             Err(error) => {
@@ -197,43 +204,22 @@ fn policies(configured: LossPolicies) -> Policies {
     }
 }
 
-/// The record at an offset of the target, or `None` if retention or compaction has removed it.
+/// The record at an offset of the target, unless retention or compaction has removed it.
 pub(super) async fn stored_record(
     reader: &PartitionReader,
     leader: &Leader,
     offset: i64,
     identities: &Identities,
     limit: DecompressionLimit,
-) -> Result<Option<TargetRecord>, PartitionError> {
+) -> Result<AtTarget, PartitionError> {
     // A broker returns one batch however few bytes are asked for.
     match reader.fetch(leader, offset, 1).await {
-        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => Ok(None),
+        Err(PartitionError::Refused { code: ErrorCode::OFFSET_OUT_OF_RANGE, .. }) => Ok(AtTarget::Deleted),
         fetched => {
             let bytes = fetched?.records.unwrap_or_default().into_bytes();
-            TargetRecord::find(bytes, offset, identities, limit).map_err(|error| reader.batch(offset, error))
+            AtTarget::find(bytes, offset, identities, limit).map_err(|error| reader.batch(offset, error))
         }
     }
-}
-
-/// The same for a comparison with the source, which warns if the record is gone.
-async fn record_at(
-    reader: &PartitionReader,
-    leader: &Leader,
-    offset: i64,
-    identities: &Identities,
-    limit: DecompressionLimit,
-) -> Result<Option<TargetRecord>, PartitionError> {
-    let found = stored_record(reader, leader, offset, identities, limit).await?;
-    if found.is_none() {
-        warn!(
-            topic = reader.topic,
-            partition = reader.partition,
-            offset,
-            "cannot check the source partition for log truncation at the last copied record, because the target no longer has that record \
-             to compare with"
-        );
-    }
-    Ok(found)
 }
 
 /// First offset of a partition's log and the one behind its last record.

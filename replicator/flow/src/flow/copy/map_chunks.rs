@@ -97,6 +97,8 @@ impl CopyTask {
         if !self.map_chunks.publications.is_multiple_of(FORGET_INTERVAL) {
             return Vec::new();
         }
+        // Late records that the source has deleted are forgotten too, so they must be in the log by now.
+        self.report_offsets();
         let mut forgotten = Vec::new();
         for copied in self.copied.iter_mut().flatten() {
             let firsts = copied.replicator.forget_below(copied.source.begin);

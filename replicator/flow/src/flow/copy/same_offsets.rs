@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use strait_replicator_core::copy::{Abilities, PartitionState, SameOffsetRules, StateName};
+use strait_replicator_core::copy::{Abilities, AtTarget, PartitionState, SameOffsetRules, StateName};
 use strait_wire::batch::Compression;
 use tokio::time::Instant;
 use tracing::{debug, error, info};
@@ -106,7 +106,7 @@ impl CopyTask {
             let mut removed = Vec::new();
             for (index, offset, reader, leader) in asked {
                 match stored_record(&reader, &leader, offset, &identities, limit).await {
-                    Ok(Some(record)) if record.written_as.is_some() => {}
+                    Ok(AtTarget::Record(record)) if record.written_as.is_some() => {}
                     Ok(_) => removed.push((index, offset)),
                     Err(error) => debug!(%error, "failed to check whether the target's log cleaner has removed the duplicates that fill offset gaps"),
                 }
@@ -135,8 +135,8 @@ impl CopyTask {
                 error!(
                     code = "partition_shifted",
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition,
-                    "the partition is shifted, so its target offsets no longer match its source offsets: {late}. Strait found those target \
-                     offsets already taken by another producer or a delayed request"
+                    "the partition is shifted, so its target offsets no longer match its source offsets: {late}. Another producer or a \
+                     delayed request took those target offsets, or Strait could not compare these records with the source"
                 );
             }
         }

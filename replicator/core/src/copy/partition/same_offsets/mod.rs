@@ -20,6 +20,11 @@ mod padding;
 mod recovery;
 // A batch and the markers behind it.
 mod rounds;
+// Records of the target that are passed over without being counted.
+mod uncounted;
+
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 
@@ -139,6 +144,14 @@ impl PartitionReplicator {
         if self.position.alignment.as_ref().is_some_and(|alignment| alignment.late.iter().any(is_forgotten)) {
             self.change_alignment(|alignment| alignment.late.retain(|late| !is_forgotten(late)));
         }
+    }
+
+    /// An operator moves the partition, and thereby accepts the late records that it has shown, but none that the move passes over.
+    pub(crate) fn reset_to(&mut self, source_offset: i64) {
+        let passed = self.uncounted_range();
+        self.move_to(source_offset);
+        self.forget_late_below(i64::MAX);
+        self.report_possibly_late(passed);
     }
 
     /// Whether the caller must store the position now. It is asked once.

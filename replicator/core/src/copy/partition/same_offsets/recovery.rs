@@ -71,6 +71,7 @@ impl PartitionReplicator {
         if self.position.alignment.is_none() && !self.begin_keeping_offsets(tail, extent.log_start) {
             return true;
         }
+        self.report_beyond_left_position(tail);
         if !self.adopt_sequences {
             return false;
         }
@@ -174,6 +175,18 @@ impl PartitionReplicator {
         let shift = (end - source_offset - records).max(target_offset - source_offset);
         let late = LateRange { first_offset: source_offset, last_offset: end - 1, shift };
         self.change_alignment(|alignment| alignment.add_late(late, false));
+    }
+
+    /// The position is about to jump. The offsets that are left to count include markers, so they are not a number of sequences.
+    pub(in crate::copy::partition) fn stop_counting_offsets(&mut self) {
+        let counting = self.same.as_mut().and_then(|same| same.counting.take());
+        let Some(Counting { next_sequence, .. }) = counting.filter(|_| self.uncounted_records() > 0) else {
+            return;
+        };
+        let track = self.track(Origin::SOURCE);
+        (track.already_written, track.next_sequence) = (0, next_sequence);
+        self.position.sequences.set(Origin::SOURCE, next_sequence);
+        (self.position.target_offset, self.map_is_broken) = (self.target_end(), true);
     }
 
     /// Some offsets of a compacted topic were counted off. Markers among them have no sequence, so the position gets the lowest

@@ -1,0 +1,140 @@
+//! What a partition makes of records beyond its position that it cannot simply count off.
+
+use strait_wire::batch::{DecompressionLimit, Record};
+use strait_wire::ids::Uuid;
+
+use super::*;
+use crate::copy::testing::{batch, fetch};
+use crate::copy::{
+    AtTarget, Delivery, LogExtent, Origin, Position, Sequence, Sequences, Settings, TargetEnd, TargetRecord,
+    WrittenBatch,
+};
+
+fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
+    let decompression_limit = DecompressionLimit(1 << 20);
+    let settings =
+        Settings { window: 5, queue_bytes: 1 << 20, decompression_limit, delivery: Delivery::Once };
+    let adopts_sequences = position.sequences.is_empty();
+    let mut partition = PartitionReplicator::new(settings, position, adopts_sequences);
+    partition.rules.source_is_compacted = is_compacted;
+    let (abilities, codec) = (Abilities::ALL.into(), Compression::None);
+    partition.keep_offsets(SameOffsetRules {
+        abilities,
+        may_delete: true,
+        deletes_older_records: false,
+        codec,
+    });
+    partition
+}
+
+/// Offset and sequence 100 on both sides, in leader epoch 0.
+fn position() -> Position {
+    let alignment = Some(Alignment::default());
+    Position { leader_epoch: 0, alignment, ..Position::resuming_at(Uuid::ZERO, 100, 100) }
+}
+
+/// Beyond [`position`], the target has so many markers and then so many records.
+fn target(markers: i64, records: i64) -> TargetEnd {
+    let (log_end, base_sequence) = (100 + markers + records, Sequence::from_offset(100));
+    let written = WrittenBatch { origin: Origin::SOURCE, base_sequence, base_offset: 100 + markers, records };
+    TargetEnd {
+        sequences: Sequences::beginning_at(100 + records),
+        log_end,
+        batches: Some(vec![written]),
+        extent: Some(LogExtent { log_start: 0, leader_end: log_end, own_markers: Some(markers) }),
+    }
+}
+
+/// First offset, last offset and shift.
+type Range = (i64, i64, i64);
+
+fn late(partition: &PartitionReplicator) -> Vec<Range> {
+    let ranges = partition.position().alignment.iter().flat_map(|alignment| &alignment.late);
+    ranges.map(|late| (late.first_offset, late.last_offset, late.shift)).collect()
+}
+
+/// Markers and records beyond the position, and the range that is reported if they are passed over.
+const PASSED: [(i64, i64, Option<Range>); 4] =
+    [(0, 0, None), (3, 0, None), (0, 10, None), (3, 10, Some((100, 112, 3)))];
+
+#[test]
+fn a_reset_reports_the_uncounted_records_unless_their_offsets_are_proven() {
+    for (markers, records, expected) in PASSED {
+        let mut partition = started(position(), false);
+        partition.on_target_end(&target(markers, records), 0);
+        partition.reset_to(500);
+        assert_eq!(late(&partition), Vec::from_iter(expected), "{markers} markers, {records} records");
+    }
+}
+
+#[test]
+fn a_position_that_was_left_before_the_end_was_read_is_checked_after_a_restart() {
+    for (markers, records, expected) in PASSED {
+        let mut partition = started(position(), false);
+        partition.reset_to(400);
+        partition.reset_to(500);
+        let origins = ["east".to_owned()];
+        let stored = partition.position_to_store().0.to_stored(&origins, 1);
+        let mut partition = started(Position::from_stored(&stored, &origins), false);
+        assert!(partition.poll_end_question(0).expect("a question").needs_sequences);
+        partition.on_target_end(&target(markers, records), 0);
+        assert_eq!(late(&partition), Vec::from_iter(expected), "{markers} markers, {records} records");
+        assert!(partition.take_must_store() && !partition.has_left_position());
+    }
+}
+
+#[test]
+fn records_that_the_search_did_not_reach_are_reported_unless_the_target_has_deleted_them() {
+    for (log_start, expected) in [(0, vec![(100, 112, 3)]), (113, vec![])] {
+        let mut partition = started(position(), false);
+        let extent = Some(LogExtent { log_start, leader_end: 113, own_markers: None });
+        partition.on_target_end(&TargetEnd { batches: Some(Vec::new()), extent, ..target(3, 10) }, 0);
+        fetch(&mut partition, vec![batch(100, 0, "old")]);
+        assert_eq!((partition.position().source_offset, late(&partition)), (110, expected));
+    }
+}
+
+fn record(value: &'static str, is_marker: bool) -> AtTarget {
+    let record =
+        Record { offset: 0, timestamp: 0, key: None, value: Some(value.into()), headers: Vec::new() };
+    let written_as = (!is_marker).then_some((Origin::SOURCE, Sequence::from_offset(115)));
+    AtTarget::Record(TargetRecord { record, has_append_time: false, written_as })
+}
+
+#[test]
+fn a_compacted_copy_is_compared_at_the_next_record_that_both_sides_have() {
+    let compacted = |next_offset| AtTarget::Compacted { next_offset };
+    // The source's end, the offsets that are asked for with the target's answers, and whether the source has diverged.
+    let cases = [
+        (130, vec![(100, compacted(115)), (115, record("new", false))], false),
+        (130, vec![(100, compacted(103)), (103, compacted(115)), (115, record("old", false))], true),
+        (130, vec![(100, record("marker", true))], true),
+        (130, vec![(100, compacted(120))], true),
+        (110, vec![(100, compacted(115))], true),
+    ];
+    for (source_end, answers, has_diverged) in cases {
+        let mut partition = started(position(), true);
+        partition.on_target_end(&target(2, 18), 0);
+        partition.set_source_end(source_end);
+        let source = || (100..source_end).step_by(10).map(|base| batch(base, 1, "new")).collect();
+        for (offset, answer) in &answers {
+            fetch(&mut partition, source());
+            assert_eq!(
+                (partition.poll_comparison(), partition.position().source_offset),
+                (Some(*offset), 100)
+            );
+            assert!(!partition.on_target_record(partition.generation(), answer));
+        }
+        if partition.fetch_offset().is_some() {
+            fetch(&mut partition, source());
+        }
+        assert_eq!(partition.due_truncation().is_some(), has_diverged, "{answers:?}");
+        if let Some(truncation) = partition.due_truncation() {
+            partition.move_back_to(truncation, 0);
+        }
+        let Position { source_offset, target_offset, sequences, .. } = partition.position();
+        let expected = (if has_diverged { 100 } else { 120 }, 120, &Sequences::beginning_at(118));
+        assert_eq!((*source_offset, *target_offset, sequences), expected, "{answers:?}");
+        assert_eq!(late(&partition), []);
+    }
+}
