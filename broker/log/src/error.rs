@@ -27,7 +27,8 @@ pub enum LogError {
     #[error("a batch of {bytes} bytes exceeds segment.bytes ({segment_bytes}) of the log {}", path.display())]
     BatchTooLarge { path: PathBuf, bytes: u64, segment_bytes: u32 },
     #[error(
-        "the batch at offset {base_offset} is {bytes} bytes long, but its header declares a length of {announced:?}"
+        "the batch at offset {base_offset} is {bytes} bytes long, but its header declares {}",
+        announced.map_or("an invalid length".to_owned(), |length| format!("{length} bytes"))
     )]
     WrongLength { base_offset: i64, announced: Option<usize>, bytes: u64 },
 }
