@@ -42,11 +42,12 @@ fn no_seed_breaks_equal_offsets() {
     });
 }
 
-/// In these runs the source loses records that the target has beyond the position. All but the last once left late records unreported,
-/// and the last lost a record because the target had compacted the one that was to be compared.
+/// Rare runs in which the source has lost or compacted records that the target has beyond the position.
 #[test]
 fn records_that_cannot_be_counted_are_reported() {
-    for seed in [2057, 2656, 2901, 3564, 4033, 6221, 6827, 7104, 6443] {
+    let late_records = [2057, 2656, 2901, 3564, 4033, 6221, 6827, 7104];
+    let (compacted_comparison, repeats_after_reset, groups_in_holes) = ([6443], [8827], [8970, 9876]);
+    for seed in [&late_records[..], &compacted_comparison, &repeats_after_reset, &groups_in_holes].concat() {
         let violations = run_with_same_offsets(seed, None, false).violations;
         assert!(violations.is_empty(), "seed {seed}: {violations:?}");
     }

@@ -269,13 +269,16 @@ impl LossRules<'_> {
 
     /// An operator moves the partition to another source offset. The partition must be idle.
     pub fn reset(&mut self, offset: i64) -> Vec<LossAction> {
-        let position = self.replicator.position().source_offset;
+        let (position, repeated_before) =
+            (self.replicator.position().source_offset, self.replicator.repeated());
         self.replicator.forget_truncation();
         self.replicator.reset_to(offset);
         self.replicator.resume(self.now_ms);
         self.leave_out_refused_below(i64::MAX);
         let skipped = (offset > position).then(|| Loss::new(StateName::Skipped, (position, offset - 1)));
-        skipped.map(LossAction::Record).into_iter().chain([LossAction::StorePosition]).collect()
+        let mut actions = self.repeats_since(repeated_before);
+        actions.extend(skipped.map(LossAction::Record).into_iter().chain([LossAction::StorePosition]));
+        actions
     }
 
     /// An operator has a range of records left out. A partition that has stopped at them continues. The partition must be idle.

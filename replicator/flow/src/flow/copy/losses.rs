@@ -83,8 +83,8 @@ impl CopyTask {
                 topic,
                 partition,
                 repeated,
-                "some records may be written twice to the target: the source has deleted records, and without them Strait cannot tell \
-                 exactly where to resume replication"
+                "some records may be written twice to the target: Strait cannot tell exactly where to resume replication, because the \
+                 source has deleted records or the partition was reset"
             ),
             LossAction::ReportCopiedAgain { first_offset, last_offset } => warn!(
                 flow,

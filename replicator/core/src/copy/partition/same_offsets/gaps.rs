@@ -104,7 +104,9 @@ impl PartitionReplicator {
         self.position.target_offset = self.position.target_offset.max(end);
         // An offset without a record is translated to itself, unless late records have taken it.
         let first = self.map.end().source.max(self.map.end().target);
-        if first < end && self.map.push(first, first, end - first).is_err() {
+        if first < end
+            && (self.may_have_unmapped_from(first) || self.map.push(first, first, end - first).is_err())
+        {
             self.restart_map();
         }
         self.on_moved();

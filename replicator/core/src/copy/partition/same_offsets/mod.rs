@@ -149,6 +149,8 @@ impl PartitionReplicator {
     /// An operator moves the partition, and thereby accepts the late records that it has shown, but none that the move passes over.
     pub(crate) fn reset_to(&mut self, source_offset: i64) {
         let passed = self.uncounted_range();
+        // It is unknown how far the uncounted records reach at the source, so they may all come again.
+        self.repeated += self.uncounted_records().unsigned_abs();
         self.move_to(source_offset);
         self.forget_late_below(i64::MAX);
         self.report_possibly_late(passed);

@@ -9,6 +9,8 @@ use crate::copy::{
     AtTarget, Delivery, LogExtent, Origin, Position, Sequence, Sequences, Settings, TargetEnd, TargetRecord,
     WrittenBatch,
 };
+use crate::offset_map::{Located, Translation};
+use crate::offsets::{Downstream, Upstream};
 
 fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
     let decompression_limit = DecompressionLimit(1 << 20);
@@ -63,6 +65,7 @@ fn a_reset_reports_the_uncounted_records_unless_their_offsets_are_proven() {
         let mut partition = started(position(), false);
         partition.on_target_end(&target(markers, records), 0);
         partition.reset_to(500);
+        assert_eq!(partition.repeated(), records.unsigned_abs());
         assert_eq!(late(&partition), Vec::from_iter(expected), "{markers} markers, {records} records");
     }
 }
@@ -91,6 +94,19 @@ fn records_that_the_search_did_not_reach_are_reported_unless_the_target_has_dele
         partition.on_target_end(&TargetEnd { batches: Some(Vec::new()), extent, ..target(3, 10) }, 0);
         fetch(&mut partition, vec![batch(100, 0, "old")]);
         assert_eq!((partition.position().source_offset, late(&partition)), (110, expected));
+    }
+}
+
+#[test]
+fn a_hole_is_not_translated_to_an_offset_that_an_uncounted_record_may_have() {
+    for (own_markers, expected) in
+        [(None, Translation::Forgotten), (Some(3), Translation::Exact(Downstream::offset(105)))]
+    {
+        let mut partition = started(position(), true);
+        let extent = Some(LogExtent { log_start: 0, leader_end: 113, own_markers });
+        partition.on_target_end(&TargetEnd { extent, ..target(3, 10) }, 0);
+        fetch(&mut partition, vec![batch(108, 0, "old")]);
+        assert_eq!(partition.map().locate(Upstream::offset(105)), Located::Known(expected));
     }
 }
 

@@ -33,6 +33,12 @@ impl PartitionReplicator {
         }
     }
 
+    /// Whether records that were passed over may be at this target offset or behind it. The offset map does not know them.
+    pub(super) fn may_have_unmapped_from(&self, offset: i64) -> bool {
+        let mut ranges = self.position.alignment.iter().flat_map(|alignment| &alignment.late);
+        ranges.any(|late| late.last_offset >= offset)
+    }
+
     /// The position is about to jump before the target's end was read. It remembers where it was, for a later instance too.
     pub(in crate::copy::partition) fn leave_position(&mut self) {
         // No record is written while sequences remain to be taken over.
