@@ -46,7 +46,8 @@ fn no_seed_breaks_equal_offsets() {
 #[test]
 fn records_that_cannot_be_counted_are_reported() {
     let late_records = [2057, 2656, 2901, 3564, 4033, 6221, 6827, 7104];
-    let (compacted_comparison, repeats_after_reset, groups_in_holes) = ([6443], [8827], [8970, 9876]);
+    let (compacted_comparison, repeats_after_reset, groups_in_holes) =
+        ([6443], [8827], [8251, 8819, 8970, 9876]);
     for seed in [&late_records[..], &compacted_comparison, &repeats_after_reset, &groups_in_holes].concat() {
         let violations = run_with_same_offsets(seed, None, false).violations;
         assert!(violations.is_empty(), "seed {seed}: {violations:?}");

@@ -5,6 +5,7 @@ use super::super::intake::IntakeError;
 use super::super::{PartitionReplicator, data_of};
 use super::recovery::{LATE_REQUEST_MS, STAND_STILL_MS};
 use crate::copy::pieces;
+use crate::offset_map::OffsetMap;
 use crate::rewrite::{Prepared, PreparedKind, SkipReason};
 
 impl PartitionReplicator {
@@ -104,9 +105,10 @@ impl PartitionReplicator {
         self.position.target_offset = self.position.target_offset.max(end);
         // An offset without a record is translated to itself, unless late records have taken it.
         let first = self.map.end().source.max(self.map.end().target);
-        if first < end
-            && (self.may_have_unmapped_from(first) || self.map.push(first, first, end - first).is_err())
-        {
+        if first < end && self.may_have_unmapped_from(first) {
+            // No record is early, so a group that continues here skips none.
+            self.map = OffsetMap::new(end, end);
+        } else if first < end && self.map.push(first, first, end - first).is_err() {
             self.restart_map();
         }
         self.on_moved();
