@@ -54,9 +54,15 @@ impl CopyTask {
             let was_blocked = copied.blocked.is_some();
             copied.note_progress(now_ms);
             self.news.status |= was_blocked && copied.blocked.is_none();
-            let is_due =
-                copied.blocked_since_ms.is_some_and(|since_ms| now_ms >= since_ms + BLOCKED_AFTER_MS);
-            if is_due && copied.blocked.is_none() {
+            let Some(since_ms) = copied.blocked_since_ms.filter(|_| copied.blocked.is_none()) else {
+                continue;
+            };
+            let sessions = &self.sources.get(copied.assignment.source.leader).1.sessions;
+            if sessions.wanted(index).is_some() {
+                copied.on_answered(sessions.answered_at_ms());
+            }
+            // A partition that is not fetched, for example under a rate limit, does not see its transaction end.
+            if copied.told_at_ms >= Some(since_ms + BLOCKED_AFTER_MS) {
                 let name = &copied.assignment.name;
                 let asked = (index, name.topic.clone(), name.partition, copied.source.end);
                 by_leader.entry(copied.assignment.source.leader).or_default().push(asked);

@@ -32,7 +32,7 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) rewriter: Rewriter,
     pub(in crate::flow) source: SourceLog,
     /// When the source last told its end, in milliseconds of the copy task's clock.
-    told_at_ms: Option<u64>,
+    pub(super) told_at_ms: Option<u64>,
     /// The leader's session knows the partition, so a response that does not name it means that its end is the same.
     pub(super) is_end_followed: bool,
     /// Stands in its target's list of partitions to produce.
