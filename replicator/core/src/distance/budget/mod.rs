@@ -75,11 +75,18 @@ pub struct Budget {
     pub bounds: Bounds,
     pub source: Throughput,
     pub target: Throughput,
+    /// The fewest extra connections to which a source broker has limited us, by refusing more.
+    pub granted_connections: Option<usize>,
 }
 
 impl Budget {
     pub fn new(bounds: Bounds) -> Self {
-        Self { bounds, source: Throughput::default(), target: Throughput::default() }
+        Self {
+            bounds,
+            source: Throughput::default(),
+            target: Throughput::default(),
+            granted_connections: None,
+        }
     }
 
     /// Of this shard to one broker, besides the first one.
@@ -133,7 +140,8 @@ impl Budget {
 
     /// What one connection must carry in a round trip. Ranges share a request up to this size.
     pub fn connection_bytes(&self) -> usize {
-        let part = (QUEUE_BYTES + self.source.round_trip_bytes()) / self.extra_connections().max(1);
+        let connections = self.granted_connections.unwrap_or_else(|| self.extra_connections());
+        let part = (QUEUE_BYTES + self.source.round_trip_bytes()) / connections.max(1);
         self.bounded_response(part)
     }
 

@@ -14,6 +14,8 @@ use super::FetchKind;
 const MOST_RANGES: usize = 256;
 /// Ranges of fewer batches would overlap too much: they are fetched one after the other.
 const LEAST_BATCHES: usize = 4;
+/// The size of a record until a response has shown it. Without a guess, each small backlog would take a request of its own.
+const ASSUMED_RECORD_BYTES: usize = 1 << 10;
 /// Weight of the newest response in the estimates.
 const WEIGHT: f64 = 0.25;
 /// Most of a range that is spent on avoiding a gap after it.
@@ -128,7 +130,14 @@ impl<T> ReadAhead<T> {
         }
         let until = gap_end.unwrap_or(UNKNOWN);
         let whole = Range { offset, max_bytes, expected_bytes: max_bytes, kind, until };
-        if self.bytes_per_offset == 0.0 || max_bytes < self.batch_bytes * LEAST_BATCHES {
+        if self.bytes_per_offset == 0.0 {
+            let missing = usize::try_from(end.saturating_sub(offset)).unwrap_or(0).max(1);
+            return Some(Range {
+                expected_bytes: missing.saturating_mul(ASSUMED_RECORD_BYTES).min(max_bytes),
+                ..whole
+            });
+        }
+        if max_bytes < self.batch_bytes * LEAST_BATCHES {
             return Some(whole);
         }
         let margin = (2.0 * self.deviation).min(self.bytes_per_offset * LARGEST_MARGIN);

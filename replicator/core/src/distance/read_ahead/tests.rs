@@ -113,3 +113,11 @@ proptest! {
         prop_assert_eq!(read(&log, max_bytes, &choices).0, log);
     }
 }
+
+#[test]
+fn a_small_backlog_of_unknown_size_leaves_room_for_others_in_its_request() {
+    for (end, expected_bytes) in [(130, 30 << 10), (100_000, 1 << 20)] {
+        let range = ReadAhead::<()>::new(None).next_range(100, end, 1 << 20).expect("a range");
+        assert_eq!((range.expected_bytes, range.max_bytes), (expected_bytes, 1 << 20));
+    }
+}

@@ -104,6 +104,9 @@ impl CopyTask {
         }
         self.sources.on_tick(now_ms, |side| side.sessions.is_fetching());
         self.targets.on_tick(now_ms, |side| side.is_waiting());
+        let limits = self.sources.iter_mut().map(|(_, (broker, _))| broker.pool.limit(usize::MAX));
+        self.budget.granted_connections =
+            limits.filter(|limit| (1..self.budget.extra_connections()).contains(limit)).min();
     }
 
     pub(super) fn follow_round_trips(&mut self) {

@@ -10,6 +10,8 @@ mod request;
 mod sessions;
 // Heavy work on several threads.
 mod threads;
+// Partitions that wait to learn who wrote their batches.
+mod unknown_producers;
 
 use strait_client::ConnectionError;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -21,9 +23,11 @@ use super::partition::record_bytes;
 pub(super) use ranges::{RangeFetch, ReceivedRanges};
 pub(super) use sessions::{SessionFetch, SourceSide};
 pub(super) use threads::Threads;
+pub(super) use unknown_producers::UnknownProducers;
 
 impl CopyTask {
     pub(super) fn fetch(&mut self, now_ms: u64) {
+        self.classify_producers();
         self.fetch_sessions(now_ms);
         self.fetch_ranges(now_ms);
     }

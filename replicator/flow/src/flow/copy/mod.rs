@@ -99,7 +99,7 @@ use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
 use brokers::{Brokers, Connected};
 use connect_offsets::{HandOver, Handed};
-use fetch::{RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads};
+use fetch::{RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads, UnknownProducers};
 use loss_records::SetAside;
 use losses::{SourceRange, TargetRecordRead};
 use map_chunks::{MapChunks, Stored};
@@ -195,7 +195,7 @@ enum Event {
     SettingsChanged,
     LeaseChanged,
     Tails(i32, EndsRead),
-    Classified(usize, Result<super::provenance::Classified, StateError>),
+    Classified(Result<super::provenance::Classified, StateError>),
     Transaction(TransactionAnswer),
     SetAside(SetAside),
     PositionsWritten(Stored, Result<(), StateError>),
@@ -236,6 +236,7 @@ pub(super) struct CopyTask {
     targets: Brokers<TargetSide>,
     events: FuturesUnordered<LocalBoxFuture<'static, Event>>,
     verdicts: Verdicts,
+    unknown_producers: UnknownProducers,
     transaction: TransactionCycle,
     transaction_client: TransactionClient,
     publisher: PositionPublisher,
@@ -295,6 +296,7 @@ impl CopyTask {
             targets: Brokers::default(),
             events: FuturesUnordered::new(),
             verdicts: Verdicts::default(),
+            unknown_producers: UnknownProducers::default(),
             transaction: TransactionCycle::default(),
             publisher: PositionPublisher::default(),
             needing_loss_rules: BTreeSet::new(),
@@ -448,7 +450,7 @@ impl CopyTask {
             Event::SettingsChanged => self.follow_settings(),
             Event::LeaseChanged => self.watch_lease(),
             Event::Tails(id, read) => self.on_target_ends(id, read),
-            Event::Classified(index, result) => self.on_classified(index, result),
+            Event::Classified(result) => self.on_classified(result),
             Event::Transaction(answer) => self.on_transaction_answer(answer),
             Event::SetAside(set_aside) => self.on_set_aside(set_aside),
             Event::SourceRange(range) => self.on_source_range(range),

@@ -64,7 +64,7 @@ fn far_clusters_get_each_record_once() {
 }
 
 #[test]
-fn partitions_that_change_their_fetch_session_get_each_record_once() {
+fn many_quiet_partitions_of_a_far_source_get_each_record_once() {
     let (world, port) = (World::enter(), ports::free());
     // Kafka's default socket buffer.
     let line = DelayLine::start(port, 100 << 10).expect("a line");
@@ -74,9 +74,12 @@ fn partitions_that_change_their_fetch_session_get_each_record_once() {
     let sites =
         Sites { east: east.expect("a cluster"), west: Kafka::start(kafka::target()).expect("a cluster") };
     let load = sites.load("spread", 48, "none");
-    let mut strait = Strait::start(world.folder(), &Plan::one_flow(&source, &sites.west.address(), "spread"))
-        .expect("strait");
-    strait.wait_state(FLOW, "running", LIMIT).expect("running");
+    // A round trip for each of these partitions, to ask who their producer is, would exceed the limit of a wait.
+    produce::all(sites.load("wide", 700, "none"), 700).expect("produced");
+    let mut strait =
+        Strait::start(world.folder(), &Plan::one_flow(&source, &sites.west.address(), "spread|wide"))
+            .expect("strait");
+    sites.assert_copied(&mut strait, "wide");
 
     let stream = Stream::start(load, 2_000).expect("a producer");
     strait.wait_log("among more fetch sessions", LIMIT).expect("divided");

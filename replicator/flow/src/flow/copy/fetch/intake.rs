@@ -3,14 +3,12 @@
 use strait_replicator_core::copy::{BatchProducer, Intake, IntakeError, PartitionState};
 use strait_replicator_core::rewrite::Poison;
 use strait_wire::message::fetch::PartitionData;
-use tracing::{error, warn};
+use tracing::warn;
 
 use crate::clock::unix_ms;
+use crate::flow::copy::CopyTask;
 use crate::flow::copy::partition::{CopiedPartition, record_bytes};
 use crate::flow::copy::request_size::largest_batch;
-use crate::flow::copy::{CopyTask, Event};
-use crate::flow::provenance::Classified;
-use crate::state_topic::StateError;
 
 /// A partition's part of a response, which is taken in from `offset` on.
 pub(super) struct Arrival<'a> {
@@ -104,7 +102,7 @@ impl CopyTask {
 
     fn on_intake_failed(&mut self, index: usize, error: IntakeError, unknown: Vec<BatchProducer>) {
         match error {
-            IntakeError::UnknownProducers => self.classify(index, unknown),
+            IntakeError::UnknownProducers => self.await_producers(index, unknown),
             IntakeError::Poison(Poison::UnknownSchema { offset, id }) => self.await_schema(index, offset, id),
             IntakeError::Poison(poison) => self.on_poison(index, &poison),
             IntakeError::Batch(error) => {
@@ -113,41 +111,5 @@ impl CopyTask {
                 self.say_stopped(index, "the source's answer can't be read");
             }
         }
-    }
-
-    /// Asks who some producers are; ranges wait meanwhile, and a session fetches the partition again.
-    fn classify(&mut self, index: usize, unknown: Vec<BatchProducer>) {
-        self.with_partition(index, |copied| copied.is_asking = true);
-        let provenance = self.context.provenance.clone();
-        self.events.push(Box::pin(async move {
-            let result = provenance.lock().await.classify(&unknown).await;
-            Event::Classified(index, result)
-        }));
-    }
-
-    pub(in crate::flow::copy) fn on_classified(
-        &mut self,
-        index: usize,
-        result: Result<Classified, StateError>,
-    ) {
-        match result {
-            Ok(classified) => {
-                self.verdicts.learn(classified.verdicts);
-                self.context.origins = classified.origins;
-                self.context.identities.extend(&classified.identities);
-            }
-            Err(error) => {
-                error!(
-                    code = "source_state_unreadable",
-                    flow = %self.context.flow.id(), %error,
-                    "failed to read Strait's state topic at the source; replication of the partition waits, because Strait needs that topic \
-                     to recognize records from other flows"
-                );
-                self.report(format!("source: {error}"));
-                self.return_to_session(index);
-            }
-        }
-        self.with_partition(index, |copied| copied.is_asking = false);
-        self.take_in_ranges(vec![index]);
     }
 }
