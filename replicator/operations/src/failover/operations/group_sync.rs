@@ -54,6 +54,7 @@ impl Steps {
         let asked: Asked =
             readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(clamped)).collect();
         let landings = translation.landings(&asked).await?;
+        let read_until = translation.read_until(&landings).await?;
         let returning = translation.returning(&readers, &ends).await?;
         let arrived = self.readers_at(from.other()).await?;
         let arrived: BTreeMap<&str, &Reader> =
@@ -68,7 +69,10 @@ impl Steps {
                 match (clamped((place, committed)), returning.get(&(place.clone(), committed.offset))) {
                     (Some(one), _) => {
                         let landing = landings.get(&one).cloned().unwrap_or(Landing::Unknown);
-                        wanted.push((place, translation.arrival(place), landing));
+                        let arrival = translation.arrival(place);
+                        let landing =
+                            landing.keeping(offset_at(there, &arrival), read_until.get(&one).copied());
+                        wanted.push((place, arrival, landing));
                     }
                     (None, Some((original, offset))) if offset_at(there, original) < Some(*offset) => {
                         wanted.push((

@@ -1,10 +1,11 @@
 //! Where a group continues at the other side. Both sides hold records that were written at either, so the maps of both flows
 //! are asked and the earlier offset counts: a group may read records again, but it never skips one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Unsent};
 use strait_replicator_core::group::Translated;
 use strait_replicator_flow::flow::Direction as Way;
@@ -12,7 +13,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, read_from};
+use super::progress::{Leg, Place, ends_at, read_from};
 use super::repair::Repair;
 use super::steps::Steps;
 use super::switch_point::SwitchPoint;
@@ -44,6 +45,26 @@ pub(super) enum Repeats {
     Unknown,
 }
 
+impl Landing {
+    /// The landing of a group that has `committed` at the other side, if all records there below `read_until` were read. The group is
+    /// never moved forward by this: it only keeps what it has.
+    pub(super) fn keeping(self, committed: Option<i64>, read_until: Option<i64>) -> Self {
+        match (self, committed.zip(read_until)) {
+            (Self::At { offset, .. }, Some((committed, until))) if offset < committed.min(until) => {
+                Self::At {
+                    offset: committed.min(until),
+                    repeats: if committed < until {
+                        Repeats::Originals(committed..until)
+                    } else {
+                        Repeats::Nothing
+                    },
+                }
+            }
+            (landing, _) => landing,
+        }
+    }
+}
+
 /// Translates in the direction in which clients move.
 pub(super) struct Translation {
     pub(super) out: Leg,
@@ -53,6 +74,8 @@ pub(super) struct Translation {
     /// Both are known only on the way back to the source.
     switch_point: Option<SwitchPoint>,
     repair: Option<Repair>,
+    /// Known once a promote has opened the target: producers may have written beyond it.
+    opened_at: Option<SwitchPoint>,
     /// A failback drops or exports the records that never reached the target, so no group has to read them.
     leaves_unsent_out: bool,
 }
@@ -66,6 +89,8 @@ impl Translation {
             out_map: steps.offset_map(direction).await?,
             opposite_map: steps.offset_map(direction.opposite()).await?,
             switch_point: is_back.then(|| steps.switch_point()),
+            opened_at: Some(steps.switch_point())
+                .filter(|point| !is_back && point.operation == steps.asked.id),
             repair: steps.pending_repair().filter(|_| is_back),
             leaves_unsent_out: is_back && matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
         })
@@ -97,6 +122,49 @@ impl Translation {
             landings.insert(one.clone(), self.landing(place, *offset, own, unread).await?);
         }
         Ok(landings)
+    }
+
+    /// An offset after the last record that was written at the side that is left lands where the copy of that record ends, which
+    /// may be long ago. For such offsets this gives the offset of the other side below which a group has read everything.
+    pub(super) async fn read_until(
+        &self,
+        landings: &BTreeMap<(Place, i64), Landing>,
+    ) -> Result<BTreeMap<(Place, i64), i64>, NotDone> {
+        let early = landings.iter().filter_map(|(one, landing)| match landing {
+            Landing::At { repeats: Repeats::Originals(range), .. } => Some((one, range)),
+            _ => None,
+        });
+        let (early, mut read_until) = (Vec::from_iter(early), BTreeMap::new());
+        if early.is_empty() {
+            return Ok(read_until);
+        }
+        // These ends are newer than the landings, so they cover every record whose copy can be within a range.
+        let ends = self.out.ends_to_copy().await?;
+        let copied = self.out_map.translate(Way::ToTarget, &ends.clone().into_iter().collect()).await?;
+        let topics = Vec::from_iter(
+            early.iter().map(|((place, _), _)| self.arrival(place).0).collect::<BTreeSet<_>>(),
+        );
+        let (target, alias) = (&self.out.target, &self.out.flow.target);
+        target.refresh(None).await.map_err(|error| NotDone::at_cluster(alias, &error))?;
+        let arrival_ends = ends_at(target, alias, &topics, IsolationLevel::ReadUncommitted).await?;
+        for (one @ (place, offset), range) in early {
+            let arrival = self.arrival(place);
+            let copy_end = ends.get(place).and_then(|end| copied.get(&(place.clone(), *end))?.exact());
+            // The other flow's map may name offsets that the other side has lost since.
+            let kept_until = match &self.opened_at {
+                Some(point) => point.end_of(&arrival.0, arrival.1),
+                None => arrival_ends.get(&arrival).copied(),
+            };
+            let is_intact = kept_until >= Some(range.end)
+                && self.repair.as_ref().is_none_or(|repair| repair.damage(&arrival).is_none());
+            if copy_end == Some(range.start)
+                && is_intact
+                && self.is_next_record(place, *offset, range.end).await?
+            {
+                read_until.insert(one.clone(), range.end);
+            }
+        }
+        Ok(read_until)
     }
 
     /// `own` is the first unread record that was written at the side that is left, `unread` the first that came from the other.

@@ -191,6 +191,44 @@ fn a_group_skips_nothing_although_a_replay_has_reordered_the_logs() -> Result<()
 }
 
 #[test]
+fn a_group_keeps_its_offsets_when_nothing_was_written_at_the_side_that_it_leaves() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    let force = json!({ "force": true });
+    pair.pass(FLOW, "promote", &force)?;
+    pair.west.write("east.orders", "west", 4, false)?;
+    groups::commit(&pair.west.kafka, "billing", &[("east.orders", 0, 7)])?;
+    pair.pass(FLOW, "failback", &json!({}))?;
+
+    println!("a promote does not return to where the flow wrote last");
+    pair.pass(FLOW, "promote", &force)?;
+    assert_eq!(unread(&pair.west, "east.orders")?, [""; 0]);
+    pair.pass(FLOW, "failback", &json!({}))?;
+
+    println!("a failback does not return to where the reverse flow wrote last");
+    pair.east.write("orders", "east", 6, false)?;
+    groups::commit(&pair.east.kafka, "billing", &[("orders", 0, 9)])?;
+    wait::until("the copy and the group are synced", HANG, || {
+        let offsets = groups::committed(&pair.west.kafka, "billing", &[("east.orders", 0)])?;
+        let is_synced = pair.west.values("east.orders")?.len() == 20 && offsets.into_values().eq([9]);
+        Ok(if is_synced { Attempt::Done(()) } else { Attempt::NotYet("not yet".to_owned()) })
+    })?;
+    pair.pass(FLOW, "failover", &json!({}))?;
+    pair.pass(FLOW, "failback", &json!({}))?;
+    assert_eq!(unread(&pair.east, "orders")?, ["east4"]);
+
+    println!("a group that was rewound at the target still reads those records again");
+    pair.pass(FLOW, "promote", &force)?;
+    groups::commit(&pair.west.kafka, "billing", &[("east.orders", 0, 8)])?;
+    pair.pass(FLOW, "failback", &json!({}))?;
+    assert_eq!(unread(&pair.east, "orders")?, ["east2", "east4"]);
+    pair.pass(FLOW, "promote", &force)?;
+    groups::commit(&pair.west.kafka, "billing", &[("east.orders", 0, 6)])?;
+    pair.pass(FLOW, "failback", &json!({}))?;
+    assert_eq!(unread(&pair.east, "orders")?, ["west2", "east0", "east2", "east4"]);
+    Ok(())
+}
+
+#[test]
 fn moved_topics_return_when_their_target_is_lost() -> Result<()> {
     let mut pair = Pair::start(Authorizer::None)?;
     pair.pass(FLOW, "promote", &json!({ "topics": ["orders"], "force": true }))?;
