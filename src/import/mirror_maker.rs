@@ -14,6 +14,17 @@ const NOT_ENABLED: &str = "the flow is not enabled";
 const NOT_USED: &str = "no flow that runs here uses the cluster";
 const NO_SUCH_CLUSTER: &str = "it names a cluster that is not in `clusters`";
 const DROPPED: &str = "MirrorMaker 2 ignores this key without a prefix; it takes effect only as SOURCE->TARGET.KEY or ALIAS.KEY";
+/// The keys of a worker that MirrorMaker 2 accepts at the top of the file begin with one of these (`MirrorMakerConfig.workerConfig`).
+const FOR_WORKERS_AT_TOP: [&str; 8] = [
+    "config.storage",
+    "header.converter",
+    "key.converter",
+    "offset.storage",
+    "status.storage",
+    "task",
+    "value.converter",
+    "worker",
+];
 const POSITIONS: &str = "offset.storage.topic";
 /// What remote names and MirrorMaker 2's records call the clusters of a flow.
 const ALIASES: [&str; 2] = ["source.cluster.alias", "target.cluster.alias"];
@@ -228,6 +239,10 @@ fn judge_top(key: &str, setting: &Setting, report: &mut Report) {
         return report.note(key, DROPPED);
     }
     if let Some(effect) = names::connector(key).or_else(|| names::client(key)) {
+        return judge(effect, setting, report);
+    }
+    let reaches_workers = FOR_WORKERS_AT_TOP.iter().any(|prefix| key.starts_with(prefix));
+    if let Some(effect) = names::worker(key).filter(|_| reaches_workers) {
         return judge(effect, setting, report);
     }
     let role = key

@@ -91,7 +91,7 @@ fn the_sample_file() {
         &[
             "  tasks.max: a flow needs no tasks",
             "backup->primary.topics: the flow is not enabled",
-            "config.storage.replication.factor, offset.storage.replication.factor, status.storage",
+            "config.storage.replication.factor, offset.storage.replication.factor, status.storage.replication.factor: it is for Connect workers",
         ],
     );
 }
