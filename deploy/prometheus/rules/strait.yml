@@ -157,7 +157,7 @@ groups:
           severity: warning
         annotations:
           summary: 'Topics of {{ $labels.flow }} are not copied ({{ $labels.state }})'
-          description: '{{ $value }} topics that `topics` includes have no remote topic.'
+          description: '{{ $value }} topics that `topics` includes have no remote topic, or are hidden by the source.'
           runbook_url: docs/runbooks/alerts.md#straittopicnotcopied
           dashboard_url: '/d/strait'
       - alert: StraitBacklogGrowing

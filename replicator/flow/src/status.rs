@@ -14,6 +14,8 @@ mod error_counts;
 mod errors;
 // Groups.
 mod groups;
+// Copied topics that the source no longer lets Strait describe.
+mod hidden_topics;
 // Flows whose target is the active side.
 mod inactive;
 // Partitions without a leader.
@@ -70,6 +72,7 @@ pub use groups::{GroupPartitionStatus, GroupStatus};
 pub(crate) use groups::{
     GroupSnapshot, Outcomes, TranslatedGroup, TranslatedPartition, TranslatedTopic, UntranslatedGroups,
 };
+pub use hidden_topics::HiddenTopic;
 pub use inactive::Inactive;
 pub(crate) use leaders::WithoutLeader;
 pub(crate) use losses::{LOSS_REASONS, LossStatus};
@@ -179,6 +182,9 @@ pub struct FlowStatus {
     pub target_link: Link,
     #[serde(skip)]
     pub traffic: Arc<FlowTraffic>,
+    /// As the monitor found them while no shard copies here. In a merged status, those of the shards otherwise.
+    #[serde(skip)]
+    hidden_topics: Vec<HiddenTopic>,
     #[serde(skip)]
     parts: parts::Shards,
     #[serde(skip)]
@@ -197,7 +203,9 @@ impl FlowStatus {
     }
 
     pub fn topics(&self) -> Vec<TopicStatus> {
-        partitions::topics(&self.partitions)
+        let (mut topics, hidden) = (partitions::topics(&self.partitions), self.hidden_names());
+        topics.retain(|one| !hidden.contains(one.topic.as_str()));
+        topics
     }
 }
 
@@ -249,6 +257,7 @@ impl DaemonStatus {
             source_link: Link::default(),
             target_link: Link::default(),
             traffic: Arc::new(FlowTraffic::new(self.is_sampled.load(Ordering::Relaxed))),
+            hidden_topics: Vec::new(),
             parts: parts::Shards::default(),
             measured: measured::Measured::default(),
         };

@@ -16,3 +16,8 @@ pub const CURRENT: TopicNames = TopicNames { state: "__strait_state", offset_map
 /// Names that may be found, the first that is there counts.
 pub const KNOWN: [TopicNames; 2] =
     [CURRENT, TopicNames { state: "strait-state.internal", offset_map: "strait-offset-map.internal" }];
+
+/// Whether Strait keeps the topic for itself, as it does those for canary records. Their configs are of no interest.
+pub fn is_own_topic(topic: &str) -> bool {
+    topic.starts_with("__strait_")
+}

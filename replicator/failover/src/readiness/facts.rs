@@ -174,6 +174,8 @@ pub struct CopyFacts {
     pub is_throttled: bool,
     /// What would have been lost when it was written down last: records and time. For a start without a source.
     pub last_loss: Option<(i64, i64)>,
+    /// The source no longer lets Strait describe a topic that it has copied, so nobody knows what the target lacks of it.
+    pub has_hidden_topics: bool,
 }
 
 #[derive(Clone, Debug)]

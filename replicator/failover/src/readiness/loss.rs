@@ -40,7 +40,7 @@ pub(super) fn loss(copy: &CopyFacts, now_ms: i64) -> LossEstimate {
     LossEstimate {
         records,
         bytes: records.zip(copy.bytes_per_record).map(|(records, bytes)| (records as f64 * bytes) as i64),
-        seconds: copy.rpo_seconds,
+        seconds: copy.rpo_seconds.filter(|_| !copy.has_hidden_topics),
         measured_at_ms,
         partitions: worst.into_iter().take(MOST_PARTITIONS).filter_map(PartitionFacts::loss).collect(),
     }
@@ -48,6 +48,9 @@ pub(super) fn loss(copy: &CopyFacts, now_ms: i64) -> LossEstimate {
 
 /// Unknown where a partition is unknown and nothing of the others is missing; a start without a source knows the last estimate.
 fn known_records(copy: &CopyFacts) -> Option<i64> {
+    if copy.has_hidden_topics {
+        return None;
+    }
     if copy.partitions.iter().all(|partition| partition.source_end.is_none()) {
         return copy.last_loss.map(|(records, _)| records);
     }

@@ -91,6 +91,7 @@ fn well() -> Facts {
             bytes_per_record: Some(10.0),
             is_throttled: false,
             last_loss: None,
+            has_hidden_topics: false,
         },
         groups: GroupsFacts {
             groups: vec![group(GroupState::Synced)],
@@ -618,6 +619,14 @@ fn losses_grow_while_the_source_is_not_measured() {
     facts.copy.partitions.clear();
     facts.copy.last_loss = Some((30, NOW_MS - 10_000));
     assert_eq!((loss(&facts).records, loss(&facts).measured_at_ms), (Some(230), Some(NOW_MS - 10_000)));
+}
+
+#[test]
+fn the_loss_is_unknown_while_the_source_hides_a_topic() {
+    let mut facts = well();
+    facts.copy.has_hidden_topics = true;
+    let loss = Readiness::of(&facts).loss;
+    assert_eq!((loss.records, loss.bytes, loss.seconds), (None, None, None));
 }
 
 #[test]

@@ -12,6 +12,8 @@ mod copy;
 mod copy_end;
 // Consumer groups: translated, published, committed at the target.
 mod groups;
+// Copied topics that the source no longer lets Strait describe.
+mod hidden_topics;
 // A running flow with settings that change.
 mod live;
 // Ranges that are not at the target, for decisions.
@@ -52,6 +54,7 @@ mod task;
 pub use acls::{acl_as_request, subnet_support, topic_acls};
 pub use copy::{padding_codec, records_beyond};
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
+pub use hidden_topics::HiddenTopicSearch;
 pub use monitor::{MonitorContext, Monitored, monitor};
 pub use offsets::peers::CopiedPartition;
 pub use offsets::question::Direction;

@@ -121,7 +121,7 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
         parts.flow = (*settings.flow).clone();
         if parts.flow.paused {
             info!(flow = %shard, "flow is paused");
-            parts.status.update_shard(shard, |shard| shard.leave_to_others(StateName::Paused));
+            parts.status.update_shard(shard, ShardStatus::pause);
             tokio::select! {
                 () = outdated(&mut parts.settings, settings, |_| {}) => {}
                 () = stopped(&mut shutdown) => {}

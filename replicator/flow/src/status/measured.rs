@@ -68,6 +68,11 @@ impl DaemonStatus {
         });
     }
 
+    /// The hidden topics of a flow that copies nothing here.
+    pub(crate) fn set_hidden_topics(&self, flow: &str, hidden: Vec<super::HiddenTopic>) {
+        self.update(flow, |flow| flow.hidden_topics = hidden);
+    }
+
     /// Partitions of a flow that copies nothing here, with their stored positions.
     pub(crate) fn set_stored_partitions(&self, flow: &str, partitions: Option<Vec<PartitionStatus>>) {
         self.update(flow, |flow| {

@@ -13,7 +13,7 @@ use super::leaders::{WithoutLeader, with_leaderless};
 use super::partitions::total_lag;
 use super::topics::problem_of;
 use super::traffic::Link;
-use super::{DaemonStatus, ErrorStatus, FlowStatus, PartitionStatus, SourceEnd, Subject};
+use super::{DaemonStatus, ErrorStatus, FlowStatus, HiddenTopic, PartitionStatus, SourceEnd, Subject};
 use crate::clock::unix_ms;
 
 /// One shard, as its copy task and those around it see it.
@@ -40,6 +40,8 @@ pub struct ShardStatus {
     /// When each broker of the source last answered a fetch.
     answered: BTreeMap<i32, Instant>,
     pub(super) without_leader: BTreeMap<(String, i32), WithoutLeader>,
+    /// With the partitions that belong to this shard.
+    pub(crate) hidden_topics: Vec<HiddenTopic>,
 }
 
 impl ShardStatus {
@@ -62,6 +64,7 @@ impl ShardStatus {
             partitions: None,
             answered: BTreeMap::new(),
             without_leader: BTreeMap::new(),
+            hidden_topics: Vec::new(),
         }
     }
 
@@ -84,6 +87,13 @@ impl ShardStatus {
         (self.records_per_second, self.bytes_per_second) = (0.0, 0.0);
         self.partitions = None;
         self.without_leader.clear();
+        self.hidden_topics.clear();
+    }
+
+    /// A paused shard retries nothing, so its errors would never end.
+    pub(crate) fn pause(&mut self) {
+        self.leave_to_others(StateName::Paused);
+        self.errors = Errors::default();
     }
 
     /// Brokers of the source answered fetches: what that lists partitions is found out when somebody looks.
@@ -184,6 +194,17 @@ impl FlowStatus {
         merged.records_total = parts.records_before;
         merged.bytes_total = parts.bytes_before;
         merged.repeated_records_total = parts.repeated_before;
+        if parts.have_partitions() || parts.running.values().any(|shard| !shard.hidden_topics.is_empty()) {
+            merged.hidden_topics =
+                parts.running.values().flat_map(|shard| shard.hidden_topics.clone()).collect();
+        }
+        if merged.has_hidden_topics() {
+            merged.list_hidden_as_not_copied();
+            if !is_held(merged.state) && ![StateName::Unreachable, StateName::Standby].contains(&merged.state)
+            {
+                merged.state = StateName::Unauthorized;
+            }
+        }
         let (is_split, mut partitions) = (parts.running.len() > 1, None);
         for mut shard in parts.running.into_values() {
             shard.see_answers();
@@ -229,7 +250,10 @@ impl FlowStatus {
         let stored = stored.map(|partitions| partitions.into_iter().map(in_state).collect());
         let is_known = listed.is_some() || stored.is_some();
         let mut partitions: Vec<PartitionStatus> = listed.or(stored).unwrap_or_default();
-        if is_split {
+        if self.has_hidden_topics() {
+            self.add_hidden_partitions(&mut partitions);
+        }
+        if is_split || self.has_hidden_topics() {
             partitions.sort_by_cached_key(|one| (one.topic.clone(), one.partition));
         }
         let now = (Instant::now(), unix_ms());

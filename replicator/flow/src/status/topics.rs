@@ -16,7 +16,7 @@ pub enum TopicState {
     FromTarget,
     /// There can't be a remote topic of its name, or another topic has it.
     Conflict,
-    /// The target does not make the remote topic.
+    /// The target does not make the remote topic, or the source no longer lets Strait describe a topic that it has copied.
     Refused,
     /// For its partitions, leaders or settings.
     Waiting,

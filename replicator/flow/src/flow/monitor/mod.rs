@@ -91,9 +91,12 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
         if looks == 0 {
             // A later pause must not show the positions from before the flow ran.
             status.set_stored_partitions(&id, None);
+            status.set_hidden_topics(&id, Vec::new());
+            stored.forget_listing();
         }
         if looks >= LOOKS_BEFORE_STORED && (flow.paused || !parts.is_shared) {
             status.set_stored_partitions(&id, stored.partitions(source, target).await);
+            status.set_hidden_topics(&id, stored.hidden_topics());
         }
         let unmeasured = status.unmeasured(&id, UNMEASURED_AFTER);
         if unmeasured.is_empty() {

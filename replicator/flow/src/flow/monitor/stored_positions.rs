@@ -1,7 +1,7 @@
 //! Positions of a flow that copies nothing here, since it is paused, another instance runs it, or it can't start: what the state
 //! topic has of them, else its copy in the data folder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::Cluster;
@@ -11,9 +11,10 @@ use tracing::debug;
 
 use super::cluster::WatchedCluster;
 use crate::configuration::Flow;
+use crate::flow::hidden_topics::HiddenTopicSearch;
 use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
-use crate::status::{PartitionStatus, SameOffsetsStatus};
+use crate::status::{HiddenTopic, PartitionStatus, SameOffsetsStatus};
 use crate::store::Store;
 
 /// Between lists of the source's topics.
@@ -29,6 +30,7 @@ struct Listed {
     at: Instant,
     /// With their remote topics.
     partitions: Vec<(String, i32, String)>,
+    hidden: Vec<HiddenTopic>,
 }
 
 pub(super) struct StoredPositions<'a> {
@@ -53,10 +55,11 @@ impl<'a> StoredPositions<'a> {
         let Some(source) = source.cluster().await else {
             return self.without_source(target.cluster().await?).await;
         };
+        let target = target.cluster().await;
+        let positions = self.positions(&source.cluster_id()?, target.clone()).await;
         if self.listed.as_ref().is_none_or(|listed| listed.at.elapsed() >= LIST_INTERVAL) {
-            self.list(&source).await;
+            self.list(&source, target, &positions).await;
         }
-        let positions = self.positions(&source.cluster_id()?, target.cluster().await).await;
         let listed = self.listed.as_ref()?;
         let partitions = listed.partitions.iter().map(|(topic, partition, remote_topic)| {
             let (position, same_offsets) = positions.get(&(topic.clone(), *partition)).cloned().unzip();
@@ -66,6 +69,16 @@ impl<'a> StoredPositions<'a> {
             status
         });
         Some(partitions.collect())
+    }
+
+    /// The topics with a position that the source hid when it was last listed.
+    pub(super) fn hidden_topics(&self) -> Vec<HiddenTopic> {
+        self.listed.as_ref().map(|listed| listed.hidden.clone()).unwrap_or_default()
+    }
+
+    /// The next look lists the source again.
+    pub(super) fn forget_listing(&mut self) {
+        self.listed = None;
     }
 
     /// What was copied of a source that is gone.
@@ -95,7 +108,7 @@ impl<'a> StoredPositions<'a> {
         (!partitions.is_empty()).then_some(partitions)
     }
 
-    async fn list(&mut self, source: &Cluster) {
+    async fn list(&mut self, source: &Cluster, target: Option<Cluster>, positions: &Positions) {
         let Ok(metadata) = source.refresh(None).await else { return };
         // Both were checked with the configuration.
         let Ok(policy) = self.flow.policy() else { return };
@@ -106,7 +119,23 @@ impl<'a> StoredPositions<'a> {
             let partitions = topic.partitions.keys();
             listed.extend(partitions.map(|partition| (topic.name.clone(), *partition, remote.clone())));
         }
-        self.listed = Some(Listed { at: Instant::now(), partitions: listed });
+        let copied: BTreeSet<&str> = positions.keys().map(|(topic, _)| topic.as_str()).collect();
+        let search = async {
+            if copied.iter().all(|topic| metadata.topics.contains_key(*topic)) {
+                return Some(Vec::new());
+            }
+            let at_target = &target?.refresh(None).await.ok()?;
+            let search = HiddenTopicSearch {
+                flow: self.flow,
+                selection: &selection,
+                source,
+                at_source: &metadata,
+                at_target,
+            };
+            search.among(copied).await.ok()
+        };
+        let hidden = timeout(READ_LIMIT, search).await.ok().flatten().unwrap_or_else(|| self.hidden_topics());
+        self.listed = Some(Listed { at: Instant::now(), partitions: listed, hidden });
     }
 
     async fn positions(&mut self, source_cluster_id: &str, target: Option<Cluster>) -> Positions {

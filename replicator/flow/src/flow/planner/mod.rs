@@ -8,6 +8,8 @@ mod creation;
 mod drift;
 // New partitions whose remote partitions are not empty.
 mod earlier_copies;
+// Copied topics that the source no longer lets Strait describe.
+mod hidden_topics;
 // Partitions without a leader.
 mod leaders;
 // Metadata of both clusters.
@@ -60,6 +62,7 @@ use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, TopicState};
 use creation::RefusedTopic;
 use earlier_copies::Held;
+use hidden_topics::HiddenTopics;
 use listing::Listing;
 pub use listing::Listings;
 use notes::Notes;
@@ -178,6 +181,7 @@ pub(super) struct Planner {
     refills: BTreeMap<TopicPartition, i64>,
     succession: Succession,
     tombstones: TombstoneWatches,
+    hidden: Option<HiddenTopics>,
 }
 
 /// A selected topic of the source and its name at the target.
@@ -208,6 +212,7 @@ impl Planner {
             refills: BTreeMap::new(),
             succession: Succession::default(),
             tombstones: TombstoneWatches::default(),
+            hidden: None,
         }
     }
 
@@ -295,6 +300,7 @@ impl Planner {
     async fn plan(&mut self, is_urgent: bool) -> Result<Progress, PlanError> {
         self.read_notes().await?;
         let mut listing = self.context.listings.get(&self.context, is_urgent).await?;
+        self.show_hidden_topics(&listing).await?;
         let is_compared = !self.context.shard.is_first() || self.compared_version == Some(listing.version);
         if let Some(Planned { listing: planned, is_complete, at }) = &mut self.planned
             && planned.version == listing.version

@@ -67,13 +67,19 @@ impl Planner {
         Ok(())
     }
 
-    /// Remote topics of this flow whose topics the source no longer has.
-    pub(super) fn orphans(&self, listing: &Listing) -> Vec<TopicNotCopied> {
-        let orphan = |(remote, record): (&String, &RemoteTopic)| {
+    /// The topics of the source that have a record, each with its remote topic.
+    pub(super) fn recorded_topics(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.context.remote_topics.iter().map(|(remote, record)| {
             let mut origins = record.origins.iter();
             let origin = origins.find(|origin| origin.cluster_id == self.context.source_cluster_id);
             // A topic that keeps its name has no origin.
-            let topic = origin.map_or(remote, |origin| &origin.topic);
+            (origin.map_or(remote, |origin| &origin.topic), remote)
+        })
+    }
+
+    /// Remote topics of this flow whose topics the source no longer lists. The status replaces those that are only hidden.
+    pub(super) fn orphans(&self, listing: &Listing) -> Vec<TopicNotCopied> {
+        let orphan = |(topic, remote): (&String, &String)| {
             let is_orphan =
                 listing.target.topics.contains_key(remote) && !listing.source.topics.contains_key(topic);
             is_orphan.then(|| TopicNotCopied {
@@ -85,7 +91,7 @@ impl Planner {
                 ),
             })
         };
-        self.context.remote_topics.iter().filter_map(orphan).collect()
+        self.recorded_topics().filter_map(orphan).collect()
     }
 
     /// Names of settings that the flow set at a remote topic.

@@ -197,6 +197,7 @@ async fn describe(
                 }
                 settings.insert(topic, before.clone());
             }
+            Err(_) if crate::topic_names::is_own_topic(&topic) => {}
             Err(error) => refused = Some(format!("{topic}: {error}")),
         }
     }

@@ -69,6 +69,7 @@ impl Steps {
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
+            leg.check_nothing_is_hidden().await?;
             leg.check_padded(&ends).await?;
             leg.check_target_kept_copy(&self.context).await?;
             return unchanged(format!(
@@ -123,9 +124,11 @@ impl Steps {
             )));
         }
         self.check_groups_stayed(self.asked.kind.leaves(), findings).await?;
-        match direction {
-            Direction::Forward => findings.unsent = Some(Vec::new()),
-            Direction::Back => self.check_nothing_is_stranded(&leg, findings).await?,
+        // Clients have moved by now, so the operation continues, but it does not pass.
+        match (leg.hidden_topic().await?, direction) {
+            (Some(reason), _) => findings.note_gap(reason),
+            (None, Direction::Forward) => findings.unsent = Some(Vec::new()),
+            (None, Direction::Back) => self.check_nothing_is_stranded(&leg, findings).await?,
         }
         let level = format!("the copy has reached the end of {}", counted(ends.len(), "partition"));
         let topics = leg.topics().await?.into_iter().collect();

@@ -8,7 +8,7 @@ use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::{records_beyond, selected_topics};
+use strait_replicator_flow::flow::{HiddenTopicSearch, records_beyond, selected_topics};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
 use strait_replicator_flow::state_topic::StateTopic;
@@ -115,6 +115,34 @@ impl Leg {
     pub(super) async fn topics(&self) -> Result<Vec<String>, NotDone> {
         let metadata = self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
         Ok(application_topics(&self.selection, &metadata))
+    }
+
+    /// Why [`Self::topics`] lacks a topic that the flow has copied, if it does. No count of records is complete then.
+    pub(super) async fn hidden_topic(&self) -> Result<Option<String>, NotDone> {
+        let at_source = &self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
+        let at_target = &self
+            .target
+            .refresh(None)
+            .await
+            .map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
+        let stored = self.stored().await?;
+        let search = HiddenTopicSearch {
+            flow: &self.flow,
+            selection: &self.selection,
+            source: &self.source,
+            at_source,
+            at_target,
+        };
+        let hidden = search.among(stored.keys().map(|(topic, _)| topic.as_str()).collect()).await;
+        let hidden = hidden.map_err(|error| self.source_failed(&error))?;
+        Ok(hidden
+            .first()
+            .map(|one| format!("{} does not copy {}: {}", self.flow.id(), one.topic, one.reason())))
+    }
+
+    /// Fails if the source hides a topic that the flow has copied.
+    pub(super) async fn check_nothing_is_hidden(&self) -> Result<(), NotDone> {
+        self.hidden_topic().await?.map_or(Ok(()), |reason| Err(NotDone::lasting(reason)))
     }
 
     /// Where the partitions of topics end at the source.

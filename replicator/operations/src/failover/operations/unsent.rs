@@ -18,6 +18,7 @@ use super::steps::Steps;
 /// Reads the source from the end of the copy on.
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let leg = &steps.leg(Direction::Forward).await?;
+    leg.check_nothing_is_hidden().await?;
     let (topics, producers) = (leg.topics().await?, Arc::new(leg.producers_at_source().await?));
     let ends = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
     await_transactions(leg, &topics, &ends, &producers).await?;

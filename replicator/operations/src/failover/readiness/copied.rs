@@ -123,6 +123,7 @@ pub(super) fn copy_facts(
         bytes_per_record: (records > 0).then(|| bytes as f64 / records as f64),
         is_throttled: status.state == StateName::Throttled,
         last_loss: kept.last_loss(),
+        has_hidden_topics: status.has_hidden_topics(),
         partitions: status.partitions.into_iter().map(partition_facts).collect(),
         error: status.last_error,
         ..CopyFacts::default()

@@ -6,6 +6,7 @@ use strait_client::{Cluster, Metadata, TopicConfig};
 use strait_failover::readiness::facts::{
     Known, Retention, SourceTopic, TargetPartition, TargetTopic, TargetTopics,
 };
+use strait_replicator_flow::topic_names::is_own_topic;
 
 const LEAST_IN_SYNC: &str = "min.insync.replicas";
 const CONFIGS: [&str; 4] = [LEAST_IN_SYNC, "cleanup.policy", "retention.ms", "retention.bytes"];
@@ -89,10 +90,14 @@ async fn configs(cluster: &Cluster, names: Vec<String>) -> (Configs, Option<Stri
             Ok(described) => {
                 configs.insert(topic, described);
             }
-            Err(error) if error.code.is_authorization() && !NEEDED.contains(&topic.as_str()) => {
+            Err(error)
+                if error.code.is_authorization()
+                    && !NEEDED.contains(&topic.as_str())
+                    && !is_own_topic(&topic) =>
+            {
                 reason = Some(format!("{topic}: {error}"));
             }
-            // It was deleted meanwhile.
+            // It was deleted meanwhile, or Strait needs no permission to read its configs.
             Err(_) => {}
         }
     }

@@ -2,13 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strait_client::{Cluster, Topic, TopicConfig};
+use strait_client::{Cluster, Metadata, Topic, TopicConfig};
 use strait_failover::verification::{Known, PartitionProgress, PartitionVerification, Rules, Scope};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
 use strait_replicator_flow::configuration::{Delivery, Flow, Isolation, Start, Timestamps};
-use strait_replicator_flow::flow::{CopiedPartition, OtherProducers, StoredCopy, selected_topics};
+use strait_replicator_flow::flow::{
+    CopiedPartition, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
+};
+use strait_replicator_flow::status::HiddenTopic;
 
 use super::VerifyError;
 use crate::failover::FailoverContext;
@@ -31,7 +34,7 @@ pub(super) struct Sides {
 /// The partitions that a scope asks for.
 pub(super) struct ScopePartitions {
     pub(super) copied: Vec<CopiedPartition>,
-    /// Results for the partitions that the flow should copy but has no position in.
+    /// Results for the partitions that the flow should copy but has no position in, or that the source hides.
     pub(super) never_copied: Vec<PartitionVerification>,
     /// Names and patterns of the scope that match no topic of the flow.
     pub(super) unmatched_topics: Vec<String>,
@@ -97,6 +100,8 @@ impl Sides {
         let mut partitions = self.copy.partitions().await?;
         // Afterwards: who writes up to these ends published its producer id before.
         self.others = self.copy.other_producers().await?;
+        let mut hidden = self.hidden_topics(&metadata, &partitions).await?;
+        hidden.retain(|one| scope.topics.is_empty() || wanted.includes(&one.topic));
         // Positions stay when a topic is deleted, or no longer copied.
         partitions.retain(|one| {
             let topic = &one.name.topic;
@@ -133,12 +138,31 @@ impl Sides {
         let asked: Vec<&Topic> = selected_topics(&self.selection, &metadata)
             .filter(|topic| scope.topics.is_empty() || wanted.includes(&topic.name))
             .collect();
-        let names: Vec<&str> = asked.iter().map(|topic| topic.name.as_str()).collect();
+        let names = asked.iter().map(|topic| &topic.name).chain(hidden.iter().map(|one| &one.topic));
+        let names: Vec<&str> = names.map(String::as_str).collect();
+        let mut never_copied = self.never_copied(&asked, &partitions);
+        never_copied.extend(hidden.iter().flat_map(not_comparable));
         Ok(ScopePartitions {
-            never_copied: self.never_copied(&asked, &partitions),
+            never_copied,
             unmatched_topics: scope.unmatched_topics(&names),
             copied: partitions,
         })
+    }
+
+    async fn hidden_topics(
+        &self,
+        at_source: &Metadata,
+        copied: &[CopiedPartition],
+    ) -> Result<Vec<HiddenTopic>, VerifyError> {
+        let at_target = &self.target.refresh(None).await?;
+        let search = HiddenTopicSearch {
+            flow: &self.flow,
+            selection: &self.selection,
+            source: &self.source,
+            at_source,
+            at_target,
+        };
+        Ok(search.among(copied.iter().map(|one| one.name.topic.as_str()).collect()).await?)
     }
 
     fn never_copied(&self, topics: &[&Topic], copied: &[CopiedPartition]) -> Vec<PartitionVerification> {
@@ -212,6 +236,17 @@ impl Sides {
             },
         }
     }
+}
+
+fn not_comparable(hidden: &HiddenTopic) -> impl Iterator<Item = PartitionVerification> {
+    hidden.partitions.iter().map(|partition| PartitionVerification {
+        topic: hidden.topic.clone(),
+        partition: *partition,
+        remote_topic: hidden.remote_topic.clone(),
+        progress: PartitionProgress::NotComparable,
+        reason: hidden.reason(),
+        ..PartitionVerification::default()
+    })
 }
 
 fn wrong_pattern(error: PatternError) -> VerifyError {

@@ -6,6 +6,8 @@ mod applications;
 mod counts;
 // Each kind of drill, by its command.
 mod drills;
+// A copied topic whose ACL is revoked at the source.
+mod hidden_topics;
 // Producers that keep their ids.
 mod moving_producers;
 // The active side and the history of a pair.

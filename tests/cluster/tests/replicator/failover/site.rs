@@ -86,6 +86,12 @@ impl Site {
         Ok(())
     }
 
+    pub(super) fn delete_acls(&self, acls: &[Acl]) -> Result<()> {
+        let results = self.ask(async |cluster| Ok(cluster.delete_acls(acls).await?))?;
+        ensure!(results.iter().all(Result::is_ok), "{results:?}");
+        Ok(())
+    }
+
     /// Whether an ACL denies writes to the topic.
     pub(super) fn is_closed(&self, topic: &str) -> Result<bool> {
         let acls = self.ask(async |cluster| Ok(cluster.describe_topic_acls().await?))?;
