@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::daemon::{DaemonArguments, Request, WatchArguments, failover_note, rows_of, shown_state};
+use super::daemon::{
+    DaemonArguments, Request, WatchArguments, failover_note, is_reason_of_operation, rows_of, shown_state,
+};
 use super::kafka::{Columns, Output, preview, print, print_answer, printable};
 use crate::{Cause, Failure, output};
 
@@ -102,7 +104,14 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
             "paused_until_at_ms": until_ms,
         }));
     }
-    let overrides = list(&drift["overrides"]).count();
+    let of_operations =
+        list(&drift["overrides"]).filter(|one| is_reason_of_operation(word(one, "reason"))).count();
+    if of_operations > 0 {
+        notes.push(format!(
+            "Settings that a promote, failover, reverse or failback has stored: {of_operations}. They need no action."
+        ));
+    }
+    let overrides = list(&drift["overrides"]).count() - of_operations;
     if overrides > 0 {
         notes.push(format!(
             "Changes made through the REST API or the CLI that are not in the \

@@ -64,6 +64,12 @@ pub(super) fn show(arguments: &DriftArguments) -> Result<(), Failure> {
     output::tell(
         "To keep these changes, write them into the file with `strait config export FILE`. To drop them, run `strait config reset`.",
     );
+    if drift.overrides.iter().any(|one| daemon::is_reason_of_operation(&one.reason)) {
+        output::tell(
+            "Some of them were made by a promote, failover, reverse or failback, as their reasons in `-o wide` show. Leave those as \
+             they are. A reset is refused while a flow is failed over.",
+        );
+    }
     match arguments.check {
         true => Err(Failure::known(
             Cause::Differs,

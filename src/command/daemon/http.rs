@@ -223,16 +223,39 @@ fn unanswered(address: &str, agent: &ureq::Agent, error: &ureq::Error) -> Failur
         other => other.to_string(),
     };
     let way = if agent.config().proxy().is_some() { " through the proxy that is set" } else { "" };
-    let message = format!(
-        "{address} does not answer{way}: {reason}. Is `strait replicate` running there? Set its address with --address \
-         or STRAIT_ADDRESS; `strait demo` prints its own address"
-    );
+    let message = format!("{address} does not answer{way}: {reason}. {}", advice(address, &reason));
     Failure::known(Cause::Unreachable, message)
+}
+
+/// What to do about a request that has failed for this reason. The HTTP client reports errors of TLS only as text.
+fn advice(address: &str, reason: &str) -> &'static str {
+    if reason.contains("UnknownIssuer") {
+        "Pass the certificate of the CA that issued the replicator's certificate with --ca-file or STRAIT_CA_FILE"
+    } else if reason.contains("invalid peer certificate") {
+        "Check that the replicator's certificate is valid and names this host"
+    } else if reason.contains("http parse fail") && !address.starts_with("https://") {
+        "The answer is not plain HTTP. If the replicator uses TLS, begin its address with https://"
+    } else {
+        "Is `strait replicate` running there? Set its address with --address or STRAIT_ADDRESS; `strait demo` prints its own \
+         address"
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn errors_of_tls_have_their_own_advice() {
+        for (address, reason, expected) in [
+            ("http://a", "protocol: http parse fail: invalid HTTP version", "https://"),
+            ("https://a", "invalid peer certificate: UnknownIssuer", "--ca-file"),
+            ("https://a", "invalid peer certificate: Expired", "is valid"),
+            ("https://a", "Connection refused", "running there"),
+        ] {
+            assert!(advice(address, reason).contains(expected), "{reason}");
+        }
+    }
 
     #[test]
     fn a_name_is_one_part_of_a_path() {

@@ -138,3 +138,10 @@ pub(super) fn rows_of(answer: &Value, rows: &str, columns: &Columns) -> Vec<Vec<
     let found = answer[rows].as_array().into_iter().flatten();
     found.map(|row| columns.all.iter().map(|column| row[*column].clone()).collect()).collect()
 }
+
+/// Whether a change was made by an operation, which begins the reason with its own kind.
+pub(crate) fn is_reason_of_operation(reason: &str) -> bool {
+    reason
+        .split_once(':')
+        .is_some_and(|(kind, _)| ["promote", "failover", "reverse", "failback"].contains(&kind))
+}

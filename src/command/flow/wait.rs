@@ -70,7 +70,13 @@ impl Goals {
             distance.unmeasured += usize::from(left.is_none());
             let state = partition["state"].as_str().unwrap_or("unknown");
             if (left > Some(0) || partition["position"].is_null()) && !MOVING.contains(&state) {
-                distance.stopped = Some(format!("{topic}:{number} is {state}"));
+                distance.stopped = Some(match state {
+                    "refused" | "unauthorized" => format!(
+                        "{topic}:{number} is {state}. If you have just removed the cause, the partition resumes automatically, \
+                         so run this command again in a moment"
+                    ),
+                    _ => format!("{topic}:{number} is {state}"),
+                });
             }
         }
         distance

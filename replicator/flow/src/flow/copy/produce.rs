@@ -263,8 +263,12 @@ impl CopyTask {
             self.on_record_refused(index);
             return;
         }
-        let name = &copied.assignment.name;
-        self.report(format!("the target returned {code} for {}-{}; reading the end of that partition to find out which records were written", name.topic, name.partition));
+        let (topic, partition) = (&copied.assignment.target.topic, copied.assignment.name.partition);
+        let next = match code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
+            true => "grant Strait's principal Write on that topic",
+            false => "reading the end of that partition to find out which records were written",
+        };
+        self.report(format!("the target returned {code} for a write to {topic}-{partition}; {next}"));
     }
 }
 

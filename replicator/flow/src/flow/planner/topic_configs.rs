@@ -125,8 +125,8 @@ impl Settings {
         {
             warn!(
                 flow = %context.flow.id(), %reason,
-                "failed to read topic configs; until Strait can read them, it creates target topics with the target's default configs and \
-                 writes every batch in a transaction"
+                "failed to read topic configs, so each affected topic gets the target's defaults if its remote topic is new, and its \
+                 batches are written in transactions; other topics are copied as usual"
             );
         }
     }

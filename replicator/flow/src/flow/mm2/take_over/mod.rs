@@ -235,13 +235,13 @@ enum Retention {
     Before(i64),
 }
 
-/// For a person: empty where the position was true.
+/// How the place at which copying resumes relates to MirrorMaker 2's stored offset, for the preview and the log.
 fn said_of(offset: i64, last_copied: Option<i64>) -> String {
     match last_copied.map(|last_copied| offset - last_copied - 1) {
         None => {
             "MirrorMaker 2 stored no offset, so copying resumes after the target's last record".to_owned()
         }
-        Some(0) => String::new(),
+        Some(0) => "resumes at MirrorMaker 2's next record".to_owned(),
         Some(further) if further > 0 => {
             format!(
                 "copying resumes after the target's last record, {further} offsets after MirrorMaker 2's stored offset"

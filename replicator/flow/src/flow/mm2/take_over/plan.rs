@@ -62,11 +62,6 @@ pub async fn plan(
             let reader = PartitionReader::new(source.clone(), topic.name.clone(), *partition);
             let (resumed, said) = match end {
                 CopyEnd::Found(Resumed { source_offset, target_offset, said }) => {
-                    let said = if said.is_empty() {
-                        "resumes at MirrorMaker 2's next record".to_owned()
-                    } else {
-                        said
-                    };
                     (Some((source_offset, target_offset)), said)
                 }
                 CopyEnd::Nothing { said } => {
