@@ -6,6 +6,7 @@ use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy, canary
 use strait_replicator_flow::configuration::{Delivery, Flow, OffsetSyncs, OnRefused, Rename};
 use strait_replicator_flow::topic_names::{CURRENT, TopicNames};
 
+use crate::failover::way_back::derive;
 use Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
 
 /// Ends the names that are made up to test a prefix. Nothing is ever created under them.
@@ -160,9 +161,10 @@ pub(super) fn of_flow(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Ve
 
 /// A failover needs what the flow needs in the opposite direction, and creates ACLs on both clusters to stop producers.
 pub(super) fn of_failover(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Vec<Need> {
-    let both = [opposite(flow), flow.clone()];
+    let Some((reverse, returning)) = reverse_of(flow, selected, setup) else { return Vec::new() };
+    let both = [reverse, flow.clone()];
     let setup = Setup { flows: &both, ..*setup };
-    let mut needs = of_flow(&both[0], selected, &setup);
+    let mut needs = of_flow(&both[0], &returning, &setup);
     // The heartbeats of the opposite flow are one more topic for this one.
     let heartbeats = flow
         .policy()
@@ -189,22 +191,25 @@ pub(super) fn of_failover(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -
     needs
 }
 
-/// The flow that copies back, without the features that belong to one direction.
-fn opposite(flow: &Flow) -> Flow {
-    Flow {
-        source_alias: flow.target_alias.clone(),
-        target_alias: flow.source_alias.clone(),
-        rename: if flow.rename == Rename::Identity { Rename::Identity } else { Rename::Default },
-        separator: flow.separator.clone(),
-        internal_topic_separator_enabled: flow.internal_topic_separator_enabled,
-        sync_topic_configs: flow.sync_topic_configs,
-        sync_topic_acls: flow.sync_topic_acls,
-        sync_groups: flow.sync_groups,
-        checkpoints: flow.checkpoints,
-        delivery: flow.delivery,
-        offsets: flow.offsets,
-        ..flow.reversed()
-    }
+/// The flow that an operation runs to copy back, with the names that it reads at the target. It is the configured one if there is one.
+fn reverse_of(flow: &Flow, selected: &Selected, setup: &Setup<'_>) -> Option<(Flow, Selected)> {
+    let policy = flow.policy().ok()?;
+    let remote = |topic: &str| policy.remote_topic(flow.name_of_source(), topic);
+    let topics: Vec<&Name> =
+        selected.topics.iter().filter(|topic| !policy.is_heartbeats_topic(&topic.text)).collect();
+    let reverse = match setup.flows.iter().find(|other| other.id() == flow.reversed().id()) {
+        Some(configured) => configured.clone(),
+        None => derive(flow, &topics.iter().map(|topic| (topic.text.clone(), remote(&topic.text))).collect())
+            .ok()?,
+    };
+    let selection = reverse.selection(reverse.policy().ok()?).ok()?;
+    let returning = topics.into_iter().filter_map(|topic| {
+        let text = remote(&topic.text);
+        let copy = Name { prefix: text.strip_suffix(SAMPLE).map(str::to_owned), text };
+        // In a two-way pair, producers use the original names at the target.
+        [copy, topic.clone()].into_iter().find(|name| selection.selects(&name.text).is_selected())
+    });
+    Some((reverse, Selected { topics: returning.collect(), groups: selected.groups.clone() }))
 }
 
 fn at_source(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, source: &mut At<'_>) {
@@ -383,6 +388,17 @@ mod tests {
             "west Alter ",
         ] {
             assert!(needs.iter().any(|need| need == line), "{line} is not in {needs:?}");
+        }
+    }
+
+    #[test]
+    fn a_failover_copies_remote_topics_back_into_their_originals() {
+        let needs = lines(of_failover, &Flow::new("east", "west"));
+        for line in ["west Read east.orders", "east Write orders"] {
+            assert!(needs.iter().any(|need| need == line), "{line} is not in {needs:?}");
+        }
+        for line in ["west Read orders", "east Write west.orders", "west DescribeConfigs heartbeats"] {
+            assert!(needs.iter().all(|need| need != line), "{line} is in {needs:?}");
         }
     }
 

@@ -24,7 +24,7 @@ mod reports;
 // Both sides compared record by record.
 pub mod verification;
 // The flow that copies back.
-mod way_back;
+pub(crate) mod way_back;
 
 use strait_replicator_flow::flow::Ended;
 use tokio::sync::watch;

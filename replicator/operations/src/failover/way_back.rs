@@ -72,7 +72,7 @@ impl Reverse {
 
 /// A reverse flow with the inverse names and the same groups and policies. Limits, initial offsets and secrets are not taken
 /// over, because they were chosen for one direction.
-fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
+pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
     let reverse = Flow {
         source_alias: flow.target_alias.clone(),
         target_alias: flow.source_alias.clone(),
