@@ -60,8 +60,14 @@ fn add_help(command: &[String], page: &mut String) {
     let asked =
         Command::new(env!("CARGO_BIN_EXE_strait")).args(command).arg("--help").output().expect("help");
     let help = String::from_utf8(asked.stdout).expect("text");
-    let is_global =
-        |line: &&str| !command.is_empty() && GLOBAL.iter().any(|option| line.trim().starts_with(option));
+    let mut was_global = false;
+    let mut is_global = |line: &&str| {
+        // In the long form of the help, an option's description is on the lines below it.
+        let is_description = line.starts_with("          ");
+        was_global = was_global && is_description
+            || !command.is_empty() && GLOBAL.iter().any(|option| line.trim().starts_with(option));
+        was_global
+    };
     let lines: Vec<&str> = help.lines().filter(|line| !is_global(line)).collect();
     let text = lines.join("\n");
     // Nothing is left below where a command has no options of its own.
