@@ -75,7 +75,7 @@ pub(crate) fn repeated(entries: &[Entry]) -> Vec<(&str, Vec<usize>)> {
 /// Warns of keys that are given more than once.
 pub(crate) fn tell_repeated(entries: &[Entry]) {
     for (key, lines) in repeated(entries) {
-        tracing::warn!(key, ?lines, "this key is given more than once: the last one applies");
+        tracing::warn!(key, ?lines, "this configuration key is set more than once: the last value applies");
     }
 }
 

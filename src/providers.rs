@@ -41,7 +41,9 @@ pub(crate) struct DeclarationError {
 /// A reference that cannot be resolved. The message shows nothing of the value except the reference.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ProviderError {
-    #[error("cannot resolve {text}, because the config provider's setting {PREFIX}{name} does not allow it")]
+    #[error(
+        "cannot resolve {text}, because the config provider's setting {PREFIX}{name} does not allow this reference"
+    )]
     NotAllowed { name: String, text: String },
     #[error(transparent)]
     Reference(#[from] ReferenceError),

@@ -103,7 +103,8 @@ impl<T: Send + Sync + 'static> Reloaded<T> {
                 info!("reloaded {}, because the file changed", self.name);
             }
             Err(error) => {
-                error!(code = "http_file_invalid", %error, "failed to reload {}, so the previous contents stay in use; correct the file, and Strait will reload it", self.name)
+                error!(code = "http_file_invalid", %error, "failed to reload {}, so Strait keeps using the previous contents; correct the \
+                    file, and Strait will reload the file automatically", self.name)
             }
         }
     }

@@ -157,7 +157,7 @@ async fn follow_file(clusters: &Clusters, file: Option<&Path>, sender: &watch::S
                 Ok(active) => send_to(sender, active),
                 Err(error) => tracing::warn!(
                     error,
-                    "failed to change the active cluster, so clients are still sent to the previous one"
+                    "failed to change the active cluster, so clients are still sent to the previously active cluster"
                 ),
             }
         }

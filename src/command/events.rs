@@ -8,6 +8,7 @@ use crate::{Failure, output};
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
+    /// Output format.
     #[arg(short, long, value_enum, default_value_t = Output::Text)]
     output: Output,
     #[command(flatten)]

@@ -51,7 +51,7 @@ pub(super) async fn keep_watchdog(hanging: impl Fn() -> Vec<String>) {
             threads => tracing::error!(
                 code = "thread_hangs",
                 threads = threads.join(", "),
-                "some threads have stopped responding; systemd restarts the daemon if they do not respond for {limit:?}"
+                "some threads have stopped responding; if they stay unresponsive for {limit:?}, systemd restarts the daemon"
             ),
         }
         tokio::time::sleep((limit / 2).max(SHORTEST)).await;

@@ -262,7 +262,7 @@ fn logins_that_strait_does_not_have_are_refused() {
         ),
         (
             "mechanism = PLAIN\na.sasl.jaas.config = canary",
-            "a.sasl.jaas.config = (secret): it ends in the middle",
+            "a.sasl.jaas.config = (secret): the JAAS configuration ends in the middle",
         ),
         (
             "mechanism = PLAIN\na.sasl.client.callback.handler.class = x.Y",

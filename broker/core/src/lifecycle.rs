@@ -50,7 +50,9 @@ pub enum LifecycleError {
         "the broker could not register with the controller within initial.broker.registration.timeout.ms: {0}"
     )]
     TimedOut(String),
-    #[error("broker {0} was unregistered, or another process has registered with its node.id")]
+    #[error(
+        "the controller no longer recognizes this broker: broker {0} was unregistered, or another process has registered with the same node.id"
+    )]
     Replaced(i32),
 }
 

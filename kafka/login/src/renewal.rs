@@ -212,7 +212,7 @@ impl<T: Clone> State<T> {
             Err(error) => {
                 // Before the first success, the callers report the failure.
                 if self.held.is_some() && self.failure.as_ref() != Some(&error) {
-                    warn!(%error, "could not renew credentials; the current ones are used until they expire");
+                    warn!(%error, "failed to renew the login credentials; Strait keeps using the current credentials until they expire");
                 }
                 let (first, longest) = if error.is_temporary() { TEMPORARY_BACKOFF } else { REFUSED_BACKOFF };
                 self.next_fetch =

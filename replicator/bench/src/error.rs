@@ -42,8 +42,7 @@ pub enum BenchError {
     #[error("TLS: {0}")]
     Tls(#[from] rustls::Error),
     #[error(
-        "--source and --target work only with plaintext connections and without simulated delays, because TLS, \
-         --rtt and --acknowledgement need brokers that the benchmark starts itself"
+        "--source and --target cannot be combined with TLS, --rtt or --acknowledgement; for those, the benchmark must start its own brokers"
     )]
     NeedsOwnBrokers,
     #[error("a load generator of the benchmark exited before it had finished")]

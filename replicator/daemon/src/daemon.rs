@@ -321,8 +321,8 @@ async fn open_store(folder: &Path) -> Option<Store> {
             Ok(store) => return Some(store),
             Err(_) if Instant::now() < deadline => tokio::time::sleep(STORE_BACKOFF).await,
             Err(error) => {
-                warn!(%error, "failed to open the local cache (cache_dir), so Strait reads its state topics \
-                     from the beginning, which makes the start slower");
+                warn!(%error, "failed to open the local cache (cache_dir); startup is slower, because Strait must read its state topics \
+                    from the beginning");
                 return None;
             }
         }

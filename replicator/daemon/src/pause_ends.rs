@@ -30,7 +30,7 @@ pub(crate) async fn resume_when_due(control: Control, failover: Failover) {
                 Ok(_) if resumes => {}
                 Ok(_) => warn!(
                     flow = id,
-                    "the timed pause has expired, but the flow was not resumed, because a failover operation ran during the pause; check \
+                    "the flow stays paused although its timed pause has expired, because a failover operation ran during the pause. Check \
                      which cluster is active before you resume the flow"
                 ),
                 Err(error) => {

@@ -44,7 +44,7 @@ pub enum StoredRecord {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownSide {
     #[error(
-        "cluster {0} has not answered since this daemon started, so Strait cannot tell whether clients have failed over to it"
+        "cluster {0} has not answered since this daemon started, so Strait cannot tell whether clients have failed over to that cluster"
     )]
     Unread(String),
     #[error("failed to parse the active-cluster record that is stored on cluster {0}")]

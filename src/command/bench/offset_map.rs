@@ -16,8 +16,10 @@ pub(super) struct Arguments {
     /// Number of copied records that the offset map covers.
     #[arg(long, default_value_t = 1_000_000_000, value_parser = clap::value_parser!(i64).range(1..))]
     records: i64,
+    /// Kinds of source topics to measure, separated by commas.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "ordinary,transactional,compacted")]
     topics: Vec<Topic>,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Table)]
     output: Output,
 }

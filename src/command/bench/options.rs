@@ -30,6 +30,7 @@ pub(super) struct SetupArguments {
     /// Run fewer and shorter rounds, for a rough figure.
     #[arg(long)]
     pub(super) quick: bool,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Table)]
     pub(super) output: Output,
 }

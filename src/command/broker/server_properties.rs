@@ -95,7 +95,7 @@ impl Taking<'_> {
             tracing::warn!(
                 line,
                 key,
-                "a value with ${{...}} is used literally: config.providers has no provider for it"
+                "the ${{...}} reference in this value is not resolved and is used literally, because config.providers lists no providers"
             );
         }
         let value = match is_literal {

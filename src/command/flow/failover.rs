@@ -28,8 +28,8 @@ pub(super) enum Action {
     /// Fail over to the target cluster when the source is down. Records that have not been copied yet will be missing on the
     /// target. This replaces any promote, reverse or failback in progress.
     Failover(Moved),
-    /// After a failover, start replicating from the target back to the recovered source. Records that the source has lost are
-    /// restored from the target.
+    /// After a failover, start replicating from the original target back to the recovered original source. If the original
+    /// source has lost records, Strait restores them from the original target.
     Reverse(Begun),
     /// Move clients back to the source cluster after a promote or failover.
     Failback {

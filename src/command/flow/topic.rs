@@ -94,12 +94,13 @@ enum Action {
         #[arg(long)]
         yes: bool,
     },
-    /// Skip records of a partition, so that they are never copied. By default, skip the one record that could not be copied and
-    /// is blocking the partition.
+    /// Skip records of a source partition, so that they are never copied to the target. Without --first-offset, this command
+    /// skips only the record that is blocking the partition's replication.
     #[command(mut_arg("reason", |reason| reason.required(true)))]
     Skip {
         #[command(flatten)]
         of: Topic,
+        /// Source partition that contains the records to skip.
         #[arg(long, value_parser = clap::value_parser!(i32).range(0..))]
         partition: i32,
         /// First source offset to skip.

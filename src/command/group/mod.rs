@@ -49,6 +49,7 @@ enum Action {
         /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
+        /// Only show what would be done.
         #[arg(long)]
         dry_run: bool,
     },

@@ -13,7 +13,7 @@ const IDS_PER_EPOCH: i64 = 100_000;
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
     #[error(
-        "an epoch or offset in the backup would overflow when raised by the safety margin: use a smaller --margin"
+        "the safety margin is too large: adding it to an epoch or offset in the backup would overflow. Use a smaller --margin"
     )]
     Overflow,
     #[error(transparent)]

@@ -76,19 +76,18 @@ pub enum BackupError {
     InUse(PathBuf),
     #[error("{} belongs to cluster {found}, not to {expected}", path.display())]
     OtherCluster { path: PathBuf, found: String, expected: String },
-    #[error("the backup {} already has metadata up to offset {stored}, but the metadata to back up ends at \
-         offset {offset}: use another folder for older metadata", path.display())]
+    #[error("the backup {} is ahead of the metadata to back up: the backup ends at offset {stored}, and the metadata ends at offset \
+        {offset}. Back up the older metadata to another folder", path.display())]
     Older { path: PathBuf, stored: i64, offset: i64 },
     #[error("{} already exists: restore into a folder that is empty or freshly formatted", .0.display())]
     NotEmpty(PathBuf),
     #[error(
-        "the backed-up cluster used a dynamic controller quorum: first run `kafka-storage format \
-         --cluster-id {0}` with --initial-controllers or --standalone, or pass --force to restore for a \
-         static quorum"
+        "the backed-up cluster used a dynamic controller quorum. Before you restore, run `kafka-storage format --cluster-id {0}` with \
+         --initial-controllers or --standalone. To restore for a static quorum instead, pass --force"
     )]
     NoVoters(String),
-    #[error("nodes of the cluster are still listening at {}: stop all brokers and controllers first, because a \
-         running broker deletes the topics that are not in the backup, or pass --force to restore anyway", .0.join(", "))]
+    #[error("nodes of the cluster are still listening at {}. A running broker deletes the topics that are not in the backup, so stop all \
+        brokers and controllers first. To restore anyway, pass --force", .0.join(", "))]
     StillRunning(Vec<String>),
     #[error("the backup's metadata is inconsistent: {0}; pass --force to restore anyway")]
     Inconsistent(String),

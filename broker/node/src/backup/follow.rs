@@ -108,7 +108,7 @@ pub(super) fn begin_generation(
         Some(problem) => {
             tracing::error!(
                 problem,
-                "the cluster's metadata is inconsistent, so older backup generations are not deleted"
+                "the cluster's metadata is inconsistent; as a precaution, Strait keeps all older backup generations"
             )
         }
     }

@@ -32,21 +32,20 @@ const CONTROL: u8 = 1 << 5;
 #[derive(Debug, thiserror::Error)]
 pub enum DataFolderError {
     #[error(
-        "{} is a log directory of Apache Kafka, whose metadata this broker can't read. Nothing in it was \
-         changed. Give this broker a data folder of its own", path.display()
+        "{} is a log directory of Apache Kafka, and this broker can't read Apache Kafka's metadata. The directory was not changed. Give \
+         this broker a data folder of its own", path.display()
     )]
     Metadata { path: PathBuf },
     #[error(
-        "{} contains broker data but no cluster metadata, so it may be one of several log.dirs of an \
-         Apache Kafka broker. Nothing in it was changed. Give this broker a data folder of its own", path.display()
+        "{} contains broker data but no cluster metadata. The folder may be one of several log.dirs of an Apache Kafka broker, and was not \
+         changed. Give this broker a data folder of its own", path.display()
     )]
     NoMetadata { path: PathBuf },
     #[error("{} belongs to a broker of an Apache Kafka cluster: start the broker with --join", path.display())]
     Joined { path: PathBuf },
     #[error(
-        "{} belongs to a single-node broker, whose topics are unknown to the cluster. Nothing in it was \
-         changed. To use --join, start with an empty data folder, or start the controllers from the output \
-         of `strait cluster export`", path.display()
+        "{} belongs to a single-node broker, and the cluster does not know that broker's topics. The folder was not changed. To use \
+         --join, start with an empty data folder, or start the controllers from the output of `strait cluster export`", path.display()
     )]
     SingleNode { path: PathBuf },
     #[error("{}: {source}", path.display())]
@@ -140,7 +139,7 @@ pub(crate) fn restore_metadata(store: &dyn Store, folder: &Path) -> Result<(), D
     store.rename(&deleted, &metadata).and_then(|()| store.sync_folder(folder)).map_err(failed)?;
     tracing::warn!(
         deleted = %deleted.display(),
-        "restored the metadata log: a client had deleted it, because an older release treated it as an ordinary topic"
+        "restored the deleted metadata log; an older Strait release had allowed a client to delete the log like an ordinary topic"
     );
     Ok(())
 }

@@ -74,8 +74,7 @@ pub enum ObserverError {
     #[error("the controller {address} belongs to another cluster")]
     OtherCluster { address: String },
     #[error(
-        "the controllers have lost metadata that they had committed up to offset {offset}: they were \
-         reformatted or restored from a backup"
+        "the controllers have lost metadata that was committed up to offset {offset}; the controllers were reformatted or restored from a backup"
     )]
     Diverged { offset: i64 },
 }

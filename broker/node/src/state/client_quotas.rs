@@ -67,7 +67,7 @@ fn address_quotas(quotas: &Quotas) -> AddressQuotas {
                     tracing::warn!(
                         name,
                         limit,
-                        "the connection rate quota for this host is not enforced, because its name does not resolve to any address"
+                        "a connection rate quota is not enforced, because the quota's host name does not resolve to any address"
                     );
                 }
                 found.by_address.extend(resolved.into_iter().map(|address| (address, *limit)));

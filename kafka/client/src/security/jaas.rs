@@ -27,9 +27,11 @@ impl fmt::Debug for LoginModule {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum JaasError {
-    #[error("it ends in the middle of a quoted value")]
+    #[error("the JAAS configuration ends in the middle of a quoted value")]
     OpenQuote,
-    #[error("it ends in the middle of a login module; expected CLASS required KEY=\"VALUE\" ...;")]
+    #[error(
+        "the JAAS configuration ends in the middle of a login module; expected CLASS required KEY=\"VALUE\" ...;"
+    )]
     NoSemicolon,
     #[error("a login module must begin with its class and one of {}", FLAGS.join(", "))]
     NoModule,

@@ -15,13 +15,13 @@ const KEY_PROTECTOR: [u8; 10] = [0x2b, 0x06, 0x01, 0x04, 0x01, 0x2a, 0x02, 0x11,
 /// Why a store can't be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum JksError {
-    #[error("it is not a valid Java key store")]
+    #[error("the file is not a valid Java key store")]
     Malformed,
     #[error("the password is wrong, or the file is corrupt")]
     WrongPassword,
-    #[error("the password of its key is wrong")]
+    #[error("the password of the private key is wrong")]
     WrongKeyPassword,
-    #[error("its private key is encrypted with an unsupported algorithm")]
+    #[error("the key store's private key is encrypted with an unsupported algorithm")]
     UnknownProtection,
 }
 

@@ -61,7 +61,7 @@ fn key_stores_of_every_format_are_read() {
         (pem("key-encrypted.pem", None), "no key password"),
         (pem("key-old.pem", Some("key-secret")), "openssl pkcs8"),
         (pem("certificate.pem", None), "certificate.pem"),
-        (of("key.jks", None), "password of its key"),
+        (of("key.jks", None), "password of the private key"),
         (of("trust.jks", None), "no private key"),
     ] {
         let error = identity(wrong.clone()).expect_err("it is wrong").to_string();

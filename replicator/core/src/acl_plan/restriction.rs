@@ -18,13 +18,13 @@ pub(super) fn is_placeholder(acl: &TopicAcl) -> bool {
 #[non_exhaustive]
 pub enum Restriction {
     #[error(
-        "the ACL's subnet {subnet} is copied as a single address, because the source and the target do not both support subnets; upgrade \
-         both to metadata.version 4.4-IV1, or replace the subnet with addresses at the source"
+        "the ACL's subnet {subnet} is copied to the target as a single address, because at least one of the two clusters does not support \
+         subnets. Upgrade both clusters to metadata.version 4.4-IV1, or replace the subnet with addresses at the source"
     )]
     Narrowed { subnet: String },
     #[error(
-        "this ALLOW is withheld from the target: a DENY limits it at the source ({} for {} from {} on {} `{}`), and the target cannot \
-         enforce that DENY; rewrite the DENY with literal topic names and single addresses",
+        "this ALLOW is withheld from the target, because the target cannot enforce a DENY that limits the ALLOW at the source ({} for {} \
+         from {} on {} `{}`). At the source, rewrite the DENY with literal topic names and single addresses",
         .deny.operation, .deny.principal, .deny.host, .deny.topics.kind.name(), .deny.topics.name
     )]
     Withheld { deny: TopicAcl },

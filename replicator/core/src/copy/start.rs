@@ -28,7 +28,9 @@ pub enum StartStep {
 
 /// The state topic does not have the producer id that was just written to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a producer id that Strait has just written is missing")]
+#[error(
+    "Strait has just stored a producer id in its state topic at the target, but cannot read that id back"
+)]
 pub struct ProducerIdLost;
 
 /// What the state topic has of a shard's copy.

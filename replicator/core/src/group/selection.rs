@@ -30,10 +30,13 @@ pub enum GroupChoice {
 #[non_exhaustive]
 pub enum NotSyncedReason {
     #[error(
-        "it is a share group, and Strait does not sync the offsets of share groups; at the target it starts at share.auto.offset.reset"
+        "it is a share group, and Strait does not sync the offsets of share groups; at the target, share.auto.offset.reset decides where \
+         the group starts"
     )]
     ShareGroup,
-    #[error("groups_exclude contains `connect-.*`, and the group's name looks like that of a sink connector")]
+    #[error(
+        "the group's name looks like that of a Kafka Connect sink connector, and groups_exclude contains `connect-.*`"
+    )]
     SinkConnector,
 }
 

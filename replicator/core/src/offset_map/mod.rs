@@ -69,8 +69,8 @@ pub enum Located<T> {
 /// Why a run does not follow the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "cannot add {count} records (source offset {source_base}, target offset {target_base}) to the source-to-target offset map, \
-     because they do not follow its end (source offset {source_end}, target offset {target_end})"
+    "cannot add {count} records to the source-to-target offset map, because the records are out of order: they begin at source offset \
+     {source_base} and target offset {target_base}, but the map ends at source offset {source_end} and target offset {target_end}"
 )]
 pub struct RunOrderError {
     pub source_base: i64,

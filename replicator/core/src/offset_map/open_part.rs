@@ -18,7 +18,7 @@ pub enum OpenPartError {
     )]
     Truncated { length: usize },
     #[error(
-        "the stored source-to-target offset map has the unknown version {version}: a newer Strait wrote it, so upgrade this one"
+        "the stored source-to-target offset map has the unknown version {version}: a newer Strait wrote the map, so upgrade this Strait instance"
     )]
     UnknownVersion { version: u8 },
     #[error("failed to decode the newest part of the offset map: {0}")]

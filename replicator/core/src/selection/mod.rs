@@ -56,7 +56,8 @@ pub enum ExclusionReason {
     #[error("excluded by `{pattern}`")]
     ExcludedBy { pattern: String },
     #[error(
-        "its name marks it as a replica of a topic on the target `{target_alias}`, so it is not copied back; to copy it anyway, name it in `topics`"
+        "its name marks it as a replica of a topic on the target `{target_alias}`, so Strait does not copy the topic back; to copy the \
+         topic anyway, add its full name to `topics`"
     )]
     Cycle { target_alias: String },
     #[error("failed to evaluate the pattern `{pattern}`: {reason}")]

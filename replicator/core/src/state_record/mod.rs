@@ -44,8 +44,8 @@ const KIND_SETTING: u8 = 12;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateRecordError {
     #[error(
-        "Strait's state record has version {version}, but this program reads only versions up to \
-         {POSITION_VERSION}: a newer Strait wrote it, so upgrade this one"
+        "Strait's state record has version {version}, but this program reads only versions up to {POSITION_VERSION}: a newer Strait wrote \
+         the record, so upgrade this Strait instance"
     )]
     UnknownVersion { version: i16 },
     #[error(

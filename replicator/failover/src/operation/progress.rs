@@ -119,7 +119,9 @@ pub enum AbortError {
     Ended,
     #[error("clients may already have begun to switch clusters in step {}, so the operation must run to its end", .0.as_str())]
     Final(Step),
-    #[error("it replaced an earlier operation, and cannot roll back the changes of that operation")]
+    #[error(
+        "this operation replaced an earlier one, and Strait cannot roll back the earlier operation's changes"
+    )]
     Superseding,
 }
 

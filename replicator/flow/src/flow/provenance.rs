@@ -112,8 +112,9 @@ impl Provenance {
         self.producers.learn_published(&target.state);
         if self.producers.is_full() {
             let flow = &self.producers.route().flow;
-            warn!(%flow, cluster_id, "records arrive from more origin clusters than Strait can track for cycle prevention; records from \
-                 any further cluster are treated as if they were produced at the source");
+            warn!(%flow, cluster_id, "the source has records that were first produced on more clusters than Strait can track. Strait \
+                treats records from the untracked clusters as produced at the source, so other flows may copy those records back to the \
+                cluster that they came from");
         } else if !self.producers.origins().iter().any(|origin| origin == cluster_id) {
             return Err(StateError::Lost {
                 topic: self.target_state.name(),

@@ -185,7 +185,8 @@ fn say_unreadable_map(flow: &str, name: &TopicPartition, map: &bytes::Bytes) {
 /// Copying does not need them: without them old offsets are not translated.
 async fn chunks(map_topic: &ChunkTopic, flow: &Flow) -> StoredChunks {
     map_topic.read().await.unwrap_or_else(|error| {
-        warn!(flow = %flow.id(), %error, "failed to read chunks of the source-to-target offset map from the target, so the offsets in them are not translated");
+        warn!(flow = %flow.id(), %error, "failed to read chunks of the source-to-target offset map from the target, so consumer offsets in \
+            those chunks are not translated");
         StoredChunks::new()
     })
 }

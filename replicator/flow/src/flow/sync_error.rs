@@ -17,7 +17,7 @@ pub(super) enum SyncError {
     #[error("target: {0}")]
     Target(ClientError),
     #[error(
-        "failed to read Strait's state topic at the source (needed to recognize what other flows wrote to the source): {0}"
+        "failed to read Strait's state topic at the source; Strait needs that topic to recognize records that other flows wrote to the source: {0}"
     )]
     SourceState(StateError),
     #[error(transparent)]

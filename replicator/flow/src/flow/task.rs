@@ -97,9 +97,8 @@ async fn run(parts: ShardContext, shutdown: watch::Receiver<bool>) -> Ended {
         () = too_late => {
             warn!(
                 flow = %parts.shard,
-                "a cluster did not answer within {STOP_LIMIT:?} while the flow was stopping, so the last replication \
-                 positions may not be stored, and a standby instance can take over only after this instance's lease has \
-                 expired"
+                "the source or the target did not answer within {STOP_LIMIT:?} while the flow was stopping. The last replication positions \
+                 may not be stored. A standby instance can take over only after this instance's lease has expired"
             );
             Ended::Stopped
         }

@@ -179,7 +179,7 @@ impl StateTopic {
             partition,
             offset,
             is_copied,
-            "records of Strait's state topic were deleted before this offset, so stored state such as replication positions may be missing"
+            "the records before this offset were deleted from Strait's state topic, so stored state such as replication positions may be missing"
         );
         view.is_bridged |= is_copied;
         view.has_gap |= !is_copied;
@@ -305,7 +305,8 @@ fn apply(
             Err(error) if error.is_of_newer_strait() => return Err(wrong(error)),
             Err(error) => {
                 let partition = STATE_PARTITION;
-                error!(code = "state_record_unreadable", topic, partition, offset, ?key, %error, "failed to decode a record of the state topic, so the previous record with this key is used");
+                error!(code = "state_record_unreadable", topic, partition, offset, ?key, %error, "failed to decode a record of the state \
+                    topic, so Strait keeps using the previous record with the same key");
                 view.unreadable.insert(key, (offset, error));
             }
         }

@@ -59,15 +59,15 @@ impl StateTopic {
         let topic_id = self.leader().await?.topic_id;
         let Some((store, topic)) = self.copy(topic_id) else { return Ok(()) };
         let copy = store.orphan(&topic).unwrap_or_else(|error| {
-            warn!(%error, "failed to read the local cache of an earlier state topic");
+            warn!(%error, "the state topic may have been recreated, and Strait failed to read the old state topic from the local cache");
             None
         });
         let Some((earlier, state, has_gap)) = copy else { return Ok(()) };
         if !self.is_proven(&state).await? {
             warn!(
                 topic = self.name(),
-                "the state topic was recreated, but Strait does not restore it from the local cache: the cache lists records as copied, and \
-                 the target has none of them"
+                "the state topic was recreated, and Strait does not restore the old state from the local cache: the cache says that \
+                 records were copied, but the target has none of those records"
             );
             self.forget(store, &earlier);
             return Ok(());

@@ -119,7 +119,7 @@ impl Known {
                     flow = one.flow,
                     key = one.key,
                     by = one.by,
-                    "a stored change that was made through the REST API is ignored because of --file-wins"
+                    "Strait ignores a change that was made through the REST API, because --file-wins gives the configuration file precedence"
                 );
             }
         }

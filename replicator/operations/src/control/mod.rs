@@ -84,7 +84,9 @@ pub enum ControlError {
     Settings(Vec<Problem>),
     #[error("{0}")]
     Configuration(String),
-    #[error("the flow was changed meanwhile, and its ETag is now {0}; review its settings and try again")]
+    #[error(
+        "the flow was changed meanwhile, and its ETag is now {0}; review the flow's current settings and try again"
+    )]
     Outdated(String),
     /// The request is valid, but not in the present state.
     #[error("{0}")]
@@ -220,8 +222,8 @@ impl Control {
                 warn!(
                     flow = id,
                     problems,
-                    "ignoring some changes that were made to this flow through the REST API, because they are invalid in combination with \
-                     the configuration file"
+                    "some changes made through the REST API are invalid in combination with the configuration file, so this flow ignores \
+                     those changes"
                 );
             }
         }

@@ -50,8 +50,8 @@ impl Control {
             self.apply(&mut known);
             warn!(
                 flow = id, by = how.author.name, %error,
-                "the flow is paused on this daemon only, because the pause could not be stored at the target; Strait will store it when the \
-                 target is reachable again"
+                "the flow is paused on this daemon only, because the pause could not be stored at the target; Strait will store the pause \
+                 when the target is reachable again"
             );
             change.report(&how.audit);
         }

@@ -293,7 +293,7 @@ async fn delete(sides: &Sides, planned: &DeletedTopic, how: &How) -> Result<(), 
         topic = remote,
         by = how.author.name,
         reason = how.author.reason,
-        "deleted the remote topic at the target on request"
+        "deleted the remote topic at the target, as a user requested"
     );
     how.audit.add(
         Some(&id),

@@ -25,7 +25,7 @@ pub enum SettingsError {
     Client(#[from] ClientError),
     #[error(transparent)]
     State(#[from] StateError),
-    #[error("no answer within {LIMIT:?}")]
+    #[error("the target cluster did not answer within {LIMIT:?}")]
     Timeout(#[from] tokio::time::error::Elapsed),
 }
 

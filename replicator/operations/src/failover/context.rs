@@ -35,7 +35,7 @@ pub enum ConnectError {
     Unknown(String),
     #[error("cluster {alias}: {source}")]
     Client { alias: String, source: ClientError },
-    #[error("cluster {alias}: no answer within {CONNECT_LIMIT:?}")]
+    #[error("cluster {alias} did not answer within {CONNECT_LIMIT:?}")]
     Silent { alias: String },
 }
 

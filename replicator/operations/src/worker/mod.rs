@@ -134,8 +134,8 @@ impl Worker<'_> {
                     ErrorCode::REBALANCE_IN_PROGRESS => "the worker group is rebalancing",
                     ErrorCode::FENCED_INSTANCE_ID => {
                         let (group, instance) = (&self.parts.group, &self.parts.instance);
-                        error!(code = "duplicate_instance_id", %group, %instance, "fenced: another worker with the same instance_id joined the group, so this one \
-                             has stopped; give each worker its own instance_id");
+                        error!(code = "duplicate_instance_id", %group, %instance, "fenced: another worker with the same instance_id joined \
+                            the group, so this worker has stopped; give each worker its own instance_id");
                         return;
                     }
                     ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION => {

@@ -158,7 +158,7 @@ fn a_third_cluster_that_is_ahead_does_not_get_the_same_records_when_its_new_sour
     assert_values(&mut strait, &north, "orders", &expected("east", 0..100))?;
     let follow = json!({ "source": "west", "target": "north", "rename": "identity", "topics": ["orders"] });
     strait.change("POST", "/v1/flows", &follow)?;
-    strait.wait_log("only the source's next record can show where to resume", LIMIT)?;
+    strait.wait_log("is waiting for the next record at the source", LIMIT)?;
     strait.change("POST", &format!("/v1/flows/{FLOW}/resume"), &json!({}))?;
     fill(&east, "orders", "east", 100..110);
     assert_values(&mut strait, &north, "orders", &expected("east", 0..110))

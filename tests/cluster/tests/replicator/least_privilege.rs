@@ -91,7 +91,7 @@ fn the_target_needs_the_rules_of_the_guide() {
         let pair = Pair { source: (&east, name), target: (&west, remote), flow: "east--west" };
         pair.assert_copied(&mut strait, Timestamps::Compared, LIMIT).expect("copied");
     }
-    for warning in ["does not report", "so Strait uses an assumed value"] {
+    for warning in ["does not report", "so Strait assumes the value in assumed_ms"] {
         assert!(!strait.log().contains(warning), "{}", strait.log());
     }
     quotas_and_users_need_more(&mut strait, &east, &west);

@@ -55,7 +55,7 @@ pub(super) enum Reason {
     #[error("the broker is stopping because of a storage error in its data folder: {0}")]
     Storage(#[from] ChangeError),
     #[error(
-        "the broker can't write to a log, and is stopping so that other brokers can take over leadership: {0}"
+        "this broker failed to write to a log; it is stopping so that other brokers can lead its partitions: {0}"
     )]
     Write(String),
     #[error(transparent)]

@@ -115,7 +115,8 @@ impl Cluster {
         if response.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED.0 {
             tracing::error!(
                 coordinator,
-                "could not verify a transaction with its coordinator: grant this broker's principal ClusterAction on the cluster"
+                "the transaction coordinator did not authorize this broker to verify a transaction; grant this broker's principal the \
+                 ClusterAction permission on the cluster"
             );
             return Err(ErrorCode::INVALID_TXN_STATE);
         }

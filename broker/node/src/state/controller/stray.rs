@@ -16,6 +16,7 @@ pub enum StrayError {
 /// Renames the folder of a partition to `<topic>-<partition>.<unique id>-stray`.
 pub(super) fn rename(data: &DataFolder, (topic, partition): (&str, i32)) -> Result<(), StrayError> {
     let renamed = data.rename_stray((topic, partition), &random::uuid()?.to_string())?;
-    tracing::warn!(topic, partition, renamed = %renamed.display(), "renamed a stray partition folder, which does not match the cluster metadata; its data was kept");
+    tracing::warn!(topic, partition, renamed = %renamed.display(), "a partition folder does not match the cluster metadata, so the broker \
+        renamed the folder as stray; no data was deleted");
     Ok(())
 }

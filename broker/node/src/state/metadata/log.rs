@@ -138,7 +138,8 @@ impl Replay {
                 self.image.replay(record);
             }
             Err(error) if self.was_topic => {
-                tracing::warn!(offset, %error, "skipped an invalid record in the metadata log, which a client had produced to it as if it were a topic");
+                tracing::warn!(offset, %error, "skipped an invalid record in the metadata log; an older Strait release allowed clients to \
+                    produce to this log like an ordinary topic");
             }
             Err(source) => return Err(MetadataError::Record { offset, source }),
         }

@@ -44,9 +44,9 @@ pub(crate) fn repair(store: &dyn Store, data: &Path) -> Result<bool, RepairError
     }
     let copy = copy.display();
     if is_damaged {
-        tracing::error!(%copy, "the metadata log is damaged, because something other than this broker wrote to it; topics may be missing");
+        tracing::error!(%copy, "the metadata log is damaged: something other than this broker wrote to the log. Topics may be missing");
     } else if has_others {
-        tracing::warn!(%copy, "the metadata log contained records that this broker did not write; they were removed, and no metadata was lost");
+        tracing::warn!(%copy, "removed records from the metadata log, because this broker had not written them; no metadata was lost");
     }
     Ok(true)
 }

@@ -31,7 +31,8 @@ pub enum ChunkError {
     #[error("the stored source-to-target offset map is corrupt: a chunk is truncated at byte {at}")]
     Truncated { at: usize },
     #[error(
-        "the stored source-to-target offset map has a chunk of the unknown kind {kind}: a newer Strait wrote it, so upgrade this one"
+        "the stored source-to-target offset map has a chunk of the unknown kind {kind}: a newer Strait wrote the chunk, so upgrade this \
+         Strait instance"
     )]
     UnknownKind { kind: u8 },
     #[error("the stored source-to-target offset map is corrupt: a chunk is inconsistent at byte {at}")]

@@ -54,7 +54,8 @@ impl CopyTask {
             }
             Err(error) => {
                 if let Some(error) = self.hand_over.last_failure.news(&error) {
-                    warn!(flow = %self.context.flow.id(), error, "failed to export positions for MirrorMaker 2 to the target, retrying");
+                    warn!(flow = %self.context.flow.id(), error, "failed to export the replication positions to the target, where \
+                        MirrorMaker 2 would read them; retrying");
                 }
             }
         }
@@ -68,8 +69,8 @@ impl CopyTask {
         {
             warn!(
                 flow = %self.context.flow.id(), topic = topic.name, %error,
-                "failed to export the final replication positions for MirrorMaker 2 to the target; if MirrorMaker 2 takes over now, it will \
-                 duplicate some records"
+                "failed to export the final replication positions to the target, where MirrorMaker 2 would read them; if MirrorMaker 2 \
+                 takes over now, some records will be duplicated at the target"
             );
             return;
         }

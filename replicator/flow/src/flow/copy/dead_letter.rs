@@ -53,7 +53,10 @@ pub(in crate::flow) enum DeadLetterError {
     NoLeader { topic: String },
     #[error("failed to write the record to the dead-letter topic {topic} at the target: {reason}")]
     NotWritten { topic: String, reason: String },
-    #[error("failed to reread the refused records for the dead-letter topic: the source returned {code}")]
+    #[error(
+        "cannot write the refused records to the dead-letter topic: Strait must first reread them from the source, and the source \
+        returned {code}"
+    )]
     Refused { code: ErrorCode },
 }
 

@@ -60,8 +60,8 @@ impl CopyTask {
             Err(error) => {
                 error!(
                     code = "set_aside_failed", flow = %self.context.flow.id(), %error,
-                    "failed to skip a record that cannot be replicated, so its partition stays stopped; Strait skips a record only after it \
-                     has stored the loss (and the dead letter, if configured) at the target"
+                    "failed to skip a record that cannot be replicated: Strait must first store the loss (and the dead letter, if \
+                     configured) at the target, and could not. The record's partition stays stopped"
                 );
                 self.report(error.to_string());
             }

@@ -123,8 +123,8 @@ impl CopyTask {
                     let name = &copied.assignment.name;
                     warn!(
                         flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, fetch_offset, log_end,
-                        "the source partition's log was truncated; Strait writes the records that it has already fetched to the target, and \
-                         then handles the truncation"
+                        "the source partition's log was truncated; Strait first writes the already fetched records to the target, and then \
+                         handles the truncation"
                     );
                 }
                 let leader_epoch =
@@ -158,7 +158,8 @@ impl CopyTask {
                         let assignment = &copied.assignment;
                         warn!(
                             topic = %assignment.target.topic, partition = assignment.name.partition, offset,
-                            "cannot check the source partition for log truncation at this record, because the target no longer has its copy to compare with"
+                            "cannot check whether the source partition was truncated: the check compares a source record with its copy, \
+                             and the target no longer has the copy at this offset"
                         );
                     }
                 });

@@ -53,8 +53,8 @@ impl CopyTask {
         if too_many > 0 {
             warn!(
                 flow = %self.context.flow.id(), chunks = too_many,
-                "gave up storing the oldest chunks of the source-to-target offset map, because too many are waiting to be written to the \
-                 target; offsets in these chunks may not be translated"
+                "too many chunks of the source-to-target offset map are waiting to be written to the target, so Strait dropped the oldest \
+                 chunks; consumer offsets in the dropped chunks may not be translated"
             );
             for of in self.map_chunks.unstored.drain(..too_many) {
                 let index = self.by_name.get(&of.name).copied();

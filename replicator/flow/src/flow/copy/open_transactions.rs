@@ -88,7 +88,7 @@ impl CopyTask {
                 warn!(
                     flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition,
                     producer_id = open.producer_id, offset = open.first_offset,
-                    "an open transaction at the source is blocking the replication of this partition until it commits or aborts"
+                    "an open transaction at the source is blocking the replication of this partition until the transaction commits or aborts"
                 );
             }
             self.news.status = true;

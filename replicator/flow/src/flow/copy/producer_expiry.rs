@@ -34,8 +34,8 @@ pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 
         Err(error) => {
             warn!(
                 flow, %error, assumed_ms = DEFAULT_PRODUCER_EXPIRATION_MS,
-                "failed to read {PRODUCER_EXPIRATION} from the target, so Strait uses an assumed value; if the real value is lower, a \
-                 restart may duplicate records"
+                "failed to read {PRODUCER_EXPIRATION} from the target, so Strait assumes the value in assumed_ms; if the target's value is \
+                 lower, a restart of the flow may duplicate records at the target"
             );
             DEFAULT_PRODUCER_EXPIRATION_MS
         }

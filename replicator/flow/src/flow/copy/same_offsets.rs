@@ -135,8 +135,9 @@ impl CopyTask {
                 error!(
                     code = "partition_shifted",
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition,
-                    "the partition is shifted, so its target offsets no longer match its source offsets: {late}. Another producer or a \
-                     delayed request took those target offsets, or Strait could not compare these records with the source"
+                    "the partition is shifted, so its target offsets no longer match its source offsets: {late}. Either another producer \
+                     or a delayed request wrote at the intended target offsets, or Strait could not compare the target's records with the \
+                     source"
                 );
             }
         }

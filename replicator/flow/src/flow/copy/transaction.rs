@@ -184,8 +184,8 @@ impl CopyTask {
         if !is_required {
             warn!(
                 flow = %self.context.flow.id(), %error,
-                "the target does not allow Strait to use transactions, so two kinds of records may be duplicated: records older than a day, \
-                 and records of compacted topics"
+                "the target does not allow Strait to use transactions; records may be duplicated at the target if they are older than a \
+                 day or belong to a compacted topic"
             );
         }
         let shown = is_required

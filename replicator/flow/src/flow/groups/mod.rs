@@ -74,7 +74,7 @@ enum SyncError {
     #[error("a request for a consumer group's offsets failed: {0}")]
     Group(BrokerError),
     #[error(
-        "failed to read Strait's state topic at the source (needed to recognize what other flows wrote to the source): {0}"
+        "failed to read Strait's state topic at the source; Strait needs that topic to recognize records that other flows wrote to the source: {0}"
     )]
     SourceState(#[from] StateError),
     #[error("another instance runs the flow")]

@@ -129,7 +129,8 @@ impl ChunkTopic {
                 }
                 Ok(_) => {}
                 Err(error) => {
-                    warn!(flow = self.flow, %error, "failed to read a chunk of the source-to-target offset map, so the offsets in it are not translated");
+                    warn!(flow = self.flow, %error, "failed to read a chunk of the source-to-target offset map, so consumer offsets in \
+                        that chunk are not translated");
                 }
             }
         });

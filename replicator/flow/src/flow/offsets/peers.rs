@@ -184,7 +184,8 @@ impl PeerOffsets {
     pub(in crate::flow) async fn answers(&self, direction: Direction, asked: &[Asked]) -> Vec<Vec<Answer>> {
         let mut known = self.known.lock().await;
         if let Err(error) = self.follow(&mut known).await {
-            warn!(flow = %self.shard, %error, "failed to read the positions of other workers, so offsets in their partitions can't be translated");
+            warn!(flow = %self.shard, %error, "failed to read the replication positions of other workers from the target, so this worker \
+                can't translate consumer offsets for those workers' partitions");
             return asked.iter().map(|(_, offsets)| not_copied(offsets)).collect();
         }
         self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await
@@ -292,8 +293,8 @@ impl PeerOffsets {
         match self.map_topic.read().await {
             Ok(chunks) => known.chunks = chunks,
             Err(error) => {
-                warn!(flow = %self.shard, %error, "failed to read chunks of the source-to-target offset map from the target, \
-                     so the offsets in them are not translated");
+                warn!(flow = %self.shard, %error, "failed to read chunks of the source-to-target offset map from the target, so consumer \
+                    offsets in those chunks are not translated");
             }
         }
     }

@@ -212,7 +212,8 @@ impl Translator {
         }
         if cache.failed.insert(chunk, reason.clone()).as_ref() != Some(&reason) {
             let (topic, partition) = (&name.topic, name.partition);
-            warn!(topic, partition, chunk, %error, "failed to read a chunk of the source-to-target offset map, so the offsets in it are not translated");
+            warn!(topic, partition, chunk, %error, "failed to read a chunk of the source-to-target offset map, so consumer offsets in that \
+                chunk are not translated");
         }
     }
 

@@ -189,8 +189,8 @@ impl Planner {
         if disproved > 0 {
             warn!(
                 flow = %self.context.flow.id(), partitions = disproved,
-                "some target partitions are empty although MirrorMaker 2 has stored offsets for them; Strait ignores those offsets and \
-                 replicates the source partitions from the beginning"
+                "MirrorMaker 2 has stored offsets for some partitions, but those partitions are empty at the target; Strait ignores the \
+                 stored offsets and replicates the source partitions from the beginning"
             );
         }
         Ok(filled)
@@ -297,8 +297,8 @@ impl Planner {
                     topic,
                     partition,
                     said,
-                    "the target partition already has records, but Strait does not recognize them as replicas of the source's records; \
-                     replication starts over and appends after the existing records"
+                    "the target partition already has records, but Strait does not recognize them as replicas of the source's records. \
+                     Replication starts over and appends after the existing records, so the target may get duplicates"
                 );
                 Ok(None)
             }
@@ -315,8 +315,8 @@ impl Planner {
             Err(error) if error.is_unauthorized() && self.context.flow.delivery == Delivery::AtLeastOnce => {
                 warn!(
                     flow, topic, partition, %error,
-                    "Strait is not authorized to read the target partition, so it cannot tell what is already copied; records may be \
-                     duplicated"
+                    "Strait is not authorized to read the target partition and cannot tell which records are already copied; records may \
+                     be duplicated at the target"
                 );
                 Ok(None)
             }
@@ -333,8 +333,9 @@ impl Planner {
                 flow,
                 topic = name.topic,
                 partition = name.partition,
-                "replication of this partition is waiting: another flow wrote records to the target that the source does not have yet, and \
-                 only the source's next record can show where to resume; to resume now, run `{reset} --to-offset {source_offset}`"
+                "replication of this partition is waiting for the next record at the source. Another flow wrote records to the target, and \
+                 the source does not have those records yet, so Strait cannot tell where to resume. To resume now, run `{reset} \
+                 --to-offset {source_offset}`"
             );
         } else if self.held.get(&name).is_none_or(|known| known.state != held.state) {
             let (flow, state_topic) = (self.context.flow.id(), self.context.state.name());

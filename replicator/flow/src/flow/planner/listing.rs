@@ -161,7 +161,8 @@ impl Lister {
             (Err(error), Some(_)) => {
                 warn!(
                     flow = %context.shard, %error,
-                    "failed to read the origins of the source's topics from Strait's state topic at the source, retrying"
+                    "failed to read Strait's state topic at the source, retrying; Strait needs that topic to tell which source topics are \
+                     copies from other clusters"
                 );
                 return Ok(false);
             }

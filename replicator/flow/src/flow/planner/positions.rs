@@ -121,7 +121,7 @@ impl Planner {
             error!(
                 code = "topic_recreated",
                 %flow, topic = %name.topic, partition = name.partition, first_offset,
-                "possible data loss: the source topic was recreated; if the old topic had records at or after first_offset, they were never \
+                "possible data loss: the source topic was recreated; any records of the old topic at or after first_offset were never \
                  copied to the target"
             );
         }

@@ -94,8 +94,8 @@ impl Planner {
                 flow,
                 remote_topic,
                 predecessor,
-                "this flow is taking over a target topic from another flow; the other flow stops writing to that topic, so that no record \
-                 is duplicated"
+                "this flow is taking over a target topic from another flow (predecessor); to prevent duplicates, the other flow stops \
+                 writing to that topic"
             );
         }
         let now = Instant::now();

@@ -106,7 +106,7 @@ impl TombstoneWatches {
 /// Why a partition could not be checked. The next round tries again.
 #[derive(Debug, thiserror::Error)]
 enum CheckError {
-    #[error("failed to read the source: {0}")]
+    #[error("failed to read from the source cluster: {0}")]
     Source(#[from] PartitionError),
     #[error("failed to record the possible loss of tombstones in Strait's state topic at the target: {0}")]
     Ledger(#[from] StateError),
@@ -256,8 +256,8 @@ impl Planner {
             partition,
             first_offset,
             last_offset,
-            "possible data loss: the source may have removed tombstones before they were copied, because the flow lagged for longer than \
-             delete.retention.ms; deleted keys may remain at the target. Run `strait flow verify {flow}` to compare the keys"
+            "possible data loss: the flow lagged for longer than delete.retention.ms, so the source may have removed tombstones before \
+             they were copied. Deleted keys may remain at the target. Run `strait flow verify {flow}` to compare the keys"
         );
         self.context
             .status
@@ -284,8 +284,8 @@ impl Planner {
         match self.context.state.write(records.collect()).await {
             Ok(()) => self.tombstones.written = watches,
             Err(error) => {
-                warn!(flow, %error, "failed to store the time at which compacted partitions were last caught up, \
-                     which is needed to detect missed tombstones; retrying")
+                warn!(flow, %error, "failed to store at the target when the flow last caught up on each compacted partition, retrying; \
+                    Strait needs these times to detect missed tombstones")
             }
         }
     }

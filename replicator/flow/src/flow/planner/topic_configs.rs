@@ -125,8 +125,8 @@ impl Settings {
         {
             warn!(
                 flow = %context.flow.id(), %reason,
-                "failed to read topic configs, so each affected topic gets the target's defaults if its remote topic is new, and its \
-                 batches are written in transactions; other topics are copied as usual"
+                "failed to read the configs of some topics. Strait copies these topics in transactions, and creates any missing remote \
+                 topic with the target's default configs. Other topics are copied as usual"
             );
         }
     }

@@ -196,7 +196,8 @@ impl Drills {
                 {
                     warn!(
                         flow,
-                        error, "failed to resume a flow that an abandoned drill left paused, retrying"
+                        error,
+                        "an interrupted drill left this flow paused, and Strait failed to resume the flow; retrying"
                     );
                 }
             }

@@ -242,7 +242,7 @@ impl FailoverOperations {
                     self.context.control.write_document(&id, OPERATION, &operation).await
                 };
                 if let Err(error) = ended.await {
-                    warn!(flow = id, %error, "failed to mark an earlier operation as aborted after a failover replaced it");
+                    warn!(flow = id, %error, "a failover replaced an earlier operation, but Strait failed to mark the earlier operation as aborted");
                 }
             }
             None => Runner::new(self.clone(), operation).run().await,

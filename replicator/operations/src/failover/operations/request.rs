@@ -44,15 +44,16 @@ pub enum OperationError {
     #[error("there is no flow `{0}`")]
     NoFlow(String),
     #[error(
-        "a {kind} of flow {flow} is still in progress; wait for it or abort it. Only a failover of the whole flow can replace it",
+        "a {kind} of flow {flow} is still in progress; wait for the {kind} to end, or abort it. Only a failover of the whole flow can \
+         replace an operation in progress",
         kind = .kind.as_str()
     )]
     Running { flow: String, kind: OperationKind },
     #[error("the clients of flow {flow} have already moved to {cluster}")]
     Already { flow: String, cluster: String },
-    #[error("cannot run {kind} for flow {flow}: its clients must first be moved by a promote or failover", kind = .kind.as_str())]
+    #[error("cannot run {kind} for flow {flow}: first move the flow's clients to the target with a promote or failover", kind = .kind.as_str())]
     NotMoved { flow: String, kind: OperationKind },
-    #[error("it is not known which cluster is active: {0}")]
+    #[error("Strait cannot tell which cluster is active: {0}")]
     UnknownSide(#[from] UnknownSide),
     #[error(
         "flow {0} is paused by a drill; wait for the drill to end, or resume the flow to end the drill now"
@@ -73,7 +74,9 @@ pub enum OperationError {
     None(String),
     #[error("the operation is not waiting for an approval")]
     NotAwaited,
-    #[error("`{0}` asked for the operation, so somebody else has to approve it")]
+    #[error(
+        "`{0}` requested the operation and cannot also approve it; another user must approve the operation"
+    )]
     OwnApproval(String),
     #[error("the operation can't be aborted: {0}")]
     Abort(#[from] AbortError),

@@ -17,7 +17,7 @@ pub enum VerifyError {
     NoFlow(String),
     #[error("there is no verification `{0}`")]
     NoVerification(String),
-    #[error("verification `{0}` of the flow is running; pause it first")]
+    #[error("verification `{0}` of the flow is still running; pause that verification first")]
     Busy(String),
     #[error("flow {0} has copied nothing yet, so there is nothing to verify")]
     NothingCopied(String),

@@ -35,7 +35,9 @@ pub enum LogError {
     Batch { topic: String, partition: i32, offset: i64, source: BatchError },
     #[error("failed to decode the batch after offset {offset} of {topic}-{partition}: {source}")]
     Unreadable { topic: String, partition: i32, offset: i64, source: Poison },
-    #[error("failed to read {topic}-{partition}: no answer within {FETCH_LIMIT:?}")]
+    #[error(
+        "failed to read {topic}-{partition}: the partition's leader did not answer within {FETCH_LIMIT:?}"
+    )]
     Silent { topic: String, partition: i32 },
 }
 

@@ -207,6 +207,6 @@ fn the_configs_of_canary_topics_may_stay_hidden() -> Result<()> {
     ensure!(code == Some(0), said);
     let (_, readiness) = setup.run("flow readiness east--west -o json")?;
     ensure!(readiness.contains("remote_topics") && !readiness.contains("__strait_canary"), readiness);
-    ensure!(!setup.strait.log().contains("failed to read topic configs"), setup.strait.log());
+    ensure!(!setup.strait.log().contains("failed to read the configs of some topics"), setup.strait.log());
     Ok(())
 }

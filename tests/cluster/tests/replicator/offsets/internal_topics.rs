@@ -284,7 +284,7 @@ impl Room {
         }
         let before = self.logged();
         self.strait.restart().expect("started");
-        self.wait_said(before, &["does not restore it from the local cache", STATE]);
+        self.wait_said(before, &["does not restore the old state from the local cache", STATE]);
         self.assert_resumes();
     }
 

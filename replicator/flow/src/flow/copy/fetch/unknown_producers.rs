@@ -57,8 +57,9 @@ impl CopyTask {
                 error!(
                     code = "source_state_unreadable",
                     flow = %self.context.flow.id(), %error,
-                    "failed to read Strait's state topic at the source; replication of the partition waits, because Strait needs that topic \
-                     to recognize records from other flows"
+                    "failed to read Strait's state topic at the source; Strait needs that topic to tell whether a producer is an \
+                     application or another flow. Source partitions with records from new producers are not replicated until the read \
+                     succeeds"
                 );
                 self.report(format!("source: {error}"));
                 answered.iter().for_each(|index| self.return_to_session(*index));

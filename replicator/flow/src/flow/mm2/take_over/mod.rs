@@ -34,8 +34,8 @@ pub enum TakeOverError {
     #[error("{reason}")]
     Partition { reason: String, is_unauthorized: bool },
     #[error(
-        "cannot tell yet how far MirrorMaker 2 has replicated: {topic}-{partition} has an open transaction at offset {offset}, which must \
-         commit or abort first"
+        "cannot tell yet how far MirrorMaker 2 has replicated: {topic}-{partition} has an open transaction at offset {offset}, and that \
+         transaction must commit or abort first"
     )]
     OpenTransaction { topic: String, partition: i32, offset: i64 },
     #[error("{} = {}: expected {}", .0.key, .0.value, .0.allowed)]

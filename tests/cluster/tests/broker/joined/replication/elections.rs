@@ -16,7 +16,7 @@ pub(super) fn a_leader_that_cannot_write_hands_over(cluster: &MixedCluster) -> R
     std::fs::remove_dir_all(topic.folder(OTHER_STRAIT)?)?;
     ensure!(topic.produce(OTHER_STRAIT, ALL, &large)?.error_code == ErrorCode::KAFKA_STORAGE_ERROR.0);
     ensure!(topic.write(KAFKA, &large)? == 1);
-    until("the broker exits", || broker.log(), |log| log.contains("can't write to a log"))?;
+    until("the broker exits", || broker.log(), |log| log.contains("failed to write to a log"))?;
     broker.restart()?;
     ensure!(topic.equal_logs()?.len() == 2);
     Ok(())
