@@ -6,32 +6,50 @@ const SLOW_MS: u64 = 4;
 const LARGEST_SLOW_BYTES: usize = 1 << 20;
 /// At this rate opening batches would cost more time than it saves.
 const FAST_BYTES_PER_MS: u64 = 200_000;
-/// So many slow responses make a connection slow. A fast one takes two of them back.
-const SLOW_RESPONSES: u32 = 8;
+/// The same for the batches of a backlog. A broker that takes this many is busy with them, and is not waiting.
+const FAST_BATCHES_PER_MS: u64 = 10;
+/// What a slow response adds to the evidence, and what a fast one takes back.
+const STEPS: (u32, u32) = (8, 16);
+/// Eight slow responses make a connection slow, and ten are the most that count.
+const EVIDENCE: (u32, u32) = (64, 80);
+
+/// What a produce request carried.
+#[derive(Clone, Copy, Debug)]
+pub struct RequestLoad {
+    pub bytes: usize,
+    /// Its partitions that had further batches queued.
+    pub backlogged: usize,
+}
 
 /// Follows how long a broker takes for each produce request of one connection.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct AcknowledgementPace {
     answered_at_ms: u64,
-    slow_responses: u32,
+    evidence: u32,
 }
 
 impl AcknowledgementPace {
-    /// A request of `bytes` was answered now, `elapsed_ms` after it was sent.
-    pub fn on_response(&mut self, bytes: usize, elapsed_ms: u64, round_trip_ms: u64, now_ms: u64) {
+    /// A request was answered now, `elapsed_ms` after it was sent.
+    pub fn on_response(&mut self, load: RequestLoad, elapsed_ms: u64, round_trip_ms: u64, now_ms: u64) {
         // The broker begins with a request when it has arrived and the one before is answered.
         let service_ms =
             elapsed_ms.saturating_sub(round_trip_ms).min(now_ms.saturating_sub(self.answered_at_ms));
         self.answered_at_ms = now_ms;
-        if service_ms < SLOW_MS || bytes as u64 / service_ms >= FAST_BYTES_PER_MS {
-            self.slow_responses = self.slow_responses.saturating_sub(2);
-        } else if bytes < LARGEST_SLOW_BYTES {
-            self.slow_responses = (self.slow_responses + 1).min(2 * SLOW_RESPONSES);
+        if service_ms < SLOW_MS
+            || load.bytes as u64 / service_ms >= FAST_BYTES_PER_MS
+            || load.backlogged as u64 / service_ms >= FAST_BATCHES_PER_MS
+        {
+            self.evidence = self.evidence.saturating_sub(STEPS.1);
+        } else if load.bytes < LARGEST_SLOW_BYTES {
+            self.evidence = (self.evidence + STEPS.0).min(EVIDENCE.1);
+        } else if load.backlogged > 0 {
+            // Combining makes requests large, so only an occasional small one can show whether it is still needed.
+            self.evidence = self.evidence.saturating_sub(1);
         }
     }
 
     pub fn is_slow(self) -> bool {
-        self.slow_responses >= SLOW_RESPONSES
+        self.evidence >= EVIDENCE.0
     }
 
     /// Whether new records should wait until no request is in flight. A slow broker that is near would only queue a further request,
@@ -47,19 +65,32 @@ mod tests {
 
     #[test]
     fn only_a_broker_that_takes_long_for_small_requests_is_slow() {
-        for (bytes, elapsed_ms, round_trip_ms, interval_ms, is_slow) in [
-            (16_000, 100, 0, 20, true),
-            (16_000, 1, 0, 500, false),
+        for ((bytes, backlogged), elapsed_ms, round_trip_ms, interval_ms, is_slow) in [
+            ((16_000, 1), 100, 0, 20, true),
+            ((16_000, 1), 1, 0, 500, false),
             // A far broker that answers at once, with few or with many requests in flight.
-            (16_000, 61, 60, 500, false),
-            (16_000, 90, 60, 1, false),
-            (4 << 20, 200, 0, 40, false),
+            ((16_000, 1), 61, 60, 500, false),
+            ((16_000, 1), 90, 60, 1, false),
+            ((4 << 20, 4), 200, 0, 40, false),
+            // A broker that is busy with a backlog in many partitions, and one that lets a single busy partition wait.
+            ((400_000, 64), 25, 0, 5, false),
+            ((400_000, 1), 25, 0, 5, true),
         ] {
-            let mut pace = AcknowledgementPace::default();
-            (1..=20)
-                .for_each(|count| pace.on_response(bytes, elapsed_ms, round_trip_ms, count * interval_ms));
-            assert_eq!(pace.is_slow(), is_slow, "{bytes} bytes in {elapsed_ms} ms, every {interval_ms} ms");
+            let (mut pace, load) = (AcknowledgementPace::default(), RequestLoad { bytes, backlogged });
+            (1..=20).for_each(|count| pace.on_response(load, elapsed_ms, round_trip_ms, count * interval_ms));
+            assert_eq!(pace.is_slow(), is_slow, "{load:?} in {elapsed_ms} ms, every {interval_ms} ms");
             assert_eq!((pace.prefers_one_request(0), pace.prefers_one_request(60)), (is_slow, false));
         }
+    }
+
+    #[test]
+    fn a_backlog_at_a_slow_broker_is_combined_in_most_requests_but_not_in_all() {
+        let (mut pace, mut combined) = (AcknowledgementPace::default(), 0);
+        for count in 1..=1_000 {
+            combined += u32::from(pace.is_slow());
+            let bytes = if pace.is_slow() { 2 << 20 } else { 32_000 };
+            pace.on_response(RequestLoad { bytes, backlogged: 2 }, 20, 0, count * 20);
+        }
+        assert!((850..950).contains(&combined), "{combined}");
     }
 }

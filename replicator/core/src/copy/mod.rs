@@ -49,7 +49,7 @@ mod end_search;
 #[cfg(test)]
 mod testing;
 
-pub use acknowledgement_pace::AcknowledgementPace;
+pub use acknowledgement_pace::{AcknowledgementPace, RequestLoad};
 pub use alignment::{Alignment, LateRange, LeftPosition};
 pub use beginning::Beginning;
 pub use end_search::{EndQuestion, EndSearch};

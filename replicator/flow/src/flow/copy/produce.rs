@@ -6,7 +6,7 @@ mod pipelines;
 use std::collections::BTreeMap;
 
 use strait_client::{Connection, ConnectionError, Pending, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::copy::{BatchOutcome, RequestRoom, Wants};
+use strait_replicator_core::copy::{BatchOutcome, RequestLoad, RequestRoom, Wants};
 use strait_wire::batch::StampedBatch;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -31,6 +31,8 @@ struct Batches {
     stamped: Vec<StampedBatch>,
     taken: Vec<Taken>,
     bytes: usize,
+    /// Partitions that have further batches queued.
+    backlogged: usize,
     transactional: bool,
 }
 
@@ -59,7 +61,7 @@ impl CopyTask {
         let Some(connection) = pipeline.extra.clone().or_else(|| broker.connection.clone()) else {
             return false;
         };
-        let Batches { stamped, taken, bytes, transactional } = self.take_batches(id, at, now_ms);
+        let Batches { stamped, taken, bytes, backlogged, transactional } = self.take_batches(id, at, now_ms);
         if taken.is_empty() {
             // Partitions that kept their last record out of the transaction may have stood before others.
             return !self.targets.get(id).1.pipelines[at].ready.is_empty();
@@ -67,10 +69,10 @@ impl CopyTask {
         let response = Some(self.send_produce(&connection, stamped, &taken, transactional));
         let sent = self.budget.target.on_request(now_ms);
         let pipeline = &mut self.targets.get(id).1.pipelines[at];
-        pipeline.in_flight.push_back(InFlight { response, taken, bytes, sent, sent_at: Instant::now() });
+        pipeline.in_flight.push_back(InFlight { response, taken, bytes, backlogged, sent, sent_at: Instant::now() });
         pipeline.bytes_in_flight += bytes;
         pipeline.used_at_ms = now_ms;
-        pipeline.has_backlog = !pipeline.ready.is_empty();
+        pipeline.has_backlog = backlogged > 0 || !pipeline.ready.is_empty();
         self.await_oldest(id, at);
         true
     }
@@ -153,6 +155,7 @@ impl CopyTask {
                 batches.bytes += outgoing.size + overhead;
                 batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, sent_ms) });
                 batches.stamped.push(outgoing.batch);
+                batches.backlogged += usize::from(copied.replicator.next_batch_bytes() > 0);
             }
             // Combining and splitting change the size of what the partition holds.
             self.usage.held = (self.usage.held + copied.replicator.held_bytes()).saturating_sub(held);
@@ -184,7 +187,8 @@ impl CopyTask {
         broker.on_response(elapsed_ms);
         pipeline.bytes_in_flight -= request.bytes;
         pipeline.window.on_response(pipeline.in_flight.len() + 1, elapsed_ms, broker.round_trip_ms);
-        pipeline.pace.on_response(request.bytes, elapsed_ms, broker.round_trip_ms, now_ms);
+        let load = RequestLoad { bytes: request.bytes, backlogged: request.backlogged };
+        pipeline.pace.on_response(load, elapsed_ms, broker.round_trip_ms, now_ms);
         let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap_or(0);
         if throttle_ms > 0 && !side.request_limit.is_throttled(now_ms) {
             warn!(

@@ -42,7 +42,7 @@ pub(super) struct Pipeline {
     /// Only the oldest is awaited, so that outcomes keep their order.
     pub(super) in_flight: VecDeque<InFlight>,
     pub(super) bytes_in_flight: usize,
-    /// The last request could not take all batches that were ready.
+    /// The last request left batches in the queues.
     pub(super) has_backlog: bool,
     pub(super) window: ProduceWindow,
     pub(super) pace: AcknowledgementPace,
@@ -54,6 +54,7 @@ pub(super) struct InFlight {
     pub(super) response: Option<Result<Pending<ProduceRequest>, ConnectionError>>,
     pub(super) taken: Vec<Taken>,
     pub(super) bytes: usize,
+    pub(super) backlogged: usize,
     pub(super) sent: Sent,
     pub(super) sent_at: Instant,
 }
