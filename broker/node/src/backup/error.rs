@@ -93,7 +93,7 @@ pub enum BackupError {
     Inconsistent(String),
     #[error("{} does not contain the Apache Kafka jars: specify a Kafka installation or its libs folder", .0.display())]
     NoKafka(PathBuf),
-    #[error("Apache Kafka did not start from the backup: {0}")]
+    #[error("Apache Kafka failed to start with the restored backup: {0}")]
     KafkaFailed(String),
     #[error("a running cluster provides only its current metadata: specify a backup with --from")]
     NeedsBackup,

@@ -12,7 +12,7 @@ pub enum DecodeError {
     )]
     TooManyElements { count: usize, element_size: usize, present: usize },
     #[error(
-        "decoding an array would take {wanted} bytes of memory, but only {allowance} more are allowed for a message of this size"
+        "decoding an array would take {wanted} bytes of memory, but the limit for this Kafka request or response leaves only {allowance} bytes"
     )]
     TooMuchMemory { wanted: usize, allowance: usize },
     #[error("a varint is longer than {limit} bytes")]

@@ -23,7 +23,7 @@ pub enum Restriction {
     )]
     Narrowed { subnet: String },
     #[error(
-        "this ALLOW is withheld from the target, because the target cannot enforce a DENY that limits the ALLOW at the source ({} for {} \
+        "this ALLOW ACL is withheld from the target. The source restricts it with a DENY ACL that the target cannot enforce (DENY {} for {} \
          from {} on {} `{}`). At the source, rewrite the DENY with literal topic names and single addresses",
         .deny.operation, .deny.principal, .deny.host, .deny.topics.kind.name(), .deny.topics.name
     )]

@@ -78,8 +78,8 @@ pub enum IntakeError {
     Poison(#[from] Poison),
     /// Nothing was taken in. The caller has the [`Intake::unknown_producers`] classified, and tries again.
     #[error(
-        "cannot process the source's fetch response yet: the response has records from new producers, and Strait must first find out \
-         whether each producer is an application or another flow"
+        "the source's fetch response has records from new producers; Strait continues as soon as it has checked that they are not records \
+         that came from the target"
     )]
     UnknownProducers,
 }

@@ -69,7 +69,14 @@ impl CopyTask {
         let response = Some(self.send_produce(&connection, stamped, &taken, transactional));
         let sent = self.budget.target.on_request(now_ms);
         let pipeline = &mut self.targets.get(id).1.pipelines[at];
-        pipeline.in_flight.push_back(InFlight { response, taken, bytes, backlogged, sent, sent_at: Instant::now() });
+        pipeline.in_flight.push_back(InFlight {
+            response,
+            taken,
+            bytes,
+            backlogged,
+            sent,
+            sent_at: Instant::now(),
+        });
         pipeline.bytes_in_flight += bytes;
         pipeline.used_at_ms = now_ms;
         pipeline.has_backlog = backlogged > 0 || !pipeline.ready.is_empty();

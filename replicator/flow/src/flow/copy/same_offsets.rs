@@ -135,9 +135,8 @@ impl CopyTask {
                 error!(
                     code = "partition_shifted",
                     flow = %self.context.shard, topic = %name.topic, partition = name.partition,
-                    "the partition is shifted, so its target offsets no longer match its source offsets: {late}. Either another producer \
-                     or a delayed request wrote at the intended target offsets, or Strait could not compare the target's records with the \
-                     source"
+                    "some records of this partition have, or may have, higher offsets at the target than at the source: {late}. This happens if \
+                     another producer or a delayed request took the intended offsets, or if the source deleted the records before Strait could check them"
                 );
             }
         }

@@ -70,7 +70,7 @@ pub enum OperationError {
     Option { key: &'static str, value: String, allowed: String },
     #[error("failed to list the flow's replicated topics at the target: {0}")]
     Target(String),
-    #[error("flow {0} has had no promote, failover, reverse or failback")]
+    #[error("flow {0} has no operation yet; `promote`, `failover`, `reverse` and `failback` start one")]
     None(String),
     #[error("the operation is not waiting for an approval")]
     NotAwaited,
