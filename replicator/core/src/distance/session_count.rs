@@ -62,11 +62,13 @@ impl Division {
         let round_trip_bytes = std::mem::take(&mut self.measured_bytes) * round_trip_ms / elapsed_ms;
         self.measured_since_ms = now_ms;
         let allowed = connections.clamp(1, MOST_GROUPS).ilog2();
-        let needed = round_trip_bytes.div_ceil(GROUP_BYTES).next_power_of_two().ilog2().min(allowed);
+        let bits_for = |bytes: u64| bytes.div_ceil(GROUP_BYTES).next_power_of_two().ilog2().min(allowed);
+        // Merged groups must have room left, or traffic near a limit would divide them again at once.
+        let (needed, ample) = (bits_for(round_trip_bytes), bits_for(round_trip_bytes + round_trip_bytes / 3));
         let before = self.bits;
         self.bits = self.bits.clamp(needed, allowed);
         let (since_ms, most) = self.spare.unwrap_or((now_ms, 0));
-        self.spare = (needed < self.bits).then_some((since_ms, most.max(needed)));
+        self.spare = (ample < self.bits).then_some((since_ms, most.max(ample)));
         if let Some((_, most)) = self.spare.take_if(|_| now_ms >= since_ms + MERGE_AFTER_MS) {
             self.bits = most.min(allowed);
         }
@@ -122,7 +124,7 @@ mod tests {
     fn groups_are_merged_slowly_unless_connections_are_missing() {
         let mut division = Division::default();
         assert_eq!(groups_after(&mut division, 1..9, 800, 33), 16);
-        assert_eq!(groups_after(&mut division, 9..50, 200, 33), 16);
+        assert_eq!(groups_after(&mut division, 9..50, 160, 33), 16);
         assert_eq!(groups_after(&mut division, 50..120, 1, 33), 4);
         assert_eq!(groups_after(&mut division, 120..125, 1, 2), 2);
         assert_eq!(groups_after(&mut division, 125..400, 1, 33), 1);

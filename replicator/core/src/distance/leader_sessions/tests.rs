@@ -67,7 +67,7 @@ impl Link {
 fn each_partition_is_asked_for_once_however_the_groups_change() {
     let mut link = Link::new();
     for (round_trips, kib, groups) in
-        [(9, 50, 1), (9, 200, 4), (9, 800, 16), (240, 100, 2), (240, 50, 1), (9, 400, 8)]
+        [(9, 50, 1), (9, 200, 4), (9, 800, 16), (240, 80, 2), (240, 50, 2), (240, 30, 1), (9, 400, 8)]
     {
         assert_eq!(link.run(round_trips, kib), (0..PARTITIONS).collect::<Vec<_>>(), "{kib} KiB");
         assert_eq!(link.sessions.groups(), groups, "{kib} KiB");
