@@ -108,3 +108,27 @@ pub(super) fn assert_equal(strait: &mut Strait, [from, to]: [&Kafka; 2], topic: 
         assert_eq!((difference, original.len()), (None, copy.len()), "{topic}, {isolation}");
     }
 }
+
+/// The same for Kafka's Java consumer, after `assert_equal`.
+pub(super) fn assert_equal_for_java([from, to]: [&Kafka; 2], topic: &str) {
+    let original = committed(from, topic);
+    let line = |(offset, timestamp, key, value): &Entry| {
+        format!("CreateTime:{timestamp}\tOffset:{offset}\t{key}\t{value}")
+    };
+    for isolation in ["read_committed", "read_uncommitted"] {
+        let printed = ["timestamp", "offset", "key"]
+            .map(|part| format!("--formatter-property print.{part}=true"))
+            .join(" ");
+        let arguments = format!(
+            "--bootstrap-server {} --topic {topic} --partition 0 --offset earliest --isolation-level {isolation} \
+             --max-messages {} --timeout-ms 60000 {printed}",
+            to.address(),
+            original.len()
+        );
+        let copy =
+            to.tool("org.apache.kafka.tools.consumer.ConsoleConsumer", &Vec::from_iter(arguments.split(' ')));
+        let copy = copy.expect("the copy");
+        let difference = original.iter().map(line).zip(copy.lines()).find(|(one, other)| one != other);
+        assert_eq!((difference, original.len()), (None, copy.lines().count()), "{topic}, {isolation}");
+    }
+}

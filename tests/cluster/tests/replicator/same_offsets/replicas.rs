@@ -14,7 +14,7 @@ use strait_cluster_tests::writer::Writer;
 use strait_cluster_tests::{settings, topic};
 
 use super::SAME;
-use super::logs::{assert_equal, create_at_offset, write, write_transactions};
+use super::logs::{assert_equal, assert_equal_for_java, create_at_offset, write, write_transactions};
 use crate::moving_leaders::site::Site;
 
 const START: i64 = 100_000_000;
@@ -81,6 +81,7 @@ fn offsets_stay_equal_while_leaders_move() {
     }
     for name in ["small", "orders"] {
         assert_equal(&mut strait, [&east, west.broker()], name);
+        assert_equal_for_java([&east, west.broker()], name);
     }
     println!("{kills} kills, {moves} leaders moved");
 }
