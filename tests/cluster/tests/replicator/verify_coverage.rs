@@ -105,7 +105,10 @@ fn what_was_not_compared_does_not_pass() {
     wait_verified(&mut strait, "--topic sonud", 4, "matches no topic");
     let check = verification_check(&strait);
     assert!(
-        check["level"] == "failure" && check["found"].to_string().contains("5 differ in keyed"),
+        check["level"] == "failure"
+            && check["found"]
+                .to_string()
+                .contains("5 records that differ between the source and the target in keyed"),
         "{check}"
     );
 }

@@ -107,7 +107,8 @@ fn connector(bridge: &Bridge, folder: &Path) {
         "topics": "stock",
     }});
     fs::write(&file, connector.to_string()).expect("written");
-    let said = "after the target's last record, 150 offsets after MirrorMaker 2's stored offset";
+    let said =
+        "copying resumes after the target's last record, 150 offsets after MirrorMaker 2's stored offset";
     assert_eq!(dry_run(&file), row("old-mirror", 49, said));
 }
 
