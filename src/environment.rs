@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
-use strait_replicator::current::configuration::Problem;
+use strait_replicator::config::Problem;
 
 use crate::keys::{self, Kind};
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use config::{FileFormat, Format};
 use serde_json::Value;
 use strait_client::{ClientConfig, decode_text};
-use strait_replicator::current::configuration::{Cluster, Configuration, Problem, USABLE};
+use strait_replicator::config::{Cluster, Configuration, Problem, USABLE};
 
 use crate::environment::{self, Origins};
 use crate::keys::{self, Kind, former};

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use strait_replicator::current::configuration::Problem;
+use strait_replicator::config::Problem;
 
 use crate::keys::{self, former};
 use crate::references::{self, Provider, Reference};

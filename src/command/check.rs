@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use serde_json::json;
-use strait_replicator::check::{CheckOptions, Level, Report, check};
-use strait_replicator::current::configuration::Configuration;
+use strait_replicator::check::{CheckOptions, Level, Report, check_configuration};
+use strait_replicator::config::Configuration;
 
 use super::kafka::{Columns, Output, print, print_answer, printable, run_async};
 use super::replicate::of_mirror_maker;
@@ -62,7 +62,7 @@ pub(super) fn check_and_print(
     format: Output,
 ) -> Result<(), Failure> {
     run_async(async {
-        let report = check(configuration, options).await;
+        let report = check_configuration(configuration, options).await;
         match format {
             Output::Json | Output::Yaml => print_answer(format, &json!(report))?,
             Output::Table => output::print(&text(&report, TOPICS_SHOWN))?,

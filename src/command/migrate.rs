@@ -4,9 +4,8 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde_json::json;
-use strait_replicator::current::configuration::Configuration;
-use strait_replicator::current::plan_take_over as plan;
-use strait_replicator::take_over::TakeOverRow;
+use strait_replicator::config::Configuration;
+use strait_replicator::take_over::{TakeOverRow, plan_flow};
 
 use super::kafka::{Columns, Output, print, run_async};
 use crate::import::{self, Purpose};
@@ -64,7 +63,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         for flow in configuration.flows.iter().filter(|flow| is_near(&flow.target)) {
             let ends = (configuration.clusters.get(&flow.source), configuration.clusters.get(&flow.target));
             let (Some(source), Some(target)) = ends else { continue };
-            let planned = plan(flow, source, target).await;
+            let planned = plan_flow(flow, source, target).await;
             rows.extend(planned.map_err(|error| Failure::Failed(error.into()))?.iter().map(cells));
         }
         print(arguments.output, &COLUMNS, rows)

@@ -4,10 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use strait_replicator::current::Reload;
-use strait_replicator::current::configuration::Configuration;
+use strait_replicator::config::{Configuration, Reload};
 use strait_replicator::status::DaemonStatus;
-use strait_replicator::{ProcessLog, RunOptions};
+use strait_replicator::{DaemonOptions, ProcessLog};
 
 use super::hooks::HookArguments;
 use super::live;
@@ -43,7 +42,7 @@ pub(crate) fn run(arguments: &Arguments, log: Arc<dyn ProcessLog>) -> Result<(),
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
     let configuration = configuration(arguments)?;
-    let mut options = RunOptions::default();
+    let mut options = DaemonOptions::default();
     options.reload = Some(reload(arguments));
     options.hooks = arguments.hooks.hooks()?;
     options.file_wins = arguments.file_wins;
@@ -55,8 +54,7 @@ pub(crate) fn run(arguments: &Arguments, log: Arc<dyn ProcessLog>) -> Result<(),
         .map_err(|error| Failure::Failed(error.into()))?;
     let stop = systemd::stopping(daemon_stop_requested(arguments.stop_after, "reloading the configuration"));
     let status = DaemonStatus::default();
-    let daemon =
-        strait_replicator::run_with_options(configuration, options, status.clone(), systemd::ready, stop);
+    let daemon = strait_replicator::replicate(configuration, options, status.clone(), systemd::ready, stop);
     let run = async {
         tokio::select! {
             ended = daemon => ended,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
-use strait_replicator::current::configuration::Problem;
+use strait_replicator::config::Problem;
 
 use super::{Key, Kind, all, below, find, nearest, nearest_paths, of_table};
 

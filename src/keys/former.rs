@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
-use strait_replicator::current::configuration::{Key, Problem};
+use strait_replicator::config::{Key, Problem};
 
 use super::{below, of_table};
 

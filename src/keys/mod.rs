@@ -1,4 +1,4 @@
-//! The keys of the configuration, as `strait_replicator::current::configuration` defines them: finding, checking, explaining.
+//! The keys of the configuration, as `strait_replicator::config` defines them: finding, checking, explaining.
 
 // Whether a file has known keys with allowed values.
 pub(crate) mod check;
@@ -15,8 +15,8 @@ mod table;
 mod template;
 
 use serde_json::Value;
-use strait_replicator::current::configuration::KEYS;
-pub(crate) use strait_replicator::current::configuration::{Key, Kind};
+use strait_replicator::config::KEYS;
+pub(crate) use strait_replicator::config::{Key, Kind};
 
 pub(crate) use remaining::remaining;
 pub(crate) use table::table;
@@ -27,7 +27,7 @@ const SIMILAR: f64 = 0.7;
 
 /// All keys, table by table.
 pub(crate) fn all() -> impl Iterator<Item = &'static Key> {
-    KEYS.into_iter().flatten()
+    KEYS.iter().copied().flatten()
 }
 
 /// The keys of one table, such as `flows[]`, without those of tables in it.

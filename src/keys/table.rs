@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use strait_replicator::current::configuration::{Key, Kind};
+use strait_replicator::config::{Key, Kind};
 
 use super::{all, default_in};
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use strait_replicator::current::configuration::{Key, Kind};
+use strait_replicator::config::{Key, Kind};
 
 use super::{default_of, of_table};
 

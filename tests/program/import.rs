@@ -6,7 +6,7 @@ mod logins;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use strait_replicator::current::configuration::{Configuration, Flow};
+use strait_replicator::config::{Configuration, Flow};
 
 /// Two clusters and a flow, without their last line.
 const TWO: &str =
@@ -350,8 +350,8 @@ fn topics_names_and_groups_are_those_of_mirror_maker_2() {
             policy.checkpoints_topic(flow.name_of_source()),
         );
         assert_eq!(format!("{syncs} {checkpoints}"), internal, "{settings}");
-        let of_groups =
-            Flow { topics: flow.groups, topics_exclude: flow.groups_exclude, ..Flow::new("a", "b") };
+        let mut of_groups = Flow::new("a", "b");
+        (of_groups.topics, of_groups.topics_exclude) = (flow.groups, flow.groups_exclude);
         let filter = of_groups.selection(policy).expect("patterns").filter;
         let included: Vec<&str> = groups.into_iter().filter(|group| filter.includes(group)).collect();
         assert_eq!(included.join(" "), translated, "{settings}");

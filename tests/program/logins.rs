@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
 use serde_json::Value;
-use strait_replicator::current::configuration::{Cluster, USABLE};
+use strait_replicator::config::{Cluster, USABLE};
 use tempfile::TempDir;
 
 use crate::support::server::serve;

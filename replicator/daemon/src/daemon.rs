@@ -52,7 +52,7 @@ pub enum DaemonError {
 /// Options of the process that are not part of the configuration, so that neither a reload nor REST can change them.
 #[derive(Clone, Default)]
 #[non_exhaustive]
-pub struct RunOptions {
+pub struct DaemonOptions {
     /// Reads the configuration again, on SIGHUP or by REST.
     pub reload: Option<Reload>,
     /// Called when an operation closes or opens a side, or moves the groups.
@@ -66,14 +66,14 @@ pub struct RunOptions {
 
 /// Runs all flows until `shutdown` completes, then drains them; `status` shows them meanwhile. `started` is called once flows
 /// and HTTP server run, whether or not clusters answer.
-pub async fn run_with_options(
+pub async fn replicate(
     configuration: Configuration,
-    options: RunOptions,
+    options: DaemonOptions,
     status: DaemonStatus,
     started: impl FnOnce(),
     shutdown: impl Future<Output = ()>,
 ) -> Result<(), DaemonError> {
-    let RunOptions { reload, hooks, file_wins, log } = options;
+    let DaemonOptions { reload, hooks, file_wins, log } = options;
     let listen = configuration.http.listen.clone();
     let failed = |source| DaemonError::Listen { listen: listen.clone(), source };
     // First of all: the address may be that of another daemon, whose flows continue.

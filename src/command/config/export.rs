@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
-use strait_replicator::current::configuration::Flow;
+use strait_replicator::config::Flow;
 use strait_replicator::drift::{Override, OverrideKind};
 use toml_edit::{ArrayOfTables, DocumentMut, Item, Table};
 

@@ -2,7 +2,7 @@
 
 use std::time::UNIX_EPOCH;
 
-use strait_replicator::current::configuration::Start;
+use strait_replicator::config::Start;
 
 /// Milliseconds since 1970 of a time such as 2026-01-31T08:00:00Z.
 pub(in crate::command) fn time(text: &str) -> Result<i64, String> {

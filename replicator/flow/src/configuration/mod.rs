@@ -39,9 +39,10 @@ pub use key::{Key, Kind};
 pub use limits::Limits;
 pub use metrics::{Detail, Metrics};
 pub(crate) use names::kept_name;
+pub use strait_login::TokenSource;
 
 /// Every key, table by table.
-pub const KEYS: [&[Key]; 10] = [
+pub const KEYS: &[&[Key]] = &[
     Configuration::KEYS,
     Http::KEYS,
     HttpTls::KEYS,

@@ -351,16 +351,14 @@ mod tests {
 
     #[test]
     fn a_feature_that_is_off_needs_nothing() {
-        let flow = Flow {
-            sync_topic_configs: false,
-            sync_topic_acls: false,
-            sync_groups: false,
-            checkpoints: false,
-            offset_syncs: OffsetSyncs::Off,
-            heartbeat_interval_ms: 0,
-            delivery: Delivery::AtLeastOnce,
-            ..Flow::new("east", "west")
-        };
+        let mut flow = Flow::new("east", "west");
+        flow.sync_topic_configs = false;
+        flow.sync_topic_acls = false;
+        flow.sync_groups = false;
+        flow.checkpoints = false;
+        flow.offset_syncs = OffsetSyncs::Off;
+        flow.heartbeat_interval_ms = 0;
+        flow.delivery = Delivery::AtLeastOnce;
         let mut needs = lines(of_flow, &flow);
         needs.retain(|line| !line.contains("__strait_"));
         let expected = [
@@ -375,7 +373,8 @@ mod tests {
 
     #[test]
     fn a_failover_needs_the_opposite_direction_and_acls() {
-        let flow = Flow { rename: Rename::Identity, sync_topic_acls: false, ..Flow::new("east", "west") };
+        let mut flow = Flow::new("east", "west");
+        (flow.rename, flow.sync_topic_acls) = (Rename::Identity, false);
         let needs = lines(of_failover, &flow);
         for line in [
             "east Write orders",

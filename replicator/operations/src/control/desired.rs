@@ -177,11 +177,11 @@ mod tests {
         let cluster = || -> Cluster {
             serde_json::from_value(serde_json::json!({ "bootstrap": "a:1" })).expect("a cluster")
         };
-        Configuration {
-            clusters: ["a", "b", "c"].map(|alias| (alias.to_owned(), cluster())).into(),
-            flows: vec![Flow { rate_limit_bytes: 5, ..Flow::new("a", "b") }],
-            ..Configuration::default()
-        }
+        let mut configuration = Configuration::default();
+        configuration.clusters = ["a", "b", "c"].map(|alias| (alias.to_owned(), cluster())).into();
+        configuration.flows = vec![Flow::new("a", "b")];
+        configuration.flows[0].rate_limit_bytes = 5;
+        configuration
     }
 
     fn changed(flow: &str, target: &str, table: &[(&str, &str)]) -> BTreeMap<String, DesiredFlow> {

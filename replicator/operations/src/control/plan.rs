@@ -154,8 +154,9 @@ mod tests {
     #[test]
     fn a_change_names_what_differs() {
         let before = Flow::new("a", "b");
-        let limited = Flow { rate_limit_bytes: 7, ..before.clone() };
-        let renamed = Flow { separator: "-".to_owned(), ..before.clone() };
+        let (mut limited, mut renamed) = (before.clone(), before.clone());
+        limited.rate_limit_bytes = 7;
+        renamed.separator = "-".to_owned();
         let change = Change::new("a--b", Some(&before), Some(&limited), false);
         assert_eq!((change.kind, change.applied), (ChangeKind::Changed, Applied::AtOnce));
         assert_eq!(

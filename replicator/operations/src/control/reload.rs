@@ -165,13 +165,15 @@ impl Control {
         (reloaded, flows)
     }
 
-    fn switch_to(&self, configuration: Configuration, inspected: BTreeMap<String, Inspected>) {
+    fn switch_to(&self, mut configuration: Configuration, inspected: BTreeMap<String, Inspected>) {
         let mut known = self.known();
         // What the process began with stays until it restarts.
         let Configuration { data_dir, instance, worker_group, http, metrics, .. } =
             known.configuration.clone();
-        known.configuration =
-            Configuration { data_dir, instance, worker_group, http, metrics, ..configuration };
+        (configuration.data_dir, configuration.instance) = (data_dir, instance);
+        (configuration.worker_group, configuration.http, configuration.metrics) =
+            (worker_group, http, metrics);
+        known.configuration = configuration;
         for (alias, found) in inspected {
             if let Ok((_, settings)) = found {
                 known.changes.insert(alias, settings);

@@ -5,7 +5,7 @@ use strait_failover::way_back::{
     CopiedTopics, ForwardNames, InverseNames, WayBack, is_moved_pattern, literal,
 };
 use strait_replicator_core::selection::FlowSelection;
-use strait_replicator_flow::configuration::{Delivery, Flow, Offsets, Rename, TopicSettings};
+use strait_replicator_flow::configuration::{Delivery, Flow, Offsets, Rename, TopicPatterns, TopicSettings};
 
 use super::FailoverContext;
 
@@ -73,44 +73,43 @@ impl Reverse {
 /// A reverse flow with the inverse names and the same groups and policies. Limits, initial offsets and secrets are not taken
 /// over, because they were chosen for one direction.
 pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
-    let reverse = Flow {
-        source_alias: flow.target_alias.clone(),
-        target_alias: flow.source_alias.clone(),
-        separator: flow.separator.clone(),
-        internal_topic_separator_enabled: flow.internal_topic_separator_enabled,
-        replication_factor: flow.replication_factor,
-        sync_topic_configs: flow.sync_topic_configs,
-        topic_configs_exclude: flow.topic_configs_exclude.clone(),
-        topic_defaults_from: flow.topic_defaults_from,
-        sync_topic_acls: flow.sync_topic_acls,
-        acl_interval_ms: flow.acl_interval_ms,
-        groups: flow.groups.clone(),
-        groups_exclude: flow.groups_exclude.clone(),
-        sync_groups: flow.sync_groups,
-        group_interval_ms: flow.group_interval_ms,
-        checkpoints: flow.checkpoints,
-        heartbeat_interval_ms: flow.heartbeat_interval_ms,
-        copy_heartbeats: flow.copy_heartbeats,
-        // Without a producer id, the flow could not tell the returned records from new ones.
-        delivery: if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery },
-        retention_gap_padding: flow.retention_gap_padding,
-        failover_jump_ms: flow.failover_jump_ms,
-        isolation: flow.isolation,
-        timestamps: flow.timestamps,
-        on_retention_gap: flow.on_retention_gap,
-        on_recreated: flow.on_recreated,
-        on_truncated: flow.on_truncated,
-        on_diverged: flow.on_diverged,
-        on_refused: flow.on_refused,
-        refresh_interval_ms: flow.refresh_interval_ms,
-        position_interval_ms: flow.position_interval_ms,
-        rpo_target_ms: flow.rpo_target_ms,
-        ..flow.reversed()
-    };
+    let mut reverse = flow.reversed();
+    reverse.source_alias = flow.target_alias.clone();
+    reverse.target_alias = flow.source_alias.clone();
+    reverse.separator = flow.separator.clone();
+    reverse.internal_topic_separator_enabled = flow.internal_topic_separator_enabled;
+    reverse.replication_factor = flow.replication_factor;
+    reverse.sync_topic_configs = flow.sync_topic_configs;
+    reverse.topic_configs_exclude = flow.topic_configs_exclude.clone();
+    reverse.topic_defaults_from = flow.topic_defaults_from;
+    reverse.sync_topic_acls = flow.sync_topic_acls;
+    reverse.acl_interval_ms = flow.acl_interval_ms;
+    reverse.groups = flow.groups.clone();
+    reverse.groups_exclude = flow.groups_exclude.clone();
+    reverse.sync_groups = flow.sync_groups;
+    reverse.group_interval_ms = flow.group_interval_ms;
+    reverse.checkpoints = flow.checkpoints;
+    reverse.heartbeat_interval_ms = flow.heartbeat_interval_ms;
+    reverse.copy_heartbeats = flow.copy_heartbeats;
+    // Without a producer id, the flow could not tell the returned records from new ones.
+    reverse.delivery =
+        if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery };
+    reverse.retention_gap_padding = flow.retention_gap_padding;
+    reverse.failover_jump_ms = flow.failover_jump_ms;
+    reverse.isolation = flow.isolation;
+    reverse.timestamps = flow.timestamps;
+    reverse.on_retention_gap = flow.on_retention_gap;
+    reverse.on_recreated = flow.on_recreated;
+    reverse.on_truncated = flow.on_truncated;
+    reverse.on_diverged = flow.on_diverged;
+    reverse.on_refused = flow.on_refused;
+    reverse.refresh_interval_ms = flow.refresh_interval_ms;
+    reverse.position_interval_ms = flow.position_interval_ms;
+    reverse.rpo_target_ms = flow.rpo_target_ms;
     with_inverse_names(reverse, flow, copied)
 }
 
-fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
+fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
     let policy = selection_of(flow)?.policy;
     let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } =
         InverseNames::of(ForwardNames {
@@ -127,34 +126,31 @@ fn with_inverse_names(reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Resu
     let is_exception = |topic: &str| flow.keeps_offsets(topic) != (flow.offsets == Offsets::Same);
     let exceptions: Vec<String> =
         copied.iter().filter(|(topic, _)| is_exception(topic)).map(|(_, remote)| literal(remote)).collect();
-    let mut topic_settings = reverse.topic_settings.clone();
-    topic_settings.retain(|table| table.offsets.is_none());
+    reverse.topic_settings.retain(|table| table.offsets.is_none());
     if flow.rename == Rename::Identity && copied.iter().all(|(topic, remote)| topic == remote) {
         // The patterns also cover topics that are created while the target is active.
         let tables = flow.topic_settings.iter().filter(|table| table.offsets.is_some());
-        topic_settings.extend(tables.map(|table| TopicSettings {
-            topics: table.topics.clone(),
-            offsets: table.offsets,
-            ..TopicSettings::default()
-        }));
+        reverse.topic_settings.extend(tables.map(|table| offsets_table(table.topics.clone(), table.offsets)));
     } else if !exceptions.is_empty() {
         let offsets = Some(if flow.offsets == Offsets::Same { Offsets::Translated } else { Offsets::Same });
         let topics = exceptions.try_into().map_err(|error| format!("{error}"))?;
-        topic_settings.push(TopicSettings { topics, offsets, ..TopicSettings::default() });
+        reverse.topic_settings.push(offsets_table(topics, offsets));
     }
-    let reverse = Flow {
-        offsets: flow.offsets,
-        topic_settings,
-        topics,
-        topics_exclude,
-        rename,
-        rename_pattern: rename_pattern.unwrap_or_default(),
-        rename_replacement: replacement.to_owned(),
-        remote_topic_names,
-        operations_need_approval: flow.operations_need_approval,
-        ..reverse
-    };
+    reverse.offsets = flow.offsets;
+    reverse.topics = topics;
+    reverse.topics_exclude = topics_exclude;
+    reverse.rename = rename;
+    reverse.rename_pattern = rename_pattern.unwrap_or_default();
+    reverse.rename_replacement = replacement.to_owned();
+    reverse.remote_topic_names = remote_topic_names;
+    reverse.operations_need_approval = flow.operations_need_approval;
     Ok(reverse.returning_schemas_of(flow, copied))
+}
+
+fn offsets_table(topics: TopicPatterns, offsets: Option<Offsets>) -> TopicSettings {
+    let mut table = TopicSettings::default();
+    (table.topics, table.offsets) = (topics, offsets);
+    table
 }
 
 pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, String> {
@@ -171,12 +167,10 @@ pub(super) fn with_moved_topics(mut flow: Flow) -> Flow {
 }
 
 /// The flow as if it selected only these topics.
-pub(super) fn narrowed<'a>(flow: Flow, topics: impl IntoIterator<Item = &'a String>) -> Flow {
-    Flow {
-        topics: topics.into_iter().map(|topic| literal(topic)).collect(),
-        topics_exclude: Vec::new(),
-        ..flow
-    }
+pub(super) fn narrowed<'a>(mut flow: Flow, topics: impl IntoIterator<Item = &'a String>) -> Flow {
+    flow.topics = topics.into_iter().map(|topic| literal(topic)).collect();
+    flow.topics_exclude.clear();
+    flow
 }
 
 #[cfg(test)]
@@ -201,7 +195,8 @@ mod tests {
             |flow| flow.remote_topic_names = [("orders".to_owned(), "orders-eu".to_owned())].into(),
         ];
         for (case, change) in namings.into_iter().enumerate() {
-            let mut flow = Flow { operations_need_approval: true, ..Flow::new("east", "west") };
+            let mut flow = Flow::new("east", "west");
+            flow.operations_need_approval = true;
             change(&mut flow);
             let policy = flow.policy().expect("a policy");
             let remote = |topic: &str| (topic.to_owned(), policy.remote_topic(flow.name_of_source(), topic));

@@ -133,6 +133,8 @@ choice! {
     pub enum Compression {
         /// The one that each batch has at the source.
         Source = "source",
+        /// No compression.
+        None = "none",
         Gzip = "gzip",
         Snappy = "snappy",
         Lz4 = "lz4",
@@ -144,6 +146,7 @@ impl Compression {
     pub(crate) fn codec(self) -> Option<batch::Compression> {
         match self {
             Self::Source => None,
+            Self::None => Some(batch::Compression::None),
             Self::Gzip => Some(batch::Compression::Gzip),
             Self::Snappy => Some(batch::Compression::Snappy),
             Self::Lz4 => Some(batch::Compression::Lz4),

@@ -265,8 +265,7 @@ keys! {
             /// Compression codec of the batches that Strait writes to the target. `source` keeps each batch's codec. Any other
             /// value recompresses the batches that have a different codec, which takes CPU but can save bandwidth to a distant
             /// target. Use `none` if the target accepts no compressed batches.
-            compression: Compression = Compression::Source, kind: compression::KIND, is_of_type: compression::is_of_type,
-                example: "\"zstd\"", is_live: true;
+            compression: Compression = Compression::Source, example: "\"zstd\"", is_live: true;
             /// Level of `compression` for gzip and zstd. Default: 6 for gzip, 3 for zstd.
             compression_level: Option<u16> = None, range: 1..=9, example: "1", is_live: true;
             /// Interval at which the source's topics are listed, to find new topics and partitions.
@@ -297,6 +296,6 @@ keys! {
             renamed_before: BTreeSet<String>,
         }
 
-        spelled by compression;
+        settled by compression::settle;
     }
 }

@@ -10,6 +10,7 @@ use crate::configuration::key::{Kind, Typed};
 /// One table of `topic_settings`.
 #[derive(Clone, Debug, Default, Deserialize, Serialize, PartialEq)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct TopicSettings {
     /// Which topics have them.
     pub topics: TopicPatterns,
@@ -70,11 +71,13 @@ impl TopicPatterns {
         matches!(self.patterns.as_slice(), [pattern] if pattern.replace(r"\.", ".") == topic)
     }
 
-    pub(in crate::configuration) fn patterns(&self) -> &[String] {
+    /// The patterns as they were given.
+    pub fn patterns(&self) -> &[String] {
         &self.patterns
     }
 
-    pub(super) fn includes(&self, topic: &str) -> bool {
+    /// Whether one of the patterns matches the topic.
+    pub fn includes(&self, topic: &str) -> bool {
         self.filter.as_ref().is_some_and(|filter| filter.includes(topic))
     }
 }

@@ -11,8 +11,10 @@
 /// The documentation is what users read, its first sentence also in the template. After the default come fields of `Key`.
 /// Keys under `required` have no default. `field as "key"` is for a key with another name than its field. Fields under
 /// `besides` are not keys: tables that have keys of their own, and what the daemon adds. `given in field;` adds a field
-/// with the names of the keys that were read. `spelled by module;` names a module whose `take`, `value` and `is_changed`
-/// handle keys that are not written as their fields are.
+/// with the names of the keys that were read. `settled by function;` names a function that checks and adjusts the
+/// table whenever values have been read into it.
+///
+/// The struct is non-exhaustive, so a new key breaks no program, and the types of earlier versions need no change for it.
 macro_rules! keys {
     (
         $(#[doc = $about:literal])+
@@ -30,11 +32,12 @@ macro_rules! keys {
                 $other:ident: $other_type:ty,
             )+ })?
             $(given in $given:ident;)?
-            $(spelled by $spelling:ident;)?
+            $(settled by $settle:path;)?
         }
     ) => {
         $(#[doc = $about])+
         #[derive(Clone, Debug, PartialEq)]
+        #[non_exhaustive]
         pub struct $table {
             $($($(#[doc = $required_doc])+ pub $required: $required_type,)+)?
             $($($(#[doc = $doc])+ pub $field: $type,)+)*
@@ -77,9 +80,7 @@ macro_rules! keys {
                     $($($crate::configuration::key::json_of(&self.$required),)+)?
                     $($($crate::configuration::key::json_of(&self.$field),)+)*
                 ];
-                let values = Self::KEYS.iter().zip(values);
-                $(let values = values.map(|(key, value)| (key, $spelling::value(self, key).unwrap_or(value)));)?
-                values.collect()
+                Self::KEYS.iter().zip(values).collect()
             }
 
             /// Keys that have another value in `other`.
@@ -89,9 +90,6 @@ macro_rules! keys {
                     $($(self.$field != other.$field,)+)*
                 ];
                 let keys = Self::KEYS.iter().zip(is_changed);
-                $(let keys = keys.map(|(key, is_changed)| {
-                    (key, $spelling::is_changed(self, other, key).unwrap_or(is_changed))
-                });)?
                 keys.filter_map(|(key, is_changed)| is_changed.then_some(key)).collect()
             }
 
@@ -100,8 +98,8 @@ macro_rules! keys {
                 &mut self,
                 values: &mut $crate::configuration::key::TableReader,
             ) -> Result<(), serde_json::Error> {
-                $($spelling::take(self, values)?;)?
                 $($(values.take($crate::configuration::key::name!($field $($name)?), &mut self.$field)?;)+)*
+                $($settle(self)?;)?
                 Ok(())
             }
         }
@@ -152,6 +150,7 @@ macro_rules! choice {
     ) => {
         $(#[doc = $about])+
         #[derive(Clone, Copy, Debug, serde::Deserialize, serde::Serialize, PartialEq, Eq)]
+        #[non_exhaustive]
         pub enum $type {
             $($(#[doc = $doc])* #[serde(rename = $name)] $value,)+
         }

@@ -221,15 +221,15 @@ pub(super) fn after(
     if !problems.is_empty() {
         return Err(ControlError::Settings(problems));
     }
-    let mut flows: Vec<Flow> = configuration.flows.iter().filter(|flow| flow.id() != id).cloned().collect();
-    let index = flows.len();
-    flows.push(desired.flow.clone());
+    let mut changed = configuration.clone();
+    changed.flows.retain(|flow| flow.id() != id);
+    let index = changed.flows.len();
+    changed.flows.push(desired.flow.clone());
     let of_flow = format!("flows[{index}]");
-    let problems =
-        Configuration { flows, ..configuration.clone() }.validate().into_iter().filter_map(|problem| {
-            let key = problem.key.strip_prefix(&of_flow)?;
-            Some(Problem { key: key.trim_start_matches('.').to_owned(), ..problem.clone() })
-        });
+    let problems = changed.validate().into_iter().filter_map(|problem| {
+        let key = problem.key.strip_prefix(&of_flow)?;
+        Some(Problem { key: key.trim_start_matches('.').to_owned(), ..problem.clone() })
+    });
     let problems: Vec<Problem> = problems.collect();
     if problems.is_empty() { Ok(Some(desired.flow)) } else { Err(ControlError::Settings(problems)) }
 }

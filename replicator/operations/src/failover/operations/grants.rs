@@ -259,11 +259,11 @@ async fn read_at_source(
     let copied = topics.iter().map(|topic| (topic.clone(), leg.remote_topic(topic))).collect();
     // In a two-way pair producers keep their topic names, and what they wrote to a remote topic would never return.
     let selection = match context.reverse_of(flow, &copied).map_err(NotDone::lasting)?.way_back {
-        WayBack::TwoWay => selection_of(&Flow {
-            rename: Rename::Identity,
-            remote_topic_names: BTreeMap::new(),
-            ..flow.clone()
-        })?,
+        WayBack::TwoWay => {
+            let mut same_names = flow.clone();
+            (same_names.rename, same_names.remote_topic_names) = (Rename::Identity, BTreeMap::new());
+            selection_of(&same_names)?
+        }
         WayBack::Inverse | WayBack::Unfit { .. } => leg.selection().clone(),
     };
     let rules = AclRules {

@@ -1,75 +1,33 @@
 //! The keys `compression` and `compression_level`.
-//!
-//! The released enum [`Compression`] is exhaustive, so it cannot get a variant for `compression = "none"`. A [`Flow`]
-//! holds that value as `Compression::Source` with level 0, which no file can give, and this module translates.
 
-use serde::Deserialize;
 use serde::de::Error;
-use serde_json::Value;
 use strait_replicator_core::rewrite::Codec;
-use strait_wire::batch;
 
 use super::{Compression, Flow};
-use crate::configuration::key::{Key, Kind, TableReader, json_of};
-
-const NONE: &str = "none";
-const FIELDS_OF_NONE: (Compression, Option<u16>) = (Compression::Source, Some(0));
-
-pub(super) const KIND: Kind = Kind::Enum(&["source", NONE, "gzip", "snappy", "lz4", "zstd"]);
 
 impl Flow {
     /// The codec that all batches get, or `None` if each keeps the one that it has at the source.
     pub(crate) fn recompression(&self) -> Option<Codec> {
-        if is_none(self) {
-            return Some(batch::Compression::None.into());
-        }
         let level = self.compression_level.map(i32::from);
         self.compression.codec().map(|compression| Codec { compression, level })
     }
 }
 
-fn is_none(flow: &Flow) -> bool {
-    (flow.compression, flow.compression_level) == FIELDS_OF_NONE
-}
-
-pub(super) fn is_of_type(value: &Value) -> bool {
-    value == NONE || Compression::deserialize(value).is_ok()
-}
-
-/// Reads both keys. A key that is not given keeps its value.
-pub(super) fn take(flow: &mut Flow, values: &mut TableReader) -> Result<(), serde_json::Error> {
-    let (mut name, mut level) = spelled(flow);
-    values.take("compression", &mut name)?;
-    values.take("compression_level", &mut level)?;
-    if level == FIELDS_OF_NONE.1 {
+/// Refuses level 0, which the flows of earlier versions use to mean `none`, and drops the level of `none`.
+pub(super) fn settle(flow: &mut Flow) -> Result<(), serde_json::Error> {
+    if flow.compression_level == Some(0) {
         return Err(Error::custom("`compression_level`: 0 is not allowed, only 1 to 9"));
     }
-    let wrong = |error| Error::custom(format!("`compression`: {error}, or `{NONE}`"));
-    (flow.compression, flow.compression_level) =
-        if name == NONE { FIELDS_OF_NONE } else { (Compression::deserialize(name).map_err(wrong)?, level) };
-    Ok(())
-}
-
-fn spelled(flow: &Flow) -> (Value, Option<u16>) {
-    if is_none(flow) { (NONE.into(), None) } else { (json_of(&flow.compression), flow.compression_level) }
-}
-
-/// The value of one of the two keys as a file has it, or `None` for other keys.
-pub(super) fn value(flow: &Flow, key: &Key) -> Option<Value> {
-    match key.name() {
-        "compression" => Some(spelled(flow).0),
-        "compression_level" => Some(json_of(&spelled(flow).1)),
-        _ => None,
+    if flow.compression == Compression::None {
+        flow.compression_level = None;
     }
-}
-
-pub(super) fn is_changed(flow: &Flow, other: &Flow, key: &Key) -> Option<bool> {
-    Some(value(flow, key)? != value(other, key)?)
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
+    use strait_wire::batch;
 
     use super::*;
 
