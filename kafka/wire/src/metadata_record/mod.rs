@@ -12,9 +12,19 @@ mod frame;
 mod any;
 
 pub use any::AnyMetadataRecord;
-pub use cluster::*;
+pub use cluster::{
+    ClientQuotaRecord, ConfigRecord, EntityData, FeatureLevelRecord, ProducerIdsRecord,
+    ZkMigrationStateRecord,
+};
 pub use frame::{MetadataRecord, MetadataRecordError};
-pub use markers::*;
-pub use nodes::*;
-pub use security::*;
-pub use topics::*;
+pub use markers::{AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord, NoOpRecord};
+pub use nodes::{
+    BrokerEndpoint, BrokerFeature, BrokerRegistrationChangeRecord, ControllerEndpoint, ControllerFeature,
+    FenceBrokerRecord, RegisterBrokerRecord, RegisterControllerRecord, UnfenceBrokerRecord,
+    UnregisterBrokerRecord, UnregisterControllerRecord, address,
+};
+pub use security::{
+    AccessControlEntryRecord, DelegationTokenRecord, RemoveAccessControlEntryRecord,
+    RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
+};
+pub use topics::{ClearElrRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
