@@ -1,20 +1,19 @@
 //! The daemon dies within every step of every operation: the next one continues or takes back, and applications are never allowed to write on
-//! both sides. `STRAIT_KILLED_STEPS` (2; by hand 100) is how many steps of each operation it dies in.
+//! both sides. `STRAIT_KILLED_STEPS` (2; 100 in the tier `long`) is how many steps of each operation it should die in. Short steps
+//! may be missed, except with 100, but it always dies in at least one step of each operation.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use strait_client::{Acl, ClientConfig, Cluster};
 use strait_cluster_tests::access::APPLICATION;
 use strait_cluster_tests::kafka::{self, Kafka};
 use strait_cluster_tests::plan::Plan;
 use strait_cluster_tests::strait::Strait;
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{settings, topic};
+use strait_cluster_tests::{settings, topic, wait};
 use tokio::runtime::Runtime;
 
 const FLOW: &str = "east--west";
@@ -27,7 +26,8 @@ const DENY: i8 = 2;
 const ALLOW: i8 = 3;
 const ORDERS: &str = "orders";
 const THERE_AND_BACK: [&str; 5] = ["promote", "failback", "failover", "reverse", "failback"];
-const ENDED: &str = "the failover operation has ended";
+/// Further rounds for an operation whose chosen steps were all missed. Any step will do in these.
+const SPARE_ROUNDS: usize = 10;
 
 fn principal() -> String {
     format!("User:{}", APPLICATION.0)
@@ -63,59 +63,90 @@ fn watch(east: &Kafka, west: &Kafka, is_over: &AtomicBool) -> usize {
     })
 }
 
-/// Operations with the steps in which the daemon has still to die.
-type Left = BTreeMap<&'static str, Vec<String>>;
+/// The steps of one kind of operation in which the daemon has still to die, and those in which it has died.
+#[derive(Debug)]
+struct Kills {
+    left: Vec<String>,
+    done: Vec<String>,
+}
 
 /// The steps of each operation, or some that are far apart.
-fn chosen_steps(strait: &Strait, most: usize) -> Left {
+fn chosen_steps(strait: &Strait, most: usize) -> BTreeMap<&'static str, Kills> {
     let of = |verb| {
         let plan = strait.change("POST", &format!("/v1/flows/{FLOW}/{verb}?dry_run=true"), &json!({}));
         let steps: Vec<String> =
             serde_json::from_value(plan.expect("a plan")["steps"].take()).expect("steps");
         let apart = steps.len().div_ceil(most);
-        (verb, steps.into_iter().rev().step_by(apart).collect())
+        (verb, Kills { left: steps.into_iter().rev().step_by(apart).collect(), done: Vec::new() })
     };
     THERE_AND_BACK.map(of).into()
 }
 
-/// The step that was stored last as begun, by the log from a place on; none after the operation's end.
-fn current_step(log: &str) -> Option<&str> {
-    let (_, last) =
-        log.rsplit_once("starting a step of the failover operation").filter(|_| !log.contains(ENDED))?;
-    last.split_once("step=\"")?.1.split('"').next()
+fn unix_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_millis() as u64
 }
 
-/// Carries an operation out, and kills the daemon in each of these steps. A step is taken from the list if the log shows afterwards that
-/// the daemon got no further: short ones may need another round.
-fn operate(strait: &mut Strait, verb: &str, left: &mut Vec<String>) {
-    let (mut file, mut log) = (File::open(strait.log_path()).expect("the log"), String::new());
-    file.seek(SeekFrom::End(0)).expect("its end");
+/// The step that had begun by this time and ended later, or has not ended.
+fn step_at(operation: &Value, at_ms: u64) -> Option<&str> {
+    let spans = |step: &&Value| {
+        step["started_at_ms"].as_u64().is_some_and(|started| started <= at_ms)
+            && step["ended_at_ms"].as_u64().is_none_or(|ended| ended > at_ms)
+    };
+    operation["steps"].as_array()?.iter().find(spans)?["step"].as_str()
+}
+
+/// Carries an operation out, and kills the daemon whenever REST shows one of the steps that are left. The daemon may get further
+/// before it dies, so a kill counts for the step that spans it according to the finished operation.
+fn operate(strait: &mut Strait, verb: &str, kills: &mut Kills, takes_any_step: bool) {
     let options = json!({ "unsent": "drop", "quiet_ms": 200, "force": true });
     let id = strait.begin_operation(FLOW, verb, &options).expect("begun");
-    let (mut deadline, mut last_step) = (Instant::now() + LIMIT, None);
-    while !left.is_empty() && !log.contains(ENDED) {
-        assert!(Instant::now() < deadline, "{verb} does not continue");
-        std::thread::sleep(Duration::from_micros(100));
-        file.read_to_string(&mut log).expect("the log");
-        if current_step(&log) != last_step.as_deref() {
-            (deadline, last_step) = (Instant::now() + LIMIT, current_step(&log).map(str::to_owned));
+    let path = format!("/v1/flows/{FLOW}/operation");
+    let (mut deadline, mut last_step) = (Instant::now() + wait::enforced(LIMIT), None);
+    let mut deaths_ms = Vec::new();
+    while !kills.left.is_empty() {
+        // `wait_answer` would miss most steps, because it pauses between its requests.
+        let operation = strait.get(&path).expect("the operation");
+        let is_it = operation["id"] == id.as_str();
+        if is_it && !operation["ended_at_ms"].is_null() {
+            break;
         }
-        if current_step(&log).is_some_and(|step| left.iter().any(|wanted| wanted == step)) {
+        assert!(Instant::now() < deadline, "{verb} does not continue: {operation:#}");
+        let step = step_at(&operation, u64::MAX).filter(|_| is_it).map(str::to_owned);
+        if step.is_none() || step == last_step {
+            std::thread::sleep(Duration::from_micros(200));
+            continue;
+        }
+        if kills.left.iter().any(|wanted| takes_any_step || Some(wanted) == step.as_ref()) {
             strait.kill().expect("killed");
-            file.read_to_string(&mut log).expect("the log");
-            println!("{verb}: killed in {:?}", current_step(&log));
-            left.retain(|step| Some(step.as_str()) != current_step(&log));
+            deaths_ms.push(unix_ms());
             strait.restart().expect("started again");
-            deadline = Instant::now() + LIMIT;
-            // An end that is stored and not logged is not logged later.
-            let stored = strait
-                .wait_answer(&format!("/v1/flows/{FLOW}/operation"), |found| found["id"] == id.as_str());
-            if stored.expect("it is known")["state"] == "done" {
-                break;
-            }
+            strait.wait_answer(&path, |found| found["id"] == id.as_str()).expect("it is known");
         }
+        (deadline, last_step) = (Instant::now() + wait::enforced(LIMIT), step);
     }
     strait.wait_operation(FLOW, &id).expect("it ends, and has a report");
+    let operation = strait.get(&path).expect("the operation");
+    for step in deaths_ms.into_iter().filter_map(|at_ms| step_at(&operation, at_ms)) {
+        println!("{verb}: killed in {step}");
+        kills.left.retain(|wanted| wanted != step);
+        kills.done.push(step.to_owned());
+    }
+}
+
+/// Goes there and back until the daemon has died in the chosen steps, or `most` times and has died in each operation.
+fn operate_in_rounds(strait: &mut Strait, most: usize) -> BTreeMap<&'static str, Kills> {
+    let mut kills = chosen_steps(strait, most);
+    for round in 1..=most + SPARE_ROUNDS {
+        for verb in THERE_AND_BACK {
+            let of_verb = kills.get_mut(verb).expect("chosen steps");
+            let takes_any_step = round > most && of_verb.done.is_empty();
+            operate(strait, verb, of_verb, takes_any_step);
+        }
+        if kills.values().all(|kills| kills.left.is_empty() || round >= most && !kills.done.is_empty()) {
+            break;
+        }
+    }
+    kills
 }
 
 #[test]
@@ -143,22 +174,13 @@ fn operations_survive_their_daemon() {
     let (most, is_over) = (settings::number("STRAIT_KILLED_STEPS", 2) as usize, AtomicBool::new(false));
     std::thread::scope(|scope| {
         let watching = scope.spawn(|| watch(&east, &west, &is_over));
-        let operating = scope.spawn(|| {
-            let mut left = chosen_steps(&strait, most);
-            for _ in 0..most {
-                for verb in THERE_AND_BACK {
-                    operate(&mut strait, verb, left.entry(verb).or_default());
-                }
-                if left.values().all(Vec::is_empty) {
-                    break;
-                }
-            }
-            left
-        });
-        let left = operating.join();
+        let kills = scope.spawn(|| operate_in_rounds(&mut strait, most)).join();
         is_over.store(true, Ordering::Relaxed);
-        let (looks, left) = (watching.join().expect("never both"), left.expect("all operations end"));
-        println!("{looks} looks at who may write; not killed in {left:?}");
-        assert!(most < 100 || left.values().all(Vec::is_empty), "{left:?}");
+        let (looks, kills) = (watching.join().expect("never both"), kills.expect("all operations end"));
+        println!("{looks} looks at who may write; {kills:?}");
+        for (verb, Kills { left, done }) in kills {
+            assert!(!done.is_empty(), "the daemon died in no step of {verb}");
+            assert!(most < 100 || left.is_empty(), "the daemon did not die in {left:?} of {verb}");
+        }
     });
 }
