@@ -16,7 +16,6 @@ mod filters;
 mod kill;
 mod last_record;
 mod least_privilege;
-mod main_job;
 mod memory;
 mod mirror_maker;
 mod moving_leaders;

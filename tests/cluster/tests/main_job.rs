@@ -1,5 +1,6 @@
 //! The main job on Apache Kafka, from the first copy to a failback. This is the test with real clusters that `tests/run`
-//! runs; librdkafka reads both sides, so no result depends on what Strait reports.
+//! runs; librdkafka reads both sides, so no result depends on what Strait reports. It is a test binary of its own, so
+//! that the first tier need not compile the other tests.
 
 use rdkafka::producer::BaseRecord;
 use serde_json::json;
@@ -24,7 +25,7 @@ const RECORDS_PER_CODEC: u64 = 1_000;
 const RECORDS_PER_TRANSACTION: usize = 20;
 
 #[test]
-fn topics_and_groups_move_to_the_target_and_back() {
+fn the_main_job_moves_topics_and_groups_to_the_target_and_back() {
     let bridge = Bridge::shared();
     let (east, west) = (&*bridge.east, &*bridge.west);
     topic::create(east, ORDERS, PARTITIONS, &[]).expect("a topic");
