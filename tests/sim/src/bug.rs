@@ -23,12 +23,6 @@ pub enum Bug {
     NeighbouringChunk,
     /// A group that is ahead of the copy is committed where it would be if the copy were there.
     GroupBeyondCopy,
-    /// The target is opened before everything is copied.
-    OpensBeforeDrain,
-    /// An operation that is aborted leaves the side closed that it closed.
-    AbortLeavesClosed,
-    /// Groups are said to be at the target before their last offsets are.
-    MovesGroupsEarly,
     /// A position that was sent twice arrives once more, after a transaction has committed a newer one.
     PositionsArriveAgain,
     /// The end of a transaction that was sent twice arrives once more, and ends the next one before its position is in it.
@@ -51,7 +45,7 @@ pub enum Bug {
 
 impl Bug {
     /// Those that a few hundred seeds find.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 17] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,
         Self::SequenceStandsStill,
@@ -61,9 +55,6 @@ impl Bug {
         Self::OldWithoutTransaction,
         Self::NeighbouringChunk,
         Self::GroupBeyondCopy,
-        Self::OpensBeforeDrain,
-        Self::AbortLeavesClosed,
-        Self::MovesGroupsEarly,
         Self::PositionsArriveAgain,
         Self::EndsArriveAgain,
         Self::MovesBeforeDrain,

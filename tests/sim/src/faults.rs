@@ -43,7 +43,7 @@ async fn truncate_source(world: Rc<World>) {
             applications::write_burst(&world, &place);
         }
         executor.sleep(after_burst_ms).await;
-        if world.is_calm() {
+        if world.is_ending.get() {
             return;
         }
         elect(&world, source, &place, true);
@@ -68,7 +68,7 @@ async fn pass_idle_day(world: Rc<World>) {
         level_since_arrival =
             level_since_arrival.or(Some(world.network.last_arrival.get())).filter(|_| is_level);
     }
-    if !world.is_calm() {
+    if !world.is_ending.get() {
         executor.note(|| "a day passes".to_owned());
         executor.skip(PRODUCER_EXPIRATION_MS + 1);
         world.clusters.iter().for_each(|cluster| cluster.borrow_mut().keep_house());
@@ -98,14 +98,11 @@ async fn live(world: Rc<World>, instance: String) {
             executor.spawn(executor.scope(process), running);
         }
         let end_ms = executor.now() + executor.between(1_000, 20_000);
-        while (executor.now() < end_ms || world.is_calm()) && !executor.is_dead(process) {
+        while (executor.now() < end_ms || world.is_ending.get()) && !executor.is_dead(process) {
             suspend(&world, executor, process).await;
         }
         executor.note(|| format!("{instance} is killed"));
         executor.kill(process);
-        for of in &world.flows {
-            of.runs_at.borrow_mut().remove(&instance);
-        }
         let pause_ms = executor.between(0, 2_500);
         executor.sleep(pause_ms).await;
     }
@@ -114,7 +111,7 @@ async fn live(world: Rc<World>, instance: String) {
 async fn suspend(world: &World, executor: &Executor, process: ProcessId) {
     let wait_ms = executor.between(200, 4_000);
     executor.sleep(wait_ms).await;
-    if !world.is_calm() && executor.one_in(8) {
+    if !world.is_ending.get() && executor.one_in(8) {
         let ms =
             if executor.one_in(2) { executor.between(50, 1_000) } else { executor.between(5_000, 14_000) };
         executor.note(|| format!("process {process} is suspended for {ms} ms"));
@@ -131,18 +128,17 @@ async fn keep_house(world: Rc<World>) {
 
 async fn strike(world: Rc<World>) {
     let executor = &world.executor;
-    while !world.is_calm() {
+    while !world.is_ending.get() {
         let wait_ms = executor.between(100, 2_500);
         executor.sleep(wait_ms).await;
-        if !world.is_calm() {
+        if !world.is_ending.get() {
             strike_once(&world).await;
         }
     }
     world.network.set(Weather::default());
     for cluster in &world.clusters {
         let mut cluster = cluster.borrow_mut();
-        // A disaster ends with its operation.
-        cluster.is_down &= world.plan.scene == Scene::Operated && !world.has_operated.get();
+        cluster.is_down = false;
         cluster.is_slow = false;
     }
 }
@@ -186,7 +182,7 @@ async fn strike_once(world: &World) {
                 world.history.remove(&id, place, &removed, Gone::Compaction);
             }
         }
-        9 if world.plan.scene != Scene::Operated => {
+        9 => {
             let ms = executor.between(100, 6_000);
             executor.note(|| format!("{id} is away for {ms} ms"));
             cluster.borrow_mut().is_down = true;

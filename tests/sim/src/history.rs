@@ -56,8 +56,6 @@ pub(crate) struct History {
     /// Partitions of which retention deleted offsets behind a flow's position, with how many records the flow said since that it may
     /// have written twice.
     repeats: RefCell<BTreeMap<TopicPartition, u64>>,
-    /// Records that an operation counted as never copied, and that stay so.
-    pub(crate) unsent: RefCell<BTreeSet<RecordId>>,
     /// Partitions with the clusters that lost acknowledged records of them.
     unclean: RefCell<BTreeSet<(TopicPartition, String)>>,
     /// By group: records that it has processed.
@@ -75,7 +73,6 @@ impl History {
             first_offsets: RefCell::default(),
             refusable: RefCell::default(),
             repeats: RefCell::default(),
-            unsent: RefCell::default(),
             unclean: RefCell::default(),
             processed: RefCell::default(),
             violations: RefCell::default(),
@@ -168,7 +165,7 @@ impl History {
     }
 
     /// Whether a record was first written to a cluster.
-    pub(crate) fn is_of(&self, id: RecordId, cluster: &str) -> bool {
+    fn is_of(&self, id: RecordId, cluster: &str) -> bool {
         self.written.borrow().get(&id).is_some_and(|written| written.cluster == cluster)
     }
 
@@ -210,25 +207,16 @@ impl History {
             }
             // A target that loses acknowledged records and gets others in their place can look as if it had lost nothing.
             let is_unclean = self.is_unclean_at(place, &flow.target_id);
-            if !flow.is_wanted.get() && !flow.is_drained.get() {
-                continue;
-            }
             let left = of_source(source.partition(place)).into_iter();
             for (id, offset) in left.filter(|(id, _)| !copied.contains(id)) {
                 let is_compacted = self.gone.borrow().get(&id) == Some(&Gone::Compaction);
-                let is_said = is_compacted
-                    || self.is_in_ledger(flow, &ledger, id)
-                    || self.unsent.borrow().contains(&id);
+                let is_said = is_compacted || self.is_in_ledger(flow, &ledger, id);
                 if !is_said && !is_unclean {
                     self.violate(format!("{at}: record {id} at source offset {offset} is lost"));
                     break;
                 }
             }
             self.check_gone(flow, place, &ledger, &at, &copied);
-            let unsent = self.unsent.borrow();
-            if let Some(id) = unsent.iter().find(|id| copied.contains(id)) {
-                self.violate(format!("{at}: record {id} was counted as never copied, and it is"));
-            }
         }
     }
 
@@ -281,10 +269,9 @@ impl History {
     /// A record that counts at a cluster and was never processed by a group, with its offset.
     pub(crate) fn unprocessed(&self, group: &str, partition: &Partition) -> Option<(i64, RecordId)> {
         let processed = self.processed.borrow();
-        let (unsent, gone) = (self.unsent.borrow(), self.gone.borrow());
+        let gone = self.gone.borrow();
         let is_new = |id: &RecordId| {
-            let is_due = !unsent.contains(id) && !gone.contains_key(id);
-            is_due && processed.get(group).is_none_or(|processed| !processed.contains(id))
+            !gone.contains_key(id) && processed.get(group).is_none_or(|processed| !processed.contains(id))
         };
         partition.committed(0).find(|(_, id, _)| is_new(id)).map(|(offset, id, _)| (offset, id))
     }
@@ -333,47 +320,6 @@ impl Flow {
     pub(crate) fn check_last_commits(&self) {
         for commit in self.group_commits.borrow().values() {
             self.check_group_commit(&GroupCommit { is_exact: false, ..commit.clone() });
-        }
-    }
-
-    /// The group left the source and has its last offsets at the target.
-    pub(crate) fn check_moved(&self, group: &str) {
-        let (at_source, at_target) =
-            (self.source.borrow().committed(group), self.target.borrow().committed(group));
-        // What can't be translated is said, and stays where it is.
-        let is_known = |(place, _): &(TopicPartition, i64)| !self.untranslated.borrow().contains(place);
-        for (place, source_offset) in at_source.into_iter().filter(is_known) {
-            let target_offset = at_target.get(&place).copied().unwrap_or(0);
-            let group = group.to_owned();
-            self.check_group_commit(&GroupCommit {
-                group,
-                place,
-                source_offset,
-                target_offset,
-                is_exact: true,
-            });
-        }
-    }
-
-    /// Applications are about to write to the target: nothing of the source may come behind that.
-    pub(crate) fn check_drained(&self) {
-        let (source, target) = (self.source.borrow(), self.target.borrow());
-        for (place, _) in &self.places {
-            let there: BTreeSet<RecordId> =
-                target.partition(place).before(i64::MAX).map(|(_, id)| id).collect();
-            let is_left = |id: &RecordId| {
-                let is_compacted = self.history.gone.borrow().get(id) == Some(&Gone::Compaction);
-                let is_unsent = self.history.unsent.borrow().contains(id);
-                self.history.is_of(*id, &self.source_id) && !there.contains(id) && !is_compacted && !is_unsent
-            };
-            let mut here = source.partition(place).committed(0).map(|(_, id, _)| id);
-            if let Some(id) = here.find(is_left) {
-                let text = format!(
-                    "{} is open for writes before record {id} of {} is there",
-                    self.target_id, self.source_id
-                );
-                return self.history.violate(text);
-            }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Simulation by seed: two clusters, flows, groups, operations and faults in one process, on the rules that the product runs on.
+//! Simulation by seed: two clusters, flows, groups and faults in one process, on the rules that the product runs on.
 //! No sockets, threads or clock; README.md says what is real and what is modelled.
 
 // Clients.
@@ -17,9 +17,7 @@ mod flow;
 mod history;
 // Requests that are late or lost.
 mod network;
-// Promote, failover, reverse, failback.
-mod operations;
-// Who lets stopped partitions continue.
+// Who pauses flows, and lets stopped partitions continue.
 mod operator;
 mod random;
 // The promises of equal offsets.

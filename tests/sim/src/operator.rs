@@ -1,4 +1,4 @@
-//! The person who looks after partitions that have stopped.
+//! The person who pauses flows, and looks after partitions that have stopped.
 
 use std::rc::Rc;
 
@@ -6,6 +6,22 @@ use strait_replicator_core::copy::{LossPolicy, Policies, RefusalPolicy, StateNam
 
 use crate::flow::Flow;
 use crate::world::World;
+
+/// A paused flow drains, stores its positions and releases its lease, and any daemon may continue it.
+pub(crate) async fn pause_now_and_then(world: Rc<World>, flow: Rc<Flow>) {
+    let executor = &world.executor;
+    loop {
+        let (running_ms, paused_ms) = (executor.between(1_000, 8_000), executor.between(50, 3_000));
+        executor.sleep(running_ms).await;
+        if world.is_ending.get() {
+            return;
+        }
+        executor.note(|| format!("{} is paused for {paused_ms} ms", flow.id));
+        flow.is_paused.set(true);
+        executor.sleep(paused_ms).await;
+        flow.is_paused.set(false);
+    }
+}
 
 /// Lets each stopped partition continue, as the runbook says. A policy is changed only until the next visit.
 pub(crate) async fn attend(world: Rc<World>, flow: Rc<Flow>) {

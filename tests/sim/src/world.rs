@@ -14,12 +14,11 @@ use crate::faults;
 use crate::flow::Flow;
 use crate::history::{Gone, History};
 use crate::network::{Line, Network};
-use crate::operations::{self, lag};
 use crate::operator;
 
 const NAMES: [&str; 2] = ["east", "west"];
 /// Groups with members, and one whose offsets move slowly.
-pub(crate) const READERS: &str = "billing";
+const READERS: &str = "billing";
 const LATECOMER: &str = "archive";
 /// Between looks at whether everything is level.
 const LOOK_MS: u64 = 200;
@@ -29,13 +28,10 @@ const LEVEL_WITHIN_MS: u64 = 60_000;
 const LEVEL_WITHIN_ANSWERS: u64 = 2_000;
 /// A batch that is refused in a round looks like a lost connection, so its partition waits once more for late requests.
 const REFUSED_ROUND_MS: u64 = 30_000;
-/// From the end of the time for faults until operations have rest.
-const CALM_AFTER_MS: u64 = 8_000;
 /// How far ahead a timestamp may be at a target that refuses records.
 const TIMESTAMP_AFTER_MAX_MS: i64 = 60 * 60 * 1_000;
 /// With equal offsets, one partition begins at this offset.
 const DELETED_BEFORE_START: i64 = 1_400;
-const MOST_MS: u64 = 600_000;
 
 /// What a run is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,8 +40,6 @@ pub(crate) enum Scene {
     OneWay,
     /// They write at both, and both flows run.
     BothWays,
-    /// They move by operations.
-    Operated,
 }
 
 /// What a run has of everything.
@@ -68,6 +62,8 @@ pub(crate) struct Plan {
     pub(crate) has_foreign_writer: bool,
     /// Nothing is written for so long that the target expires the flow's producer.
     pub(crate) has_idle_day: bool,
+    /// An operator pauses and resumes the flows.
+    pub(crate) has_pauses: bool,
     /// How much longer the target's answers take, so that batches wait in queues and in flight.
     pub(crate) acknowledgement_delay_ms: u64,
     pub(crate) policies: Policies,
@@ -76,13 +72,7 @@ pub(crate) struct Plan {
 
 impl Plan {
     fn draw(executor: &Executor, keeps_offsets: bool) -> Self {
-        let scene = match executor.between(0, 5) {
-            _ if keeps_offsets => Scene::OneWay,
-            0 | 1 => Scene::OneWay,
-            2 => Scene::BothWays,
-            _ => Scene::Operated,
-        };
-        let is_quiet = scene == Scene::Operated;
+        let scene = if executor.one_in(3) && !keeps_offsets { Scene::BothWays } else { Scene::OneWay };
         let is_one_way = scene == Scene::OneWay;
         let policy = || if executor.one_in(3) { LossPolicy::Stop } else { LossPolicy::Continue };
         let refusal_policies = [RefusalPolicy::Stop, RefusalPolicy::Skip, RefusalPolicy::DeadLetter];
@@ -92,17 +82,14 @@ impl Plan {
             instances: executor.between(1, 3),
             has_compacted: executor.one_in(3),
             has_old_records: executor.one_in(3),
-            has_retention: !is_quiet && executor.one_in(4),
-            has_unclean: !is_quiet && executor.one_in(6),
-            has_truncations: !is_quiet && executor.one_in(3) && is_one_way,
+            has_retention: executor.one_in(4),
+            has_unclean: executor.one_in(6),
+            has_truncations: executor.one_in(3) && is_one_way,
             has_refused_records: is_one_way && executor.one_in(2),
             has_foreign_writer: is_one_way && executor.one_in(3),
-            has_idle_day: !is_quiet && executor.one_in(3),
-            acknowledgement_delay_ms: if !is_quiet && executor.one_in(2) {
-                executor.between(20, 400)
-            } else {
-                0
-            },
+            has_idle_day: executor.one_in(3),
+            has_pauses: !keeps_offsets && executor.one_in(3),
+            acknowledgement_delay_ms: if executor.one_in(2) { executor.between(20, 400) } else { 0 },
             policies: Policies {
                 on_retention_gap: policy(),
                 // The model recreates no topics.
@@ -127,29 +114,20 @@ pub(crate) struct World {
     pub(crate) history: Rc<History>,
     /// Partitions, and whether their topic is compacted.
     pub(crate) places: Vec<(TopicPartition, bool)>,
-    /// The side where groups read; none while they move.
-    pub(crate) groups_at: Cell<Option<usize>>,
-    /// Members that are in a group.
-    pub(crate) readers: Cell<usize>,
     /// Nothing more is written, and nothing more fails.
     pub(crate) is_ending: Cell<bool>,
     /// The processes that daemons have run in.
     pub(crate) daemons: RefCell<Vec<ProcessId>>,
     /// Applications write nothing for now.
     pub(crate) is_idle: Cell<bool>,
-    /// All operations have ended.
-    pub(crate) has_operated: Cell<bool>,
 }
 
 impl World {
     pub(crate) fn new(executor: &Executor, bug: Option<Bug>, keeps_offsets: bool) -> Rc<Self> {
         let plan = Plan::draw(executor, keeps_offsets);
         executor.note(|| format!("{plan:?}"));
-        let clusters = [(0, 1_000), (1, 5_000)].map(|(side, first)| {
-            let cluster = Cluster::create(executor, NAMES[side], first);
-            cluster.borrow_mut().is_open = side == 0 || plan.scene == Scene::BothWays;
-            cluster
-        });
+        let clusters =
+            [(0, 1_000), (1, 5_000)].map(|(side, first)| Cluster::create(executor, NAMES[side], first));
         if plan.has_refused_records {
             clusters[1].borrow_mut().timestamp_after_max_ms = TIMESTAMP_AFTER_MAX_MS;
         }
@@ -171,12 +149,10 @@ impl World {
         let history = Rc::new(History::new(executor));
         let groups = match plan.scene {
             Scene::OneWay => vec![READERS.to_owned(), LATECOMER.to_owned()],
-            Scene::Operated => vec![READERS.to_owned()],
             // A single offset can't say what of both sides' records was read.
             Scene::BothWays => Vec::new(),
         };
         let flow = |from: usize, to: usize| {
-            let is_back = from == 1;
             Rc::new(Flow {
                 id: format!("{}--{}", NAMES[from], NAMES[to]),
                 source: clusters[from].clone(),
@@ -194,16 +170,10 @@ impl World {
                     || plan.has_truncations,
                 late: RefCell::default(),
                 skips: RefCell::default(),
-                is_wanted: Cell::new(!is_back || plan.scene == Scene::BothWays),
-                is_replaying: Cell::new(false),
-                is_drained: Cell::new(false),
+                is_paused: Cell::new(false),
                 newest_writer: Cell::new(0),
-                runs_at: RefCell::default(),
                 resets: RefCell::default(),
-                rounds_begun: Cell::new(0),
-                complete_round: Cell::new(0),
                 group_commits: RefCell::default(),
-                untranslated: RefCell::default(),
                 shown: RefCell::default(),
                 history: history.clone(),
                 bug,
@@ -218,12 +188,9 @@ impl World {
             flows,
             history,
             places,
-            groups_at: Cell::new(Some(0)),
-            readers: Cell::new(0),
             is_ending: Cell::new(false),
             daemons: RefCell::default(),
             is_idle: Cell::new(false),
-            has_operated: Cell::new(plan.scene != Scene::Operated),
         })
     }
 
@@ -233,9 +200,9 @@ impl World {
         topics
     }
 
-    /// Nothing more fails but what an operation has to live with.
-    pub(crate) fn is_calm(&self) -> bool {
-        self.is_ending.get() || self.executor.now() > self.plan.chaos_ms + CALM_AFTER_MS
+    /// The clusters at which applications write.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &ClusterRef> {
+        self.flows.iter().map(|flow| &flow.source)
     }
 
     fn spawn(&self, future: impl Future<Output = ()> + 'static) {
@@ -259,11 +226,9 @@ impl World {
         }
         self.spawn(applications::write(self.clone()));
         self.spawn(applications::write_in_transactions(self.clone()));
-        if self.plan.scene != Scene::BothWays {
+        if self.plan.scene == Scene::OneWay {
             self.spawn(applications::read(self.clone(), READERS, 0));
             self.spawn(applications::read(self.clone(), READERS, 1));
-        }
-        if self.plan.scene == Scene::OneWay {
             self.spawn(applications::wander(self.clone(), LATECOMER));
         }
         if self.plan.has_foreign_writer {
@@ -271,18 +236,14 @@ impl World {
         }
         for flow in &self.flows {
             self.spawn(operator::attend(self.clone(), flow.clone()));
+            if self.plan.has_pauses {
+                self.spawn(operator::pause_now_and_then(self.clone(), flow.clone()));
+            }
         }
         faults::begin(self);
-        if self.plan.scene == Scene::Operated {
-            operations::begin(self);
-        }
-        while self.executor.now() < self.plan.chaos_ms || !self.has_operated.get() {
+        while self.executor.now() < self.plan.chaos_ms {
             self.executor.run_until(self.executor.now() + LOOK_MS);
             if !self.history.violations().is_empty() {
-                return;
-            }
-            if self.executor.now() > MOST_MS {
-                self.history.violate("an operation does not end".to_owned());
                 return;
             }
         }
@@ -311,11 +272,8 @@ impl World {
         self.unlevel(flow).is_none()
     }
 
-    /// What is on its way in a flow that runs.
+    /// What is on its way in a flow.
     fn unlevel(&self, flow: &Flow) -> Option<String> {
-        if !flow.is_wanted.get() {
-            return None;
-        }
         for cluster in [&flow.source, &flow.target] {
             let cluster = cluster.borrow();
             for (place, _) in &self.places {
@@ -335,7 +293,7 @@ impl World {
             }
         }
         let is_idle = flow.shown.borrow().values().all(|shown| shown.is_idle);
-        let lag = lag(flow);
+        let lag = flow.lag();
         (lag > 0 || !is_idle).then(|| format!("{} lags by {lag}, idle: {is_idle}", flow.id))
     }
 
@@ -370,10 +328,9 @@ impl World {
         }
     }
 
-    /// A record that the group with members did not process on the side where it reads.
+    /// A record of the source that the group with members did not process.
     fn unprocessed(&self) -> Option<String> {
-        let side = self.groups_at.get().filter(|_| self.plan.scene != Scene::BothWays)?;
-        let cluster = self.clusters[side].borrow();
+        let cluster = (self.plan.scene == Scene::OneWay).then(|| self.clusters[0].borrow())?;
         let mut places = self.places.iter().filter(|(place, _)| !self.history.is_unclean(place));
         places.find_map(|(place, _)| {
             let (offset, id) = self.history.unprocessed(READERS, cluster.partition(place))?;

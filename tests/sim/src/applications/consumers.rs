@@ -77,42 +77,35 @@ impl Member {
     }
 }
 
-/// Reads for a group, on the side where groups are to read.
+/// Reads for a group, at the first cluster.
 pub(crate) async fn read(world: Rc<World>, group: &'static str, number: usize) {
     let mut joined = 0;
     loop {
         let pause_ms = world.executor.between(50, 400);
         world.executor.sleep(pause_ms).await;
-        let Some(side) = world.groups_at.get().filter(|side| !world.clusters[*side].borrow().is_down) else {
+        if world.clusters[0].borrow().is_down {
             continue;
-        };
+        }
         joined += 1;
         let mut member =
-            Member::joins(&world, &world.clusters[side], group, format!("member-{number}-{joined}"));
-        world.readers.set(world.readers.get() + 1);
+            Member::joins(&world, &world.clusters[0], group, format!("member-{number}-{joined}"));
         let until = world.executor.now() + world.executor.between(500, 12_000);
         while member.beat() {
             member.poll();
-            let must_leave = world.groups_at.get() != Some(side);
-            if must_leave || world.executor.one_in(3) {
+            if world.executor.one_in(3) {
                 member.commit();
             }
-            if must_leave
-                || (!world.is_ending.get() && world.executor.now() >= until)
-                || member.cluster.borrow().is_down
-            {
+            if (!world.is_ending.get() && world.executor.now() >= until) || member.cluster.borrow().is_down {
                 break;
             }
             let pause_ms = world.executor.between(100, 500);
             world.executor.sleep(pause_ms).await;
         }
         // One that is killed is missed after its session only.
-        let is_killed = member.cluster.borrow().is_down
-            || world.groups_at.get() == Some(side) && world.executor.one_in(4);
+        let is_killed = member.cluster.borrow().is_down || world.executor.one_in(4);
         if !is_killed {
             member.leave();
         }
-        world.readers.set(world.readers.get() - 1);
     }
 }
 

@@ -24,14 +24,8 @@ impl World {
 
     /// A cluster that takes writes now.
     fn open_cluster(&self) -> Option<ClusterRef> {
-        let open: Vec<&ClusterRef> = self
-            .clusters
-            .iter()
-            .filter(|cluster| {
-                let cluster = cluster.borrow();
-                cluster.is_open && !cluster.is_down && !self.is_idle.get()
-            })
-            .collect();
+        let open: Vec<&ClusterRef> =
+            self.sources().filter(|cluster| !cluster.borrow().is_down && !self.is_idle.get()).collect();
         let index = self.executor.between(0, open.len().max(1) as u64) as usize;
         open.get(index).map(|cluster| Rc::clone(cluster))
     }
@@ -128,8 +122,7 @@ pub(crate) fn write_burst(world: &World, place: &TopicPartition) {
 
 /// One more record in each partition. A flow that has not seen a truncation notices it by the next record.
 pub(crate) fn write_last_records(world: &World) {
-    let open = world.clusters.iter().filter(|cluster| cluster.borrow().is_open);
-    for cluster in open {
+    for cluster in world.sources() {
         for (place, _) in &world.places {
             world.append_records(cluster, place, (1, u64::MAX), Stamp::NONE, None);
         }
@@ -189,7 +182,7 @@ async fn transact(world: &Rc<World>, cluster: &ClusterRef) {
     let Ok(identity) = cluster.borrow_mut().init_producer(ID) else { return };
     let mut places = BTreeSet::new();
     for _ in 0..world.executor.between(1, 6) {
-        if !cluster.borrow().is_open || cluster.borrow().is_down {
+        if cluster.borrow().is_down {
             break;
         }
         let (place, _) = world.any_place();

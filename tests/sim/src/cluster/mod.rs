@@ -62,8 +62,6 @@ pub(crate) struct Cluster {
     decompressor: Decompressor,
     /// Nobody reaches it.
     pub(crate) is_down: bool,
-    /// Whether applications may write.
-    pub(crate) is_open: bool,
     /// Followers are slow, so that a new leader may lack the newest records.
     pub(crate) is_slow: bool,
     /// Chunks of offset maps: flow, partition and first offset.
@@ -72,8 +70,6 @@ pub(crate) struct Cluster {
     pub(crate) timestamp_after_max_ms: i64,
     /// The source partitions and offsets of the records in the dead-letter topic.
     pub(crate) dead_letters: BTreeSet<(TopicPartition, i64)>,
-    /// What operations keep.
-    pub(crate) documents: BTreeMap<String, String>,
 }
 
 impl Cluster {
@@ -92,12 +88,10 @@ impl Cluster {
                 waiting: Vec::new(),
                 decompressor: Decompressor::default(),
                 is_down: false,
-                is_open: true,
                 is_slow: false,
                 map_chunks: BTreeMap::new(),
                 timestamp_after_max_ms: i64::MAX,
                 dead_letters: BTreeSet::new(),
-                documents: BTreeMap::new(),
             })
         })
     }

@@ -95,7 +95,7 @@ impl Copy {
         let executor = self.context.executor.clone();
         let (mut ticked_at, mut ticks, mut deadline) = (executor.now(), 0, None);
         while self.end.get().is_none() {
-            if !self.context.flow.is_wanted.get() && deadline.is_none() {
+            if self.context.flow.is_paused.get() && deadline.is_none() {
                 self.is_stopping.set(true);
                 deadline = Some(executor.now() + DRAIN_MS);
             }

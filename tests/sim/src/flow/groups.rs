@@ -22,30 +22,19 @@ impl Copy {
     pub(super) async fn sync_groups(self: Rc<Self>) {
         loop {
             self.context.executor.sleep(INTERVAL_MS).await;
-            let flow = &self.context.flow;
-            let round = flow.rounds_begun.get() + 1;
-            flow.rounds_begun.set(round);
-            let mut is_complete = true;
-            for group in flow.groups.clone() {
+            for group in &self.context.flow.groups {
                 // A cluster that does not answer is asked again in the next round.
-                is_complete &= self.sync(&group).await.unwrap_or(false);
-            }
-            if is_complete {
-                flow.complete_round.set(round);
+                let _ = self.sync(group).await;
             }
         }
     }
 
-    /// Gives whether the target has what it is to have.
-    async fn sync(&self, group: &str) -> Result<bool, Lost> {
+    async fn sync(&self, group: &str) -> Result<(), Lost> {
         let asked = group.to_owned();
         let committed = self.context.groups_at_source.call(move |cluster| cluster.committed(&asked)).await?;
         let mut wanted: ByPartition<Translated> = ByPartition::new();
         for (place, offset) in &committed {
             let translated = self.translate(place, *offset).await?;
-            if translated == Translated::NoMapping {
-                self.context.flow.untranslated.borrow_mut().insert(place.clone());
-            }
             wanted.entry(place.topic.clone()).or_default().insert(place.partition, translated);
         }
         let asked = group.to_owned();
@@ -70,21 +59,13 @@ impl Copy {
             .commits()
             .map(|(topic, index, offset)| (TopicPartition::new(topic, index), offset))
             .collect();
-        let is_copied =
-            each(&wanted).all(|(.., translated)| !matches!(translated, Translated::NotYetCopied(_)));
         if offsets.is_empty() || !self.owns_flow() {
-            return Ok(is_copied && offsets.is_empty() && matches!(target, TargetGroup::Idle { .. }));
-        }
-        if self.context.flow.is_replaying.get() {
-            // The daemon limits these offsets by the map of the reverse flow, which is not modelled (README.md).
-            self.context.note(|| format!("{group} is not moved to {offsets:?} during the replay"));
-            return Ok(false);
+            return Ok(());
         }
         let (asked, commits) = (group.to_owned(), offsets.clone());
         let done =
             self.context.groups_at_target.call(move |cluster| cluster.commit(&asked, ("", -1), &commits));
-        let is_done = done.await?.is_ok();
-        if is_done {
+        if done.await?.is_ok() {
             for (topic, partition, translated) in each(&wanted) {
                 let place = TopicPartition::new(topic, partition);
                 if let (Some(target_offset), Some(source_offset)) =
@@ -105,7 +86,7 @@ impl Copy {
                 }
             }
         }
-        Ok(is_done && is_copied)
+        Ok(())
     }
 
     /// The offset at the target; what is in a stored chunk is looked up there.

@@ -73,27 +73,15 @@ pub(crate) struct Flow {
     pub(crate) may_lose_records: bool,
     /// The first and last source offset of each range of late records that it has shown.
     pub(crate) late: RefCell<BTreeMap<TopicPartition, BTreeSet<(i64, i64)>>>,
-    /// Whether it is to run. A person pauses it.
-    pub(crate) is_wanted: Cell<bool>,
-    /// Everything was copied before it was paused, and nothing was written since.
-    pub(crate) is_drained: Cell<bool>,
-    /// It brings unsent records to a target at which groups read.
-    pub(crate) is_replaying: Cell<bool>,
+    pub(crate) is_paused: Cell<bool>,
     /// Of the newest owner that has written.
     pub(crate) newest_writer: Cell<i64>,
-    /// An instance holds it, as far as instances say.
-    pub(crate) runs_at: RefCell<BTreeSet<String>>,
     /// Where a person wants partitions to continue.
     pub(crate) resets: RefCell<BTreeMap<TopicPartition, i64>>,
     /// Partitions that a person wants to continue without the record that the target refuses.
     pub(crate) skips: RefCell<BTreeSet<TopicPartition>>,
-    /// Rounds over all groups: how many began, and the last of which all was done.
-    pub(crate) rounds_begun: Cell<u64>,
-    pub(crate) complete_round: Cell<u64>,
     /// What was committed last for each group and partition.
     pub(crate) group_commits: RefCell<BTreeMap<(String, TopicPartition), GroupCommit>>,
-    /// Partitions of which an offset was beyond what the offset map knows.
-    pub(crate) untranslated: RefCell<BTreeSet<TopicPartition>>,
     pub(crate) shown: RefCell<BTreeMap<TopicPartition, Shown>>,
     pub(crate) history: Rc<History>,
     pub(crate) bug: Option<Bug>,
@@ -102,6 +90,16 @@ pub(crate) struct Flow {
 impl Flow {
     pub(crate) fn has(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
+    }
+
+    /// Offsets that can be read at the source and are not copied.
+    pub(crate) fn lag(&self) -> i64 {
+        let (source, shown) = (self.source.borrow(), self.shown.borrow());
+        let behind = self.places.iter().map(|(place, _)| {
+            let position = shown.get(place).map_or(0, |shown| shown.position);
+            (source.partition(place).last_stable() - position).max(0)
+        });
+        behind.sum()
     }
 
     /// Nobody writes after a later owner has.
@@ -181,12 +179,11 @@ pub(crate) async fn run(
     network: Network,
 ) {
     loop {
-        while !flow.is_wanted.get() {
+        while flow.is_paused.get() {
             executor.sleep(100).await;
         }
         let context = FlowContext::new(&flow, &instance, process, &executor, &network);
         let end = attempt(&context).await;
-        flow.runs_at.borrow_mut().remove(&instance);
         context.note(|| format!("has ended: {end:?}"));
         executor.end_scope(context.scope);
         executor.sleep(RESTART_BACKOFF_MS).await;
@@ -197,7 +194,6 @@ async fn attempt(context: &Rc<FlowContext>) -> Option<CopyEnd> {
     let (owner, view) = context.acquire().await.ok()?;
     let generation = owner.generation;
     context.note(|| format!("owns the flow in generation {generation}"));
-    context.flow.runs_at.borrow_mut().insert(context.instance.clone());
     let (keeper, kept) = (context.clone(), owner.clone());
     context.spawn(async move { keeper.keep_lease(kept, view).await });
     let copy = Copy::start(context, generation).await.ok()?;
