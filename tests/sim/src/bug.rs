@@ -17,7 +17,7 @@ pub enum Bug {
     /// What came from the target is copied back.
     CopiesReturning,
     /// Records that are older than the target remembers producers are written without a transaction. Their age is still known,
-    /// so only one batch of them is in flight. Each batch arrives a second time, which is harmless unless its producer has expired.
+    /// so only one batch of them is in flight.
     OldWithoutTransaction,
     /// Offsets in a chunk of the offset map that was lost are answered by where the next chunk begins.
     NeighbouringChunk,

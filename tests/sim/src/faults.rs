@@ -135,7 +135,7 @@ async fn strike(world: Rc<World>) {
             strike_once(&world).await;
         }
     }
-    world.network.set(Weather::default());
+    world.network.set(Weather { fault_in: 0, is_calm: true });
     for cluster in &world.clusters {
         let mut cluster = cluster.borrow_mut();
         cluster.is_down = false;
@@ -154,7 +154,7 @@ async fn strike_once(world: &World) {
         0..=2 => {
             let fault_in = [0, 0, 400, 400, 100, 30][executor.between(0, 6) as usize];
             executor.note(|| format!("one request in {fault_in} meets a fault"));
-            world.network.set(Weather { fault_in });
+            world.network.set(Weather { fault_in, is_calm: false });
         }
         3 | 4 => {
             let place = if executor.one_in(4) { state_partition() } else { place };

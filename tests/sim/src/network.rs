@@ -8,6 +8,9 @@ use std::rc::Rc;
 use crate::cluster::{Cluster, ClusterRef};
 use crate::executor::{Executor, Slot};
 
+/// On a line that holds requests, one in so many is held.
+const HELD_IN: u64 = 30;
+
 /// No answer came: whether the request arrived is not known.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lost;
@@ -17,6 +20,8 @@ pub(crate) struct Lost;
 pub(crate) struct Weather {
     /// One request in so many meets a fault; never with 0.
     pub(crate) fault_in: u64,
+    /// All faults have ended, also on lines that hold requests.
+    pub(crate) is_calm: bool,
 }
 
 /// What sets one link apart from the others.
@@ -26,6 +31,8 @@ pub(crate) struct Line {
     pub(crate) answer_delay_ms: u64,
     /// No request arrives after its connection was given up.
     pub(crate) is_never_late: bool,
+    /// Requests are often held up until their sender has given up and sent the same records again.
+    pub(crate) holds_requests: bool,
 }
 
 /// What all links have in common.
@@ -188,7 +195,10 @@ impl Link {
     }
 
     fn fate(&self) -> Fate {
-        let Weather { fault_in } = self.network.weather.get();
+        let Weather { fault_in, is_calm } = self.network.weather.get();
+        if self.line.holds_requests && !is_calm && self.executor.one_in(HELD_IN) {
+            return Fate::Late(self.executor.between(1_000, 4_000));
+        }
         if fault_in == 0 || !self.executor.one_in(fault_in) {
             return Fate::Arrives;
         }

@@ -124,7 +124,7 @@ impl StateTopic {
         let repeats = self.repeats && has_position && transactional_id.is_none();
         let act = move |cluster: &mut Cluster, reply| {
             if repeats {
-                cluster.write_again(state_partition(), batch.clone(), 400);
+                cluster.write_again(state_partition(), batch.clone());
             }
             cluster.produce(state_partition(), &batch, transactional_id.as_deref(), reply);
         };

@@ -62,6 +62,8 @@ pub(crate) struct Plan {
     pub(crate) has_foreign_writer: bool,
     /// Nothing is written for so long that the target expires the flow's producer.
     pub(crate) has_idle_day: bool,
+    /// Batches often reach the target after the flow has sent their records again.
+    pub(crate) has_held_batches: bool,
     /// An operator pauses and resumes the flows.
     pub(crate) has_pauses: bool,
     /// How much longer the target's answers take, so that batches wait in queues and in flight.
@@ -88,6 +90,7 @@ impl Plan {
             has_refused_records: is_one_way && executor.one_in(2),
             has_foreign_writer: is_one_way && executor.one_in(3),
             has_idle_day: executor.one_in(3),
+            has_held_batches: !keeps_offsets && executor.one_in(3),
             has_pauses: !keeps_offsets && executor.one_in(3),
             acknowledgement_delay_ms: if executor.one_in(2) { executor.between(20, 400) } else { 0 },
             policies: Policies {
@@ -131,10 +134,12 @@ impl World {
         if plan.has_refused_records {
             clusters[1].borrow_mut().timestamp_after_max_ms = TIMESTAMP_AFTER_MAX_MS;
         }
+        // Assumed, not ensured by the product (README.md).
+        let is_never_late = plan.has_unclean || plan.has_truncations;
         let line = Line {
             answer_delay_ms: plan.acknowledgement_delay_ms,
-            // Assumed, not ensured by the product (README.md).
-            is_never_late: plan.has_unclean || plan.has_truncations,
+            is_never_late,
+            holds_requests: plan.has_held_batches && !is_never_late,
         };
         let mut places =
             vec![(TopicPartition::new("orders", 0), false), (TopicPartition::new("orders", 1), false)];

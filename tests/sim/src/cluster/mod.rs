@@ -205,9 +205,9 @@ impl Cluster {
         self.answer();
     }
 
-    /// A batch arrives once more within this time, as from a connection that was given up.
-    pub(crate) fn write_again(&self, place: TopicPartition, batch: StampedBatch, within_ms: u64) {
-        self.later(self.executor.between(1, within_ms), move |cluster| {
+    /// A batch arrives once more, as from a connection that was given up.
+    pub(crate) fn write_again(&self, place: TopicPartition, batch: StampedBatch) {
+        self.later(self.executor.between(1, 400), move |cluster| {
             let _ = cluster.append(&place, &batch, None);
         });
     }

@@ -226,11 +226,7 @@ impl Copy {
             format!("{} sends {records} records, {end} is acknowledged, {wants:?}", place_name(&place))
         });
         let transactional_id = (wants == Wants::Transaction).then(|| self.context.transactional_id());
-        let repeats = self.context.flow.has(Bug::OldWithoutTransaction) && transactional_id.is_none();
         let produced = self.context.produces.submit(move |cluster, reply| {
-            if repeats {
-                cluster.write_again(place.clone(), batch.clone(), 2_000);
-            }
             cluster.produce(place, &batch, transactional_id.as_deref(), reply);
         });
         self.in_flight.set(self.in_flight.get() + 1);
