@@ -63,6 +63,10 @@ impl Sequences {
         }
     }
 
+    pub(super) fn advance(&mut self, origin: Origin, records: i64) {
+        self.set(origin, self.get(origin).advance(records));
+    }
+
     /// No origin is listed: batches carried no producer.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -123,6 +123,14 @@ impl Prepared {
         }
     }
 
+    /// `None` for a range without data.
+    pub(crate) fn batch(&self) -> Option<&ClosedBatch> {
+        match &self.kind {
+            PreparedKind::Data { batch, .. } => Some(batch),
+            PreparedKind::Skipped(_) => None,
+        }
+    }
+
     pub(crate) fn is_gap(&self) -> bool {
         matches!(self.kind, PreparedKind::Skipped(SkipReason::Gap))
     }

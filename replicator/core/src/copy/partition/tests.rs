@@ -1,15 +1,19 @@
 //! The partition's machine by table and by seed: whatever fails, the target gets each record once and in order.
 
 use bytes::Bytes;
-use strait_wire::batch::{BatchBuilder, Compression, DecompressionLimit, Entry, Stamp, closed_batches, open};
+use strait_wire::batch::{
+    BatchBuilder, ClosedBatch, Compression, DecompressionLimit, Entry, Stamp, closed_batches, open,
+};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
 
 use super::*;
+use crate::coalesce::CoalesceRules;
 use crate::copy::StateName;
-use crate::copy::identity::{Identities, Identity};
-use crate::copy::position::Sequences;
-use crate::copy::state::Side;
+use crate::copy::identity::{Identities, Identity, Origin};
+use crate::copy::position::{Position, Sequence, Sequences, TargetEnd, WrittenBatch};
+use crate::copy::state::{PartitionState, Side};
+use crate::offset_map::OffsetMap;
 use crate::rewrite::{Prepared, PreparedKind, SourceOffsets};
 
 const SETTINGS: Settings = Settings {
@@ -204,7 +208,7 @@ fn a_refused_batch_is_cut_until_the_record_stands_alone() {
             replicator.on_fetched(vec![batch(offset, 10 - offset)], 10);
         }
         let outgoing = send(&mut replicator)?;
-        let first = replicator.in_flight.back().map_or(0, |sent| sent.source_base);
+        let first: i64 = closed(&outgoing).header().base_sequence.into();
         let holds_bad = (first..first + outgoing.records).contains(&6);
         let outcome = if holds_bad {
             BatchOutcome::Refused { code: ErrorCode::INVALID_RECORD }
@@ -420,3 +424,7 @@ mod first_sequence;
 mod combining;
 // The record behind the commit marker, and compacted topics without transactions.
 mod last_record;
+// A changed filter.
+mod filter_change;
+// Records beyond the position, with equal offsets.
+mod same_offsets;

@@ -3,54 +3,54 @@
 
 use strait_wire::batch::{BatchBuilder, BatchError, Compression, Record, Stamp, open};
 
-use super::super::{Outgoing, PartitionReplicator, RequestRoom, data_of};
 use super::gaps::without_trailing_hole;
-use super::padding::MOST_BATCH_RECORDS;
+use super::{MOST_BATCH_RECORDS, SameOffsets};
 use crate::copy::identity::Identities;
+use crate::copy::partition::in_flight::Sent;
+use crate::copy::partition::outcome::Outgoing;
+use crate::copy::partition::rules::Rules;
+use crate::copy::partition::window::{RequestRoom, Window};
 use crate::copy::pieces;
-use crate::copy::state::PartitionState;
+use crate::copy::position::Position;
 use crate::rewrite::Prepared;
 
 /// The size of a batch with copies before it is compressed. It bounds the time of one step, here and at the broker.
 const MOST_UNCOMPRESSED_BYTES: usize = 8 << 20;
 
-impl PartitionReplicator {
-    /// Notes the last hole before or inside a batch, from an offset on. Returns whether there is one.
-    pub(in crate::copy::partition) fn note_holes(&mut self, item: &Prepared, from: i64) -> bool {
-        let Some(hole) = item.runs().last().map(|run| run.source_base - 1).filter(|hole| *hole >= from)
-        else {
-            return false;
-        };
-        self.change_alignment(|alignment| alignment.last_copy = alignment.last_copy.max(Some(hole)));
-        true
-    }
-
+impl SameOffsets {
     /// Sends the batch at the front of the queue, with a copy in each hole before or inside it.
-    pub(in crate::copy::partition) fn send_aligned(
-        &mut self,
+    pub(in crate::copy::partition) fn send(
+        &self,
+        window: &mut Window,
+        position: &Position,
+        rules: &Rules,
         identities: &Identities,
         room: RequestRoom,
-    ) -> Option<Outgoing> {
-        let item = without_trailing_hole(self.pop_combined(room)?);
-        let first_record = item.source_base;
-        let item = match self.with_copies(item, room.bytes) {
-            Ok(item) => item,
-            Err(error) => {
-                self.stop(PartitionState::Poisoned { detail: error.to_string() });
-                return None;
-            }
+    ) -> Result<Option<Outgoing>, BatchError> {
+        let Some(item) = window.queue.pop_combined(room, rules).map(without_trailing_hole) else {
+            return Ok(None);
         };
-        let stamp = self.stamp(&item, item.records(), identities);
-        let outgoing = self.send(data_of(&item)?, &item, stamp);
-        // If the target refuses a copy, it refuses the record itself.
-        self.in_flight.back_mut()?.source_base = first_record;
-        Some(outgoing)
+        let first_record = item.source_base;
+        let item = self.with_copies(item, window, position, rules, room.bytes)?;
+        Ok(item.batch().map(|batch| {
+            // If the target refuses a copy, it refuses the record itself.
+            let sent = Sent { source_base: first_record, ..Sent::of(&item, batch) };
+            let stamp = window.sequences.stamp(&sent, position, identities);
+            window.send(batch, sent, stamp)
+        }))
     }
 
     /// The first batch of consecutive offsets that `item` gives. The rest of it goes back to the queue.
-    fn with_copies(&mut self, item: Prepared, room: usize) -> Result<Prepared, BatchError> {
-        let (begin, limit) = (self.sent_end(), self.settings.decompression_limit);
-        let Some(batch) = data_of(&item).filter(|_| begin + item.records() < item.source_next) else {
+    fn with_copies(
+        &self,
+        item: Prepared,
+        window: &mut Window,
+        position: &Position,
+        rules: &Rules,
+        room: usize,
+    ) -> Result<Prepared, BatchError> {
+        let (begin, limit) = (window.sent_end(position), rules.settings.decompression_limit);
+        let Some(batch) = item.batch().filter(|_| begin + item.records() < item.source_next) else {
             return Ok(item);
         };
         let offsets = item.runs().into_iter().flat_map(|run| run.source_base..run.source_base + run.count);
@@ -59,13 +59,11 @@ impl PartitionReplicator {
             .zip(offsets)
             .map(|(record, offset)| Record { offset, ..record })
             .collect();
-        let codec = self.same.as_ref().map_or(Compression::None, |same| same.rules.codec);
-        let cut = self.cuts.range(begin + 1..).next().copied().unwrap_or(i64::MAX);
-        let mut end = item.source_next.min(begin + MOST_BATCH_RECORDS).min(cut);
+        let mut end = item.source_next.min(begin + MOST_BATCH_RECORDS).min(rules.next_cut(begin));
         let batch = loop {
-            let batch = repeated(&records, begin..end, codec).finish(Stamp::NONE, begin)?;
+            let batch = repeated(&records, begin..end, self.rules.codec).finish(Stamp::NONE, begin)?;
             end = batch.header().next_offset();
-            if batch.size() <= room.min(self.rules.coalesce.max_batch_bytes) || end - begin == 1 {
+            if batch.size() <= room.min(rules.write.coalesce.max_batch_bytes) || end - begin == 1 {
                 break batch;
             }
             end = begin + (end - begin) / 2;
@@ -74,7 +72,11 @@ impl PartitionReplicator {
             Prepared { origin: item.origin, leader_epoch: item.leader_epoch, ..Prepared::closed(batch, end) };
         if end < item.source_next {
             let has_sent_record = end > item.source_base;
-            self.push_front(if has_sent_record { pieces::from_offset(item, end, limit)? } else { item });
+            window.queue.push_front(if has_sent_record {
+                pieces::from_offset(item, end, limit)?
+            } else {
+                item
+            });
         }
         Ok(filled)
     }

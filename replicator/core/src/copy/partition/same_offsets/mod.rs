@@ -10,6 +10,8 @@
 //! no sequence, and foreign writers are not stopped by ours. Either can take a record's offset. The records that follow are then
 //! *late*: the position names them, and later gaps stay unfilled until the offsets are equal again.
 
+// Requests that may still reach the target.
+mod doubt;
 // Source offsets without a record, as they are queued and passed.
 mod gaps;
 // Copies of the next record.
@@ -20,21 +22,25 @@ mod padding;
 mod recovery;
 // A batch and the markers behind it.
 mod rounds;
-// Records of the target that are passed over without being counted.
-mod uncounted;
-
-#[cfg(test)]
-mod tests;
 
 use std::sync::Arc;
 
 use strait_wire::batch::Compression;
 
-use super::{PartitionReplicator, Run};
-use crate::copy::alignment::{Alignment, LateRange};
+use super::in_flight::InFlight;
+use super::outcome::Interruption;
+use super::uncounted::RemoteLog;
+use super::window::Window;
+use crate::copy::position::Position;
+pub(super) use doubt::Doubt;
+use padding::Padding;
 pub use padding::filler_batch;
-use recovery::{Counting, Doubt};
+pub(super) use rounds::RoundVerdict;
+use rounds::Rounds;
 pub use rounds::{Round, RoundOutcome, RoundRoom, marker_epoch};
+
+/// A broker holds an object for each record of a compressed batch, and validates the batch under the log's lock.
+const MOST_BATCH_RECORDS: i64 = 100_000;
 
 /// What a target has shown that it can do. Each error says why it cannot.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,127 +70,72 @@ pub struct SameOffsetRules {
     pub codec: Compression,
 }
 
+/// The writer of a partition that keeps its offsets. Its state is about the target, so it outlives resets.
 #[derive(Debug)]
 pub(super) struct SameOffsets {
-    rules: SameOffsetRules,
-    /// All in-sync replicas of the remote partition reach this offset.
-    target_end: i64,
-    log_start: i64,
-    /// DeleteRecords has succeeded for this offset since the target's end was read.
-    deleted_below: Option<i64>,
-    /// Padding begins only when a fetch response has shown no need for an ability that the target lacks.
-    has_fetched: bool,
+    pub(super) rules: SameOffsetRules,
+    pub(super) doubt: Doubt,
+    remote: RemoteLog,
+    padding: Padding,
+    rounds: Rounds,
     /// Nothing is written until the position is stored.
     must_store: bool,
     /// Others wrote beyond the position. The position is stored behind their offsets before the next record is written, because
     /// the records of a compacted topic could not be told from theirs after a crash.
     needs_anchor: bool,
-    /// So many more batches are sent with `acks=all` and without markers. That shows why a round failed, and costs no wait if it fails again.
-    batches_alone: u32,
-    /// The newest record that was written is late.
-    is_shifted: bool,
-    /// A round found more offsets at the target than it wrote, so the markers there are not all where they belong.
-    has_seen_excess: bool,
-    /// The timestamp of the first record behind the padding. A later one would hide that record's segment from lookups by time.
-    filler_timestamp: Option<i64>,
-    /// The most fillers in a batch. It shrinks if the target refuses their size, which it measures in its own codec.
-    most_fillers: i64,
-    round: Option<rounds::RoundInFlight>,
-    doubt: Option<Doubt>,
-    counting: Option<Counting>,
 }
 
-impl PartitionReplicator {
-    /// Makes the partition keep the source's offsets. The first call must come before the target's end is read.
-    pub fn keep_offsets(&mut self, rules: SameOffsetRules) {
-        match &mut self.same {
-            Some(same) => same.rules = rules,
-            None => {
-                self.same = Some(Box::new(SameOffsets {
-                    rules,
-                    target_end: 0,
-                    log_start: 0,
-                    deleted_below: None,
-                    has_fetched: false,
-                    must_store: false,
-                    needs_anchor: false,
-                    batches_alone: 0,
-                    is_shifted: self.position.target_offset > self.position.source_offset,
-                    has_seen_excess: false,
-                    filler_timestamp: None,
-                    most_fillers: padding::MOST_BATCH_RECORDS,
-                    round: None,
-                    doubt: Some(Doubt::default()),
-                    counting: None,
-                }));
-            }
+impl SameOffsets {
+    pub(super) fn new(rules: SameOffsetRules) -> Self {
+        Self {
+            rules,
+            doubt: Doubt::RAISED,
+            remote: RemoteLog::default(),
+            padding: Padding::default(),
+            rounds: Rounds::default(),
+            must_store: false,
+            needs_anchor: false,
         }
     }
 
-    pub fn keeps_offsets(&self) -> bool {
-        self.same.is_some()
-    }
-
-    /// The offset of a copy that was written and that the target's log cleaner may not have removed yet. The cleaner works from the
-    /// start of the log, so no copy is left once this one is gone.
-    pub fn last_copy(&self) -> Option<i64> {
-        self.position.alignment.as_ref()?.last_copy.filter(|offset| *offset < self.position.source_offset)
-    }
-
-    /// The target no longer has a record at this offset.
-    pub fn on_copy_removed(&mut self, offset: i64) {
-        self.change_alignment(|alignment| _ = alignment.last_copy.take_if(|last| *last == offset));
-    }
-
-    /// Forgets the late records below a source offset: the source has deleted them, or an operator has accepted them. Nothing is
-    /// forgotten while the next record would be late too.
-    pub fn forget_late_below(&mut self, source_offset: i64) {
-        let is_equal_again = self.position.target_offset <= self.position.source_offset;
-        let is_forgotten = |late: &LateRange| is_equal_again && late.last_offset < source_offset;
-        if self.position.alignment.as_ref().is_some_and(|alignment| alignment.late.iter().any(is_forgotten)) {
-            self.change_alignment(|alignment| alignment.late.retain(|late| !is_forgotten(late)));
-        }
-    }
-
-    /// An operator moves the partition, and thereby accepts the late records that it has shown, but none that the move passes over.
-    pub(crate) fn reset_to(&mut self, source_offset: i64) {
-        let passed = self.uncounted_range();
-        // It is unknown how far the uncounted records reach at the source, so they may all come again.
-        self.repeated += self.uncounted_records().unsigned_abs();
-        self.move_to(source_offset);
-        self.forget_late_below(i64::MAX);
-        self.report_possibly_late(passed);
-    }
-
-    /// Whether the caller must store the position now. It is asked once.
-    pub(crate) fn take_must_store(&mut self) -> bool {
-        self.same.as_mut().is_some_and(|same| std::mem::take(&mut same.must_store))
+    pub(super) fn remote(&self) -> RemoteLog {
+        self.remote
     }
 
     pub(super) fn must_store(&self) -> bool {
-        self.same.as_ref().is_some_and(|same| same.must_store)
+        self.must_store
     }
 
-    /// Records are known to be at the target.
-    pub(super) fn note_shift(&mut self, Run { source_base, target_base, count }: Run) {
-        let Some(same) = &mut self.same else { return };
-        let continues = std::mem::replace(&mut same.is_shifted, target_base != source_base);
-        if same.is_shifted {
-            let (last_offset, shift) = (source_base + count - 1, target_base - source_base);
-            let range = LateRange { first_offset: source_base, last_offset, shift };
-            self.change_alignment(|alignment| alignment.add_late(range, continues));
+    pub(super) fn take_must_store(&mut self) -> bool {
+        std::mem::take(&mut self.must_store)
+    }
+
+    pub(super) fn check_invariants(
+        &self,
+        window: Option<&Window>,
+        in_flight: &InFlight,
+        position: &Position,
+    ) {
+        assert!(!self.rounds.is_in_flight() || in_flight.len() == 1, "a round is in flight alone");
+        assert!(
+            !in_flight.has_transactional(),
+            "no marker of the flow's transaction takes a record's offset"
+        );
+        let Some(window) = window else { return };
+        if self.padding(position).is_some() {
+            assert!(window.queue.items().is_empty(), "nothing is queued before the padding is complete");
+        } else if in_flight.iter().any(|sent| sent.records > 0) {
+            assert!(
+                self.remote.end >= position.source_offset,
+                "no record is sent before the target has every offset below it"
+            );
         }
     }
 
-    fn change_alignment(&mut self, change: impl FnOnce(&mut Alignment)) {
-        if let Some(alignment) = &mut self.position.alignment {
-            change(alignment);
-            self.position_changed = true;
-        }
-    }
-
-    /// The source offset behind what is acknowledged or in flight.
-    fn sent_end(&self) -> i64 {
-        self.in_flight.back().map_or(self.position.source_offset, |sent| sent.source_next)
+    fn require_markers(&self) -> Result<(), Interruption> {
+        let Err(reason) = &self.rules.abilities.markers else { return Ok(()) };
+        Err(Interruption::poisoned(format!(
+            "`offsets = \"same\"` needs markers for the source's transactions and gaps, but {reason}"
+        )))
     }
 }

@@ -5,17 +5,18 @@
 
 use bytes::Bytes;
 use strait_wire::batch::{BatchBuilder, BatchError, ClosedBatch, Compression, Stamp};
+use strait_wire::error_code::ErrorCode;
 
-use super::super::intake::IntakeError;
-use super::super::{PartitionReplicator, Phase, Sequence, Sequences, data_of};
-use super::recovery::{LATE_REQUEST_MS, STAND_STILL_MS};
-use super::rounds::{Round, RoundRoom};
-use crate::copy::identity::{Identities, Origin};
-use crate::copy::state::PartitionState;
+use super::doubt::{LATE_REQUEST_MS, STAND_STILL_MS};
+use super::{MOST_BATCH_RECORDS, SameOffsets};
+use crate::copy::identity::Origin;
+use crate::copy::partition::copied::Copied;
+use crate::copy::partition::outcome::Interruption;
+use crate::copy::partition::rules::Rules;
+use crate::copy::partition::window::Window;
+use crate::copy::position::{Position, Sequence};
 use crate::rewrite::Prepared;
 
-/// A broker holds an object for each record of a compressed batch, and validates the batch under the log's lock.
-pub(super) const MOST_BATCH_RECORDS: i64 = 100_000;
 /// Fillers are deleted whenever there are this many, which frees their segments.
 const DELETE_EVERY: i64 = 50_000_000;
 
@@ -26,125 +27,140 @@ pub fn filler_batch(count: i64, timestamp: i64, codec: Compression) -> Result<Cl
     builder.finish(Stamp::NONE, 0)
 }
 
-impl PartitionReplicator {
-    /// While the partition is padded: where the remote partition ends, and the offset that it has to reach.
-    pub fn padding(&self) -> Option<(i64, i64)> {
-        let is_padding = self.keeps_offsets() && self.position.alignment.as_ref()?.is_padding;
-        is_padding.then(|| (self.target_end().min(self.position.source_offset), self.position.source_offset))
+/// How far padding has come since the target's end was read, and how large its batches may be.
+#[derive(Debug)]
+pub(super) struct Padding {
+    /// Padding begins only when a fetch response has shown no need for an ability that the target lacks.
+    has_fetched: bool,
+    /// DeleteRecords has succeeded for this offset.
+    deleted_below: Option<i64>,
+    /// The timestamp of the first record behind the padding. A later one would hide that record's segment from lookups by time.
+    timestamp: Option<i64>,
+    /// The most fillers in a batch. It shrinks if the target refuses their size, which it measures in its own codec.
+    most_fillers: i64,
+}
+
+impl Default for Padding {
+    fn default() -> Self {
+        Self { has_fetched: false, deleted_below: None, timestamp: None, most_fillers: MOST_BATCH_RECORDS }
+    }
+}
+
+impl Padding {
+    pub(super) fn start_over(&mut self) {
+        *self = Self { most_fillers: self.most_fillers, ..Self::default() };
     }
 
-    /// Begins padding if the position has jumped beyond what was written.
-    pub(in crate::copy::partition) fn pad_if_behind(&mut self) {
-        let is_behind = self.position.target_offset < self.position.source_offset;
-        let Some(same) = self.same.as_mut().filter(|_| is_behind && self.position.alignment.is_some()) else {
-            return;
-        };
-        same.must_store = true;
-        (self.position.sequences, self.adopt_sequences) = (Sequences::default(), true);
-        self.change_alignment(|alignment| alignment.is_padding = true);
-        if matches!(self.phase, Phase::Running) {
-            self.recover_at(0);
+    pub(super) fn on_deleted(&mut self, below: i64) {
+        self.deleted_below = Some(below);
+    }
+
+    pub(super) fn on_fillers_refused(&mut self, code: ErrorCode) {
+        if [ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::RECORD_LIST_TOO_LARGE].contains(&code) {
+            self.most_fillers = (self.most_fillers / 4).max(1);
         }
     }
 
-    /// Whether a fetch now would only be dropped, because it has been examined and padding is not finished.
-    pub(in crate::copy::partition) fn waits_for_padding(&self) -> bool {
-        self.padding().is_some() && self.same.as_ref().is_some_and(|same| same.has_fetched)
+    /// A batch of at least one and at most `wanted` fillers.
+    pub(super) fn fillers(
+        &self,
+        wanted: i64,
+        most_bytes: usize,
+        codec: Compression,
+        unix_ms: i64,
+    ) -> Result<ClosedBatch, BatchError> {
+        let mut count = wanted.min(self.most_fillers).max(1);
+        loop {
+            let batch = filler_batch(count, self.timestamp.unwrap_or(unix_ms), codec)?;
+            if batch.size() <= most_bytes || count == 1 {
+                return Ok(batch);
+            }
+            count /= 2;
+        }
+    }
+}
+
+impl SameOffsets {
+    /// While the partition is padded: where the remote partition ends, and the offset that it has to reach.
+    pub(in crate::copy::partition) fn padding(&self, position: &Position) -> Option<(i64, i64)> {
+        let goal = position.source_offset;
+        position.alignment.as_ref()?.is_padding.then(|| (self.remote.end.min(goal), goal))
+    }
+
+    /// Begins padding if the position has jumped beyond what was written. Returns true if the target's end must therefore be read.
+    pub(in crate::copy::partition) fn pad_if_behind(&mut self, copied: &mut Copied) -> bool {
+        let position = &copied.position;
+        let is_behind = position.target_offset < position.source_offset && position.alignment.is_some();
+        if is_behind {
+            self.must_store = true;
+            copied.forget_sequences();
+            copied.change_alignment(|alignment| alignment.is_padding = true);
+        }
+        is_behind
+    }
+
+    /// Whether a fetch has been examined and padding is not finished. Another fetch would only be dropped.
+    pub(in crate::copy::partition) fn is_writing_padding(&self, position: &Position) -> bool {
+        self.padding.has_fetched && self.padding(position).is_some()
     }
 
     /// Checks that the target can do what the padding and the first fetched records need, before anything is written.
     pub(in crate::copy::partition) fn prepare_padding(
         &mut self,
         fetched: &[Prepared],
-    ) -> Result<(), IntakeError> {
-        let has_gaps = !self.rules.source_is_compacted && fetched.iter().any(|item| item.records() == 0);
-        if has_gaps
-            || fetched.iter().filter_map(data_of).any(|batch| batch.header().attributes.is_transactional())
-        {
+        window: &Window,
+        copied: &mut Copied,
+        rules: &Rules,
+    ) -> Result<(), Interruption> {
+        let has_gaps = !rules.write.source_is_compacted && fetched.iter().any(|item| item.records() == 0);
+        let mut batches = fetched.iter().filter_map(Prepared::batch);
+        if has_gaps || batches.any(|batch| batch.header().attributes.is_transactional()) {
             self.require_markers()?;
         }
-        if !self.pads_with_fillers() {
+        if !self.pads_with_fillers(&copied.position) {
             self.require_markers()?;
-            self.require_quiet(STAND_STILL_MS)?;
-        } else if let Some(Err(reason)) = self.same.as_ref().map(|same| &same.rules.abilities.fillers) {
-            let offset = self.position.source_offset;
-            return Err(IntakeError::Unable(format!(
+            self.doubt.require_quiet(STAND_STILL_MS)?;
+        } else if let Err(reason) = &self.rules.abilities.fillers {
+            let offset = copied.position.source_offset;
+            return Err(Interruption::poisoned(format!(
                 "`offsets = \"same\"` needs fillers and DeleteRecords to begin at offset {offset}, but {reason}"
             )));
         }
         let first = fetched.iter().find(|item| item.records() > 0);
-        if first.is_some_and(|first| self.is_old(first)) {
-            self.require_quiet(LATE_REQUEST_MS)?;
+        if first.is_some_and(|first| rules.is_old(first)) {
+            self.doubt.require_quiet(LATE_REQUEST_MS)?;
         }
-        if let Some(same) = &mut self.same {
-            same.has_fetched = true;
-            same.filler_timestamp = first.and_then(data_of).map(|batch| batch.header().base_timestamp);
-        }
-        self.finish_padding_if_done();
+        self.padding.has_fetched = true;
+        self.padding.timestamp = first.and_then(Prepared::batch).map(|batch| batch.header().base_timestamp);
+        self.finish_padding_if_done(window, copied);
         Ok(())
     }
 
-    fn pads_with_fillers(&self) -> bool {
-        self.same.as_ref().is_some_and(|same| {
-            let has_no_records = same.log_start >= self.position.target_offset;
-            same.rules.may_delete && (has_no_records || same.rules.deletes_older_records)
-        })
+    pub(super) fn pads_with_fillers(&self, position: &Position) -> bool {
+        let has_no_records = self.remote.start >= position.target_offset;
+        self.rules.may_delete && (has_no_records || self.rules.deletes_older_records)
     }
 
     /// The offset below which fillers are to be deleted now. The first call deletes none, but shows that it is allowed.
-    fn due_deletion(&self) -> Option<i64> {
-        let ((end, goal), same) = (self.padding()?, self.same.as_ref()?);
-        let is_due =
-            same.deleted_below.is_none_or(|below| end - below >= DELETE_EVERY || end == goal && below < goal);
-        (is_due && self.pads_with_fillers()).then_some(end)
+    pub(super) fn due_deletion(&self, position: &Position) -> Option<i64> {
+        let (end, goal) = self.padding(position)?;
+        let is_due = |below: i64| end - below >= DELETE_EVERY || end == goal && below < goal;
+        (self.padding.deleted_below.is_none_or(is_due) && self.pads_with_fillers(position)).then_some(end)
     }
 
-    pub(super) fn padding_round(&mut self, identities: &Identities, room: RoundRoom) -> Option<Round> {
-        let (end, goal) = self.padding()?;
-        if let Some(offset) = self.due_deletion() {
-            return Some(self.begin_round(None, 0, Some(offset)));
-        }
-        if !self.pads_with_fillers() {
-            return Some(self.begin_round(None, room.markers(goal - end), None));
-        }
-        let (codec, most_bytes) =
-            (self.same.as_ref()?.rules.codec, room.request.bytes.min(self.rules.coalesce.max_batch_bytes));
-        let timestamp = self.same.as_ref()?.filler_timestamp.unwrap_or(room.unix_ms);
-        let mut count = (goal - end).min(self.same.as_ref()?.most_fillers).min(room.offsets).max(1);
-        let batch = loop {
-            match filler_batch(count, timestamp, codec) {
-                Ok(batch) if batch.size() <= most_bytes || count == 1 => break batch,
-                Ok(_) => count /= 2,
-                Err(error) => {
-                    self.stop(PartitionState::Poisoned {
-                        detail: format!("fillers can't be encoded: {error}"),
-                    });
-                    return None;
-                }
-            }
-        };
-        let item = Prepared::closed(batch.clone(), goal);
-        let stamp = self.stamp(&item, count, identities);
-        let outgoing = self.send(&batch, &item, stamp);
-        Some(self.begin_round(Some(outgoing), 0, None))
-    }
-
-    pub(super) fn finish_padding_if_done(&mut self) {
-        let Some((_, goal)) =
-            self.padding().filter(|(end, goal)| end == goal && self.due_deletion().is_none())
-        else {
-            return;
-        };
-        let (has_no_records, sequence) = (self.pads_with_fillers(), self.track(Origin::SOURCE).next_sequence);
-        self.position.sequences.set(Origin::SOURCE, sequence);
-        (self.position.target_offset, self.adopt_sequences) = (goal, false);
-        self.change_alignment(|alignment| alignment.is_padding = false);
+    pub(super) fn finish_padding_if_done(&mut self, window: &Window, copied: &mut Copied) {
+        let position = &mut copied.position;
+        let is_done = |(end, goal): &(i64, i64)| end == goal && self.due_deletion(position).is_none();
+        let Some((_, goal)) = self.padding(position).filter(is_done) else { return };
+        let has_no_records = self.pads_with_fillers(position);
+        let sequence = window.sequences.next_sequence(Origin::SOURCE, position);
+        position.sequences.set(Origin::SOURCE, sequence);
+        position.target_offset = goal;
         if has_no_records {
-            self.position.sequence_shift = Sequence::from_offset(goal - i64::from(sequence.value()));
-            self.restart_map();
+            position.sequence_shift = Sequence::from_offset(goal - i64::from(sequence.value()));
+            copied.restart_map();
         }
-        if let Some(same) = &mut self.same {
-            same.must_store = true;
-        }
+        copied.change_alignment(|alignment| alignment.is_padding = false);
+        (copied.adopts_sequences, self.must_store) = (false, true);
     }
 }

@@ -5,202 +5,157 @@
 //! *offsets* are counted instead, which is exact if the target's log shows only our batches and markers, and if no marker can have
 //! come twice. The partition ensures the latter by waiting until no earlier request can arrive before it fills a gap.
 
-use super::super::intake::IntakeError;
-use super::super::{PartitionReplicator, Phase, Sequence, TargetEnd};
+use super::SameOffsets;
+use super::doubt::Doubt;
 use crate::copy::alignment::{Alignment, LateRange};
 use crate::copy::identity::Origin;
+use crate::copy::partition::copied::Copied;
+use crate::copy::partition::end_verdict::EndVerdict;
+use crate::copy::partition::rules::Rules;
+use crate::copy::partition::uncounted::{CountedOffsets, RemoteLog, Uncounted, possibly_late};
+use crate::copy::position::{Sequence, TargetEnd};
 use crate::copy::state::PartitionState;
 use crate::offset_map::OffsetMap;
 
-/// How long the end of the remote partition must have been left alone before markers are written. Requests of a dead process or a
-/// lost connection that are queued at the broker have been served by then.
-pub(super) const STAND_STILL_MS: u64 = 2_000;
-pub(super) use super::super::late_requests::LONGEST_DELAY_MS as LATE_REQUEST_MS;
-
-/// A request without a response, or one of an earlier instance, may still reach the target.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Doubt {
-    /// When the target's end was first read afterwards.
-    since_ms: Option<u64>,
-    /// How much later it was last read.
-    waited_ms: u64,
-}
-
-/// The offsets of a compacted topic that the target holds beyond the position are being counted off.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Counting {
-    /// The sequence behind them, and how many of them have a sequence.
-    next_sequence: Sequence,
-    records: i64,
-}
-
-impl PartitionReplicator {
-    pub(in crate::copy::partition) fn doubt_again(&mut self) {
-        if let Some(same) = &mut self.same {
-            same.doubt = Some(Doubt::default());
-        }
-    }
-
-    pub(in crate::copy::partition) fn on_reading_aligned_end(&mut self, now_ms: u64) {
-        if let Some(doubt) = self.same.as_mut().and_then(|same| same.doubt.as_mut()) {
-            doubt.waited_ms = now_ms.saturating_sub(*doubt.since_ms.get_or_insert(now_ms));
-        }
-    }
-
-    /// Fails unless the target's end was read at least this long after the last request that may still arrive.
-    pub(super) fn require_quiet(&self, duration_ms: u64) -> Result<(), IntakeError> {
-        match self.same.as_ref().and_then(|same| same.doubt).filter(|doubt| doubt.waited_ms < duration_ms) {
-            Some(doubt) => Err(IntakeError::InDoubtUntil(doubt.since_ms.unwrap_or(0) + duration_ms)),
-            None => Ok(()),
-        }
-    }
-
-    /// Takes in the target's end. Returns false if the records beyond the position remain to be counted.
-    pub(in crate::copy::partition) fn on_aligned_end(&mut self, tail: &TargetEnd, now_ms: u64) -> bool {
-        let Some(same) = &mut self.same else {
-            self.stop_keeping_offsets();
-            return false;
-        };
+impl SameOffsets {
+    /// Takes in the end that a recovery has read. Returns `None` if it remains to be judged as in every partition.
+    pub(in crate::copy::partition) fn on_target_end(
+        &mut self,
+        tail: &TargetEnd,
+        copied: &mut Copied,
+        rules: &Rules,
+        is_new_at_target: bool,
+    ) -> Option<EndVerdict> {
         let Some(extent) = tail.extent.filter(|extent| extent.leader_end == tail.log_end) else {
-            // The leader has offsets that its followers lack. They count when they are replicated or lost.
-            self.reset(now_ms);
-            return true;
+            return Some(EndVerdict::AwaitReplicas);
         };
-        (same.target_end, same.log_start) = (tail.log_end, extent.log_start);
-        (same.deleted_below, same.has_fetched, same.counting) = (None, false, None);
-        if self.position.alignment.is_none() && !self.begin_keeping_offsets(tail, extent.log_start) {
-            return true;
-        }
-        self.report_beyond_left_position(tail);
-        if !self.adopt_sequences {
-            return false;
-        }
-        tail.sequences.iter().for_each(|(origin, sequence)| self.position.sequences.set(origin, sequence));
-        if self.padding().is_none() {
-            if !tail.sequences.is_empty() {
-                self.repeated += (tail.log_end - self.position.target_offset).max(0).unsigned_abs();
+        self.remote = RemoteLog { start: extent.log_start, end: tail.log_end };
+        self.padding.start_over();
+        if copied.position.alignment.is_none() {
+            if let Some(detail) = self.obstacle(tail, copied) {
+                return Some(EndVerdict::Stop(PartitionState::Diverged { detail }));
             }
-            self.position.sequences.set(Origin::SOURCE, self.position.sequences.get(Origin::SOURCE));
-            self.position.target_offset = tail.log_end.min(self.position.source_offset);
-            (self.adopt_sequences, self.position_changed) = (false, true);
-            self.map = OffsetMap::new(self.position.source_offset, self.position.source_offset);
-            self.on_counted(&[], tail);
-        } else if tail.log_end > self.position.target_offset {
-            // Records that the map does not know may follow the old position, and those beyond the padding are written again.
-            let source_offset = self.position.source_offset;
-            self.repeated += (tail.log_end - source_offset).max(0).unsigned_abs();
-            self.map = OffsetMap::new(source_offset, source_offset);
+            self.begin_keeping_offsets(copied, is_new_at_target);
         }
-        self.tracks.clear();
-        (self.phase, self.state) = (Phase::Running, PartitionState::Running);
-        if self.padding().is_none() {
-            self.pad_if_behind();
+        self.report_beyond_left_position(tail, copied);
+        if !copied.adopts_sequences {
+            return None;
         }
-        true
+        self.adopt_sequences(tail, copied, rules);
+        Some(EndVerdict::Adopted)
     }
 
-    /// A position that was stored without this mode. Returns false if the remote partition has records at other offsets.
-    fn begin_keeping_offsets(&mut self, tail: &TargetEnd, log_start: i64) -> bool {
-        let (source_offset, target_offset) = (self.position.source_offset, self.position.target_offset);
-        let is_empty = log_start == tail.log_end && tail.log_end <= source_offset;
+    fn is_remote_empty_at(&self, source_offset: i64) -> bool {
+        self.remote.start == self.remote.end && self.remote.end <= source_offset
+    }
+
+    /// Why a position that was stored without this mode cannot continue in it: the remote partition has records at other offsets.
+    fn obstacle(&self, tail: &TargetEnd, copied: &Copied) -> Option<String> {
+        let (source_offset, target_offset) = (copied.position.source_offset, copied.position.target_offset);
         let is_continued =
-            tail.log_end == target_offset || !self.adopt_sequences && !tail.sequences.is_empty();
-        if !(is_empty || source_offset == target_offset && is_continued) {
-            let detail = format!(
+            tail.log_end == target_offset || !copied.adopts_sequences && !tail.sequences.is_empty();
+        let is_possible =
+            self.is_remote_empty_at(source_offset) || source_offset == target_offset && is_continued;
+        (!is_possible).then(|| {
+            format!(
                 "`offsets = \"same\"` is not possible: the copy continues at source offset {source_offset}, but the remote partition \
-                 has offsets {log_start} to {}. `strait flow topic recopy` copies the topic again",
+                 has offsets {} to {}. `strait flow topic recopy` copies the topic again",
+                self.remote.start,
                 tail.log_end - 1
-            );
-            self.stop(PartitionState::Diverged { detail });
-            return false;
-        }
-        let is_padding = is_empty && tail.log_end < source_offset;
-        self.position.alignment = Some(Alignment { is_padding, ..Alignment::default() });
-        (self.position.marker_follows, self.position.continues_by_sequence) = (false, false);
-        let is_first_start = self.is_new_at_target && is_empty;
+            )
+        })
+    }
+
+    fn begin_keeping_offsets(&mut self, copied: &mut Copied, is_new_at_target: bool) {
+        let position = &mut copied.position;
+        let is_empty = self.is_remote_empty_at(position.source_offset);
+        let is_padding = is_empty && self.remote.end < position.source_offset;
+        position.alignment = Some(Alignment { is_padding, ..Alignment::default() });
+        (position.marker_follows, position.continues_by_sequence) = (false, false);
+        self.must_store = true;
         if is_empty {
-            (self.position.target_offset, self.adopt_sequences) = (tail.log_end, true);
-            self.position.restart_sequences();
-            self.map = OffsetMap::new(source_offset, source_offset);
+            (position.target_offset, copied.adopts_sequences) = (self.remote.end, true);
+            position.restart_sequences();
+            copied.map = OffsetMap::new(position.source_offset, position.source_offset);
         }
-        if let Some(same) = &mut self.same {
-            same.must_store = true;
-            same.doubt.take_if(|_| is_first_start);
+        if is_empty && is_new_at_target {
+            self.doubt = Doubt::None;
         }
-        true
     }
 
-    /// The mode was switched off. The sequences beyond the position may be those of copies, which cannot be counted at the source.
-    fn stop_keeping_offsets(&mut self) {
-        if self.position.alignment.take().is_some() {
-            self.position_changed = true;
-            if self.rules.source_is_compacted {
-                (self.position.sequences, self.adopt_sequences) = (Default::default(), true);
+    fn report_beyond_left_position(&mut self, tail: &TargetEnd, copied: &mut Copied) {
+        let left = copied.position.alignment.as_mut().and_then(|alignment| alignment.left_position.take());
+        let Some(left) = left else { return };
+        // After a restart, fillers would pass for such records.
+        self.must_store = true;
+        copied.mark_changed();
+        let (before, room) =
+            (Sequence::from_offset(left.sequence.into()), tail.log_end - copied.position.target_offset);
+        let own = tail.sequences.iter().find(|(origin, _)| *origin == Origin::SOURCE);
+        // More records than offsets mean that the target has lost some, or that the sequence was only a lower bound.
+        let records = own.map_or(0, |(_, next)| next.since(before)).min(room);
+        let has_other_origins = tail.sequences.iter().any(|(origin, _)| origin != Origin::SOURCE);
+        if records > 0 || has_other_origins && room > 0 {
+            copied.report_late(possibly_late(left.source_offset, records, tail.log_end));
+        }
+    }
+
+    fn adopt_sequences(&mut self, tail: &TargetEnd, copied: &mut Copied, rules: &Rules) {
+        tail.sequences.iter().for_each(|(origin, sequence)| copied.position.sequences.set(origin, sequence));
+        let (source_offset, target_offset) = (copied.position.source_offset, copied.position.target_offset);
+        if self.padding(&copied.position).is_none() {
+            if !tail.sequences.is_empty() {
+                copied.add_repeated(tail.log_end - target_offset);
             }
+            // A position that lists no sequence would be adopted again after a restart.
+            copied.position.sequences.advance(Origin::SOURCE, 0);
+            (copied.position.target_offset, copied.adopts_sequences) =
+                (tail.log_end.min(source_offset), false);
+            copied.mark_changed();
+            copied.map = OffsetMap::new(source_offset, source_offset);
+            self.on_counted(Uncounted::default(), tail, copied, rules);
+        } else if tail.log_end > target_offset {
+            // Records that the map does not know may follow the old position, and those beyond the padding are written again.
+            copied.add_repeated(tail.log_end - source_offset);
+            copied.map = OffsetMap::new(source_offset, source_offset);
         }
     }
 
-    /// The target has `written` records of each origin beyond the position. In a compacted topic, their offsets are counted instead.
-    pub(in crate::copy::partition) fn on_counted(&mut self, written: &[(Origin, i64)], tail: &TargetEnd) {
-        let Some(same) = self.same.as_mut().filter(|_| self.rules.source_is_compacted) else { return };
+    /// The target has the `written` records beyond the position. Returns what is counted off: in a compacted topic, their offsets.
+    pub(in crate::copy::partition) fn on_counted(
+        &mut self,
+        written: Uncounted,
+        tail: &TargetEnd,
+        copied: &mut Copied,
+        rules: &Rules,
+    ) -> Uncounted {
+        if !rules.write.source_is_compacted {
+            return written;
+        }
+        let position = &mut copied.position;
         let (source_offset, target_offset, end) =
-            (self.position.source_offset, self.position.target_offset, tail.log_end);
-        let has_seen_excess = std::mem::take(&mut same.has_seen_excess);
-        same.needs_anchor = written.is_empty() && end > target_offset;
-        if written.is_empty() {
-            return;
+            (position.source_offset, position.target_offset, tail.log_end);
+        let (all, records, has_seen_excess) =
+            (written.total(), written.of(Origin::SOURCE), self.rounds.take_excess());
+        self.needs_anchor = all == 0 && end > target_offset;
+        if all == 0 {
+            return written;
         }
-        let all: i64 = written.iter().map(|(_, records)| records).sum();
-        let records =
-            written.iter().find(|(origin, _)| *origin == Origin::SOURCE).map_or(0, |(_, records)| *records);
-        let markers = tail.extent.and_then(|extent| extent.own_markers).unwrap_or(0);
-        let is_exact =
-            !has_seen_excess && end - target_offset <= all + markers && target_offset == source_offset;
-        let next_sequence = self.position.sequences.get(Origin::SOURCE).advance(records);
-        same.counting = is_exact.then_some(Counting { next_sequence, records });
-        same.must_store |= !is_exact;
         for (origin, sequence) in tail.sequences.iter().filter(|(origin, _)| *origin != Origin::SOURCE) {
-            self.position.sequences.set(origin, sequence);
+            position.sequences.set(origin, sequence);
         }
-        self.tracks.clear();
-        self.written_batches = None;
-        if is_exact {
-            self.track(Origin::SOURCE).already_written = end - source_offset;
-            return;
+        let next_sequence = position.sequences.get(Origin::SOURCE).advance(records);
+        let markers = tail.extent.and_then(|extent| extent.own_markers).unwrap_or(0);
+        if !has_seen_excess && end - target_offset <= all + markers && target_offset == source_offset {
+            return Uncounted::offsets(end - source_offset, CountedOffsets { next_sequence, records });
         }
         // It is unknown which records these are. Writing them again in order leaves each key with its right value.
-        self.position.sequences.set(Origin::SOURCE, next_sequence);
-        self.position.target_offset = end;
-        self.repeated += records.unsigned_abs();
+        self.must_store = true;
+        position.sequences.set(Origin::SOURCE, next_sequence);
+        position.target_offset = end;
+        copied.add_repeated(records);
         let shift = (end - source_offset - records).max(target_offset - source_offset);
-        let late = LateRange { first_offset: source_offset, last_offset: end - 1, shift };
-        self.change_alignment(|alignment| alignment.add_late(late, false));
-    }
-
-    /// The position is about to jump. The offsets that are left to count include markers, so they are not a number of sequences.
-    pub(in crate::copy::partition) fn stop_counting_offsets(&mut self) {
-        let counting = self.same.as_mut().and_then(|same| same.counting.take());
-        let Some(Counting { next_sequence, .. }) = counting.filter(|_| self.uncounted_records() > 0) else {
-            return;
-        };
-        let track = self.track(Origin::SOURCE);
-        (track.already_written, track.next_sequence) = (0, next_sequence);
-        self.position.sequences.set(Origin::SOURCE, next_sequence);
-        (self.position.target_offset, self.map_is_broken) = (self.target_end(), true);
-    }
-
-    /// Some offsets of a compacted topic were counted off. Markers among them have no sequence, so the position gets the lowest
-    /// sequence that it can have.
-    pub(in crate::copy::partition) fn on_offsets_counted(&mut self) {
-        let Some(Counting { next_sequence, records }) = self.same.as_ref().and_then(|same| same.counting)
-        else {
-            return;
-        };
-        let left = self.track(Origin::SOURCE).already_written;
-        let sequence = next_sequence.advance(-left.min(records));
-        self.track(Origin::SOURCE).next_sequence = sequence;
-        self.position.sequences.set(Origin::SOURCE, sequence);
-        let most = self.target_end() - left.min(records);
-        self.position.target_offset = if left == 0 { most } else { self.position.target_offset.min(most) };
+        copied.report_late(Some(LateRange { first_offset: source_offset, last_offset: end - 1, shift }));
+        Uncounted::default()
     }
 }

@@ -6,11 +6,17 @@
 
 use strait_wire::error_code::{ErrorClass, ErrorCode};
 
-use super::super::{
-    BatchOutcome, InFlight, Origin, Outgoing, PartitionReplicator, Phase, Progress, RequestRoom, Wants,
-};
+use super::SameOffsets;
+use super::doubt::Doubt;
 use crate::copy::identity::Identities;
+use crate::copy::partition::copied::Copied;
+use crate::copy::partition::in_flight::{InFlight, Sent};
+use crate::copy::partition::outcome::{Interruption, Outgoing, Wants};
+use crate::copy::partition::rules::Rules;
+use crate::copy::partition::window::{RequestRoom, Window};
+use crate::copy::position::Position;
 use crate::copy::state::PartitionState;
+use crate::rewrite::Prepared;
 
 /// A broker appends and replicates markers one by one, at about 70,000 a second.
 const MOST_MARKERS: i64 = 10_000;
@@ -45,7 +51,7 @@ pub struct RoundRoom {
 }
 
 impl RoundRoom {
-    pub(super) fn markers(self, wanted: i64) -> i64 {
+    fn markers(self, wanted: i64) -> i64 {
         wanted.clamp(0, self.offsets.clamp(1, MOST_MARKERS))
     }
 }
@@ -63,153 +69,222 @@ pub enum RoundOutcome {
     Unknown,
 }
 
+/// What the outcome of a round means for the partition.
+#[derive(Debug)]
+pub(in crate::copy::partition) enum RoundVerdict {
+    /// The log ends where the round expected. Its batch of source records, if it had one, begins at `base_offset`.
+    Done { base_offset: Option<i64>, round: RoundInFlight },
+    /// The target refused a batch of source records, as it could outside a round.
+    BatchRefused(ErrorCode),
+    /// The target's end must be read. A refusal may give the partition a state to show meanwhile.
+    Failed(Option<PartitionState>),
+    /// The same, but the requests may still arrive.
+    Unknown,
+}
+
 #[derive(Clone, Copy, Debug)]
-pub(super) struct RoundInFlight {
+pub(in crate::copy::partition) struct RoundInFlight {
     expected_end: i64,
     delete_below: Option<i64>,
 }
 
-impl PartitionReplicator {
-    /// What the partition needs next, or `None` if that is an ordinary batch.
-    pub(in crate::copy::partition) fn wants_aligned(&self) -> Option<Wants> {
-        let same = self.same.as_ref()?;
-        let is_held_back = same.round.is_some() || same.must_store || self.awaits_stored_position();
-        if is_held_back || !matches!(self.phase, Phase::Running) {
-            return Some(Wants::Nothing);
-        }
-        let round_if = |is_due: bool| Some(if is_due { Wants::Round } else { Wants::Nothing });
-        if self.padding().is_some() {
-            return round_if(same.has_fetched);
-        }
-        if self.queue.front().is_none_or(|front| front.is_gap()) {
-            return round_if(!self.queue.is_empty() && self.in_flight.is_empty());
-        }
-        let is_before_gap = self.queue.get(1).is_some_and(|second| second.is_gap());
-        let may_skip_acknowledgement = same.rules.abilities.closes_on_refusal && same.batches_alone == 0;
-        (is_before_gap && may_skip_acknowledgement && self.in_flight.is_empty()).then_some(Wants::Round)
+/// The round in flight, and what failed rounds have shown.
+#[derive(Debug, Default)]
+pub(super) struct Rounds {
+    in_flight: Option<RoundInFlight>,
+    /// So many more batches are sent with `acks=all` and without markers. That shows why a round failed, and costs no wait if it fails again.
+    batches_alone: u32,
+    /// A round found more offsets at the target than it wrote, so the markers there are not all where they belong.
+    has_seen_excess: bool,
+}
+
+impl Rounds {
+    pub(super) fn is_in_flight(&self) -> bool {
+        self.in_flight.is_some()
     }
 
-    /// The next round, which is in flight from now on. The caller answers with [`Self::on_round`].
-    pub fn take_round(&mut self, identities: &Identities, room: RoundRoom) -> Option<Round> {
-        if self.wants() != Wants::Round {
-            return None;
+    pub(super) fn take_excess(&mut self) -> bool {
+        std::mem::take(&mut self.has_seen_excess)
+    }
+}
+
+impl SameOffsets {
+    pub(in crate::copy::partition) fn wants(
+        &self,
+        window: &Window,
+        position: &Position,
+        rules: &Rules,
+    ) -> Wants {
+        let round_if = |is_due: bool| if is_due { Wants::Round } else { Wants::Nothing };
+        if self.rounds.is_in_flight() || self.must_store {
+            return Wants::Nothing;
         }
-        if self.padding().is_some() {
-            return self.padding_round(identities, room);
+        if self.padding(position).is_some() {
+            return round_if(self.is_writing_padding(position));
         }
-        let batch = match self.queue.front()?.is_gap() {
-            true => None,
-            false => Some(self.send_aligned(identities, room.request)?),
-        };
-        let end = self.target_end() + batch.as_ref().map_or(0, |batch| batch.records);
-        let gap = self.queue.front().filter(|front| front.is_gap());
-        let markers = room.markers(gap.map_or(0, |gap| gap.source_next - end));
-        Some(self.begin_round(batch, markers, None))
+        let (queue, is_free) = (window.queue.items(), window.in_flight.is_empty());
+        let Some(front) = queue.front() else { return Wants::Nothing };
+        if front.is_gap() {
+            return round_if(is_free);
+        }
+        let is_before_gap = queue.get(1).is_some_and(|second| second.is_gap());
+        let may_skip_acknowledgement =
+            self.rules.abilities.closes_on_refusal && self.rounds.batches_alone == 0;
+        if is_before_gap && may_skip_acknowledgement && is_free {
+            Wants::Round
+        } else {
+            window.wants(front, rules)
+        }
     }
 
-    pub(super) fn begin_round(
+    /// Begins the round that the partition wants.
+    pub(in crate::copy::partition) fn take_round(
         &mut self,
-        batch: Option<Outgoing>,
-        markers: i64,
-        delete_below: Option<i64>,
-    ) -> Round {
-        let expected_end = self.target_end() + batch.as_ref().map_or(0, |batch| batch.records) + markers;
-        if batch.is_none() {
-            let offset = self.position.source_offset;
-            self.in_flight.push_back(InFlight {
-                origin: Origin::SOURCE,
-                transactional: false,
-                records: 0,
-                size: 0,
-                source_base: offset,
-                source_next: offset,
-                middle: offset,
-                max_timestamp: i64::MAX,
-                leader_epoch: self.position.leader_epoch,
-                runs: Vec::new(),
-            });
+        window: &mut Window,
+        position: &Position,
+        rules: &Rules,
+        identities: &Identities,
+        room: RoundRoom,
+    ) -> Result<Round, Interruption> {
+        let round = match self.padding(position) {
+            Some(_) => self.padding_round(window, position, rules, identities, room)?,
+            None => self.gap_round(window, position, rules, identities, room)?,
+        };
+        if round.batch.is_none() {
+            window.in_flight.push(Sent::empty_at(position));
         }
-        if let Some(same) = &mut self.same {
-            same.round = Some(RoundInFlight { expected_end, delete_below });
-        }
-        Round { batch, markers, delete_below }
+        let expected_end = self.end_behind(round.batch.as_ref()) + round.markers;
+        self.rounds.in_flight = Some(RoundInFlight { expected_end, delete_below: round.delete_below });
+        Ok(round)
     }
 
-    /// Takes in the outcome of the round in flight. If the partition has stopped, the caller continues as after a refused batch.
-    pub fn on_round(&mut self, outcome: RoundOutcome, now_ms: u64) -> Progress {
-        let is_padding = self.padding().is_some();
-        let Some(same) = &mut self.same else { return Progress::default() };
-        let Some(RoundInFlight { expected_end, delete_below }) = same.round.take() else {
-            return Progress::default();
+    fn end_behind(&self, batch: Option<&Outgoing>) -> i64 {
+        self.remote.end + batch.map_or(0, |batch| batch.records)
+    }
+
+    /// The next batch, unless a gap comes first, and markers for the gap.
+    fn gap_round(
+        &self,
+        window: &mut Window,
+        position: &Position,
+        rules: &Rules,
+        identities: &Identities,
+        room: RoundRoom,
+    ) -> Result<Round, Interruption> {
+        let gap_end = |window: &Window| {
+            window.queue.items().front().filter(|front| front.is_gap()).map(|gap| gap.source_next)
         };
-        let is_done = outcome == RoundOutcome::Ended { log_end: expected_end };
-        let (base_offset, is_running) = (same.target_end, matches!(self.phase, Phase::Running));
-        if !is_done {
-            same.batches_alone = BATCHES_ALONE;
-        }
-        same.has_seen_excess |= matches!(outcome, RoundOutcome::Ended { log_end } if log_end > expected_end);
-        if is_padding
-            && matches!(
-                outcome,
-                RoundOutcome::BatchRefused(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
-            )
-        {
-            same.most_fillers = (same.most_fillers / 4).max(1);
-        }
-        let has_records = !is_padding && self.in_flight.front().is_some_and(|sent| sent.records > 0);
-        let progress = match outcome {
-            _ if is_done && has_records => self.on_outcome(BatchOutcome::Acked { base_offset }, now_ms),
-            RoundOutcome::BatchRefused(code) if has_records => {
-                return self.on_outcome(BatchOutcome::Refused { code }, now_ms);
-            }
-            _ => {
-                self.in_flight_bytes -= self.in_flight.pop_front().map_or(0, |sent| sent.size);
-                Progress::default()
-            }
+        let batch = match gap_end(window) {
+            Some(_) => None,
+            None => self.send(window, position, rules, identities, room.request)?,
         };
-        match outcome {
+        let markers = room.markers(gap_end(window).map_or(0, |end| end - self.end_behind(batch.as_ref())));
+        Ok(Round { batch, markers, delete_below: None })
+    }
+
+    /// A DeleteRecords request, markers, or a batch of fillers.
+    fn padding_round(
+        &self,
+        window: &mut Window,
+        position: &Position,
+        rules: &Rules,
+        identities: &Identities,
+        room: RoundRoom,
+    ) -> Result<Round, Interruption> {
+        let missing = (position.source_offset - self.remote.end).max(0);
+        if let Some(offset) = self.due_deletion(position) {
+            return Ok(Round { batch: None, markers: 0, delete_below: Some(offset) });
+        }
+        if !self.pads_with_fillers(position) {
+            return Ok(Round { batch: None, markers: room.markers(missing), delete_below: None });
+        }
+        let most_bytes = room.request.bytes.min(rules.write.coalesce.max_batch_bytes);
+        let batch = self
+            .padding
+            .fillers(missing.min(room.offsets), most_bytes, self.rules.codec, room.unix_ms)
+            .map_err(|error| Interruption::poisoned(format!("fillers can't be encoded: {error}")))?;
+        let sent = Sent::of(&Prepared::closed(batch.clone(), position.source_offset), &batch);
+        let stamp = window.sequences.stamp(&sent, position, identities);
+        Ok(Round { batch: Some(window.send(&batch, sent, stamp)), markers: 0, delete_below: None })
+    }
+
+    /// Ends the round in flight, if there is one. Its entry leaves `in_flight`, unless the verdict gives its batch an outcome.
+    pub(in crate::copy::partition) fn end_round(
+        &mut self,
+        outcome: RoundOutcome,
+        in_flight: &mut InFlight,
+        position: &Position,
+    ) -> Option<RoundVerdict> {
+        let round = self.rounds.in_flight.take()?;
+        let is_padding = self.padding(position).is_some();
+        let has_records = !is_padding && in_flight.newest().is_some_and(|sent| sent.records > 0);
+        let verdict = match outcome {
+            RoundOutcome::Ended { log_end } if log_end == round.expected_end => {
+                RoundVerdict::Done { base_offset: has_records.then_some(self.remote.end), round }
+            }
+            RoundOutcome::Ended { log_end } => {
+                self.rounds.has_seen_excess |= log_end > round.expected_end;
+                RoundVerdict::Failed(None)
+            }
+            RoundOutcome::BatchRefused(code) if has_records => RoundVerdict::BatchRefused(code),
+            RoundOutcome::BatchRefused(code) => {
+                self.padding.on_fillers_refused(code);
+                RoundVerdict::Failed(state_after_refusal(code))
+            }
+            RoundOutcome::Refused(code) => RoundVerdict::Failed(state_after_refusal(code)),
             RoundOutcome::Unknown => {
-                self.doubt_again();
-                self.reset(now_ms);
+                self.doubt = Doubt::RAISED;
+                RoundVerdict::Unknown
             }
-            _ if !is_running => {}
-            _ if is_done => self.on_round_done(expected_end, delete_below),
-            RoundOutcome::Ended { .. } => self.reset(now_ms),
-            RoundOutcome::BatchRefused(code) | RoundOutcome::Refused(code) => {
-                self.on_round_refused(code, now_ms)
-            }
+        };
+        if !matches!(verdict, RoundVerdict::Done { .. }) {
+            self.rounds.batches_alone = BATCHES_ALONE;
         }
-        progress
+        if !matches!(verdict, RoundVerdict::Done { base_offset: Some(_), .. } | RoundVerdict::BatchRefused(_))
+        {
+            in_flight.pop_oldest();
+        }
+        Some(verdict)
     }
 
-    fn on_round_done(&mut self, log_end: i64, deleted_below: Option<i64>) {
-        self.failures = 0;
-        if let Some(same) = &mut self.same {
-            (same.target_end, same.deleted_below) = (log_end, deleted_below.or(same.deleted_below));
+    /// Everything of the round is replicated.
+    pub(in crate::copy::partition) fn on_round_done(
+        &mut self,
+        round: RoundInFlight,
+        window: &mut Window,
+        copied: &mut Copied,
+    ) {
+        self.remote.end = round.expected_end;
+        if let Some(offset) = round.delete_below {
+            self.padding.on_deleted(offset);
         }
-        self.finish_padding_if_done();
-        self.pass_filled();
-    }
-
-    fn on_round_refused(&mut self, code: ErrorCode, now_ms: u64) {
-        self.reset(now_ms);
-        if code.is_authorization() {
-            self.state = PartitionState::Unauthorized { code };
-        } else if code.class() == ErrorClass::Fatal {
-            let detail = format!(
-                "the target answers {code} to the fillers, markers or DeleteRecords that keep the offsets equal"
-            );
-            self.state = PartitionState::Unreachable { detail };
-        }
+        self.finish_padding_if_done(window, copied);
+        self.pass_filled(window, copied);
     }
 
     /// A batch is replicated, and the position is behind it.
-    pub(in crate::copy::partition) fn on_aligned_batch(&mut self) {
-        if let Some(same) = &mut self.same {
-            (same.target_end, same.batches_alone) =
-                (self.position.target_offset, same.batches_alone.saturating_sub(1));
+    pub(in crate::copy::partition) fn on_acked(
+        &mut self,
+        window: &mut Window,
+        copied: &mut Copied,
+    ) -> Result<(), Interruption> {
+        self.remote.end = copied.position.target_offset;
+        self.rounds.batches_alone = self.rounds.batches_alone.saturating_sub(1);
+        if self.pad_if_behind(copied) {
+            return Err(Interruption::ReadEnd);
         }
-        self.pad_if_behind();
-        self.pass_filled();
+        self.pass_filled(window, copied);
+        Ok(())
     }
+}
+
+fn state_after_refusal(code: ErrorCode) -> Option<PartitionState> {
+    if code.is_authorization() {
+        return Some(PartitionState::Unauthorized { code });
+    }
+    (code.class() == ErrorClass::Fatal).then(|| PartitionState::Unreachable {
+        detail: format!(
+            "the target answers {code} to the fillers, markers or DeleteRecords that keep the offsets equal"
+        ),
+    })
 }

@@ -34,8 +34,10 @@ fn small_batches_of_several_fetches_become_one_and_larger_ones_only_for_a_slow_t
 
 #[test]
 fn a_batch_that_is_not_small_passes_closed() {
-    let mut replicator = waiting(&[500, 500]);
-    let queued = data_of(&replicator.queue[0]).expect("data").bytes().clone();
+    let (mut replicator, first) = (waiting(&[]), batch(1, 500));
+    let queued = first.batch().expect("data").bytes().clone();
+    replicator.on_fetched(vec![first], 501);
+    replicator.on_fetched(vec![batch(501, 500)], 1_001);
     let sent = send(&mut replicator).expect("a batch");
     assert!(queued.as_ptr_range().contains(&sent.batch.payload.as_ptr()), "the payload was copied");
 }

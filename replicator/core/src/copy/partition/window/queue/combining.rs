@@ -4,8 +4,11 @@
 //! that takes 20 ms for an acknowledgement therefore accepts 50 batches a second, however many are in flight. No batch
 //! ever waits for another: only those that had to wait anyway are combined.
 
-use super::{PartitionReplicator, data_of};
-use crate::coalesce::{CoalesceRules, merge};
+use strait_wire::batch::{BatchError, DecompressionLimit};
+
+use super::Queue;
+use crate::coalesce::{CoalesceRules, coalesce, merge};
+use crate::copy::partition::rules::Rules;
 use crate::copy::pieces;
 use crate::rewrite::Prepared;
 
@@ -19,35 +22,58 @@ pub struct RequestRoom {
 }
 
 impl RequestRoom {
-    pub(super) const UNLIMITED: Self = Self { bytes: usize::MAX, is_target_slow: false };
+    pub(in crate::copy::partition) const UNLIMITED: Self = Self { bytes: usize::MAX, is_target_slow: false };
 }
 
 /// Batches from this size on always pass closed: 50 of them a second are more than most partitions get.
 const LARGE_BATCH_BYTES: usize = 256 << 10;
+/// The largest batch that is made of the small ones of one response. It bounds the time of a single step.
+const COALESCED_BATCH_BYTES: usize = 256 << 10;
 
-impl PartitionReplicator {
+impl Queue {
+    /// Combines the small batches of one response, which begin at the index `first`, so that the queue does not hold thousands of them.
+    pub(in crate::copy::partition) fn coalesce_from(
+        &mut self,
+        first: usize,
+        rules: &Rules,
+    ) -> Result<(), BatchError> {
+        let fetched = Vec::from_iter(self.items.drain(first.min(self.items.len())..));
+        fetched.iter().for_each(|item| self.count_dequeued(item));
+        let mut limits = rules.write.coalesce;
+        limits.max_batch_bytes = limits.max_batch_bytes.min(COALESCED_BATCH_BYTES);
+        for item in coalesce(fetched, &limits) {
+            rules.cut(item)?.into_iter().for_each(|piece| self.push_back(piece));
+        }
+        Ok(())
+    }
+
     /// The size of the next batch before it is combined with others, or 0 if none is queued.
-    pub fn next_batch_bytes(&self) -> usize {
-        self.next_data().and_then(data_of).map_or(0, |batch| batch.size())
+    pub(in crate::copy::partition) fn next_batch_bytes(&self) -> usize {
+        self.next_data().and_then(Prepared::batch).map_or(0, |batch| batch.size())
     }
 
     /// Takes the batch at the front of the queue, together with those behind it that fit.
-    pub(super) fn pop_combined(&mut self, room: RequestRoom) -> Option<Prepared> {
+    pub(in crate::copy::partition) fn pop_combined(
+        &mut self,
+        room: RequestRoom,
+        rules: &Rules,
+    ) -> Option<Prepared> {
         if self.next_batch_bytes() > room.bytes {
-            return self.pop_piece(room.bytes);
+            return self.pop_piece(room.bytes, rules.settings.decompression_limit);
         }
-        let mut rules = self.rules.coalesce;
-        rules.max_batch_bytes = rules.max_batch_bytes.min(room.bytes);
+        let cut = rules.next_cut(self.items.front()?.source_base);
+        let mut limits = rules.write.coalesce;
+        limits.max_batch_bytes = limits.max_batch_bytes.min(room.bytes);
         if room.is_target_slow {
-            rules.small_batch_bytes = rules.small_batch_bytes.max(LARGE_BATCH_BYTES);
+            limits.small_batch_bytes = limits.small_batch_bytes.max(LARGE_BATCH_BYTES);
         }
-        let mut candidates = rules;
+        let mut candidates = limits;
         loop {
-            let (items, bytes) = self.combinable(&candidates);
+            let (items, bytes) = self.combinable(&candidates, cut);
             if items < 2 {
                 return self.pop_front();
             }
-            if let Some(merged) = merge(&self.queue.make_contiguous()[..items], &rules) {
+            if let Some(merged) = merge(&self.items.make_contiguous()[..items], &limits) {
                 (0..items).for_each(|_| drop(self.pop_front()));
                 return Some(merged);
             }
@@ -58,31 +84,29 @@ impl PartitionReplicator {
 
     /// Takes a first piece of at most `bytes` off the next batch. A single record is never split, and a batch that
     /// cannot be opened is left to the target.
-    fn pop_piece(&mut self, bytes: usize) -> Option<Prepared> {
+    fn pop_piece(&mut self, bytes: usize, limit: DecompressionLimit) -> Option<Prepared> {
         loop {
             let count = self.next_batch_bytes().div_ceil(bytes.max(1));
             let item = self.pop_front()?;
             if count < 2 || item.records() < 2 {
                 return Some(item);
             }
-            let Ok(pieces) = pieces::evenly(&item, count, self.settings.decompression_limit) else {
+            let Ok(pieces) = pieces::evenly(&item, count, limit) else {
                 return Some(item);
             };
             pieces.into_iter().rev().for_each(|piece| self.push_front(piece));
         }
     }
 
-    /// How many items at the front of the queue can become one batch, and their size.
-    fn combinable(&self, rules: &CoalesceRules) -> (usize, usize) {
-        let Some(first) = self.queue.front() else { return (0, 0) };
-        // A cut isolates a record that the target refuses.
-        let cut = self.cuts.range(first.source_base + 1..).next().copied().unwrap_or(i64::MAX);
+    /// How many items at the front of the queue can become one batch that ends at `cut` or before it, and their size.
+    fn combinable(&self, rules: &CoalesceRules, cut: i64) -> (usize, usize) {
+        let Some(first) = self.items.front() else { return (0, 0) };
         let (mut items, mut bytes) = (0, 0);
-        for (index, item) in self.queue.iter().enumerate() {
+        for (index, item) in self.items.iter().enumerate() {
             if item.is_gap() {
                 break;
             }
-            let Some(batch) = data_of(item) else { continue };
+            let Some(batch) = item.batch() else { continue };
             let is_alike = item.origin == first.origin && item.transactional == first.transactional;
             let fits =
                 batch.size() < rules.small_batch_bytes && bytes + batch.size() <= rules.max_batch_bytes;

@@ -1,24 +1,22 @@
 //! What a partition makes of records beyond its position that it cannot simply count off.
 
-use strait_wire::batch::{DecompressionLimit, Record};
-use strait_wire::ids::Uuid;
+use strait_wire::batch::Record;
 
 use super::*;
 use crate::copy::testing::{batch, fetch};
-use crate::copy::{
-    AtTarget, Delivery, LogExtent, Origin, Position, Sequence, Sequences, Settings, TargetEnd, TargetRecord,
-    WrittenBatch,
-};
+use crate::copy::{Alignment, LogExtent};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::{Downstream, Upstream};
 
 fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
-    let decompression_limit = DecompressionLimit(1 << 20);
-    let settings =
-        Settings { window: 5, queue_bytes: 1 << 20, decompression_limit, delivery: Delivery::Once };
     let adopts_sequences = position.sequences.is_empty();
-    let mut partition = PartitionReplicator::new(settings, position, adopts_sequences);
-    partition.rules.source_is_compacted = is_compacted;
+    let mut partition = PartitionReplicator::new(SETTINGS, position, adopts_sequences);
+    let coalesce = CoalesceRules { small_batch_bytes: 0, ..RULES.coalesce };
+    partition.set_rules(WriteRules {
+        transactions: TransactionUse::Never,
+        source_is_compacted: is_compacted,
+        coalesce,
+    });
     let (abilities, codec) = (Abilities::ALL.into(), Compression::None);
     partition.keep_offsets(SameOffsetRules {
         abilities,
@@ -82,7 +80,11 @@ fn a_position_that_was_left_before_the_end_was_read_is_checked_after_a_restart()
         assert!(partition.poll_end_question(0).expect("a question").needs_sequences);
         partition.on_target_end(&target(markers, records), 0);
         assert_eq!(late(&partition), Vec::from_iter(expected), "{markers} markers, {records} records");
-        assert!(partition.take_must_store() && !partition.has_left_position());
+        assert!(partition.take_must_store());
+        assert_eq!(
+            partition.position().alignment.as_ref().map(|alignment| alignment.left_position),
+            Some(None)
+        );
     }
 }
 

@@ -1,0 +1,222 @@
+//! What is known to be at the target: the position and its offset map. No reset changes it.
+
+// What the position records about equal offsets.
+mod alignment;
+// Continuing after the target has lost records.
+mod truncated_target;
+
+use super::rules::Delivery;
+use super::stretch::Stretch;
+use crate::copy::position::{Position, Sequences, TargetEnd};
+use crate::offset_map::{OffsetMap, Run, SealedChunk};
+use crate::rewrite::{Prepared, SourceRun};
+
+/// The part of a partition that the target has acknowledged or committed, or was found to hold after a failure.
+#[derive(Debug)]
+pub(super) struct Copied {
+    pub(super) position: Position,
+    pub(super) map: OffsetMap,
+    /// The position has no history, so the target's sequences are taken over.
+    pub(super) adopts_sequences: bool,
+    /// The position must be stored.
+    is_changed: bool,
+    /// The position means nothing: it is never stored.
+    is_held: bool,
+    /// Records were passed whose target offsets are unknown, so the map restarts when the position next moves.
+    is_map_broken: bool,
+    /// With equal offsets: the newest record is late.
+    is_shifted: bool,
+    /// Source and target offset of the newest record that is known to be at the target.
+    last_record: Option<(i64, i64)>,
+    /// Records that the target may hold twice.
+    repeated: u64,
+}
+
+impl Copied {
+    pub(super) fn new(position: Position, adopts_sequences: bool) -> Self {
+        Self {
+            map: map_of(&position),
+            adopts_sequences,
+            is_changed: false,
+            is_held: false,
+            is_map_broken: false,
+            is_shifted: position.target_offset > position.source_offset,
+            last_record: None,
+            repeated: 0,
+            position,
+        }
+    }
+
+    pub(super) fn last_record(&self) -> Option<(i64, i64)> {
+        self.last_record
+    }
+
+    pub(super) fn repeated(&self) -> u64 {
+        self.repeated
+    }
+
+    /// So many more records may be at the target twice. A negative number counts as none.
+    pub(super) fn add_repeated(&mut self, records: i64) {
+        self.repeated += records.max(0).unsigned_abs();
+    }
+
+    pub(super) fn hold(&mut self) {
+        self.is_held = true;
+    }
+
+    pub(super) fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    pub(super) fn mark_changed(&mut self) {
+        self.is_changed = true;
+    }
+
+    pub(super) fn store_again(&mut self) {
+        self.is_changed = !self.is_held;
+    }
+
+    pub(super) fn take_changed(&mut self) -> bool {
+        std::mem::take(&mut self.is_changed)
+    }
+
+    /// The position with its map, and the chunks that must be stored before it.
+    pub(super) fn position_to_store(&mut self) -> (Position, Vec<SealedChunk>) {
+        let mut chunks = self.map.merge();
+        chunks.extend(self.map.seal());
+        let mut position = Position { map: self.map.open_part(), ..self.position.clone() };
+        if self.adopts_sequences {
+            // Whoever continues from here must take the target's sequences over too, and not count them as copied records.
+            position.sequences = Sequences::default();
+        }
+        (position, chunks)
+    }
+
+    /// Call this after each change of the source offset.
+    pub(super) fn on_moved(&mut self, stretch: Stretch) {
+        self.is_changed = true;
+        self.position.continues_by_sequence &= stretch.continues_at(self.position.source_offset);
+        if std::mem::take(&mut self.is_map_broken) {
+            self.restart_map();
+        }
+        self.map.advance(self.position.source_offset);
+    }
+
+    /// Moves the position over a range without data.
+    pub(super) fn pass(&mut self, item: &Prepared, stretch: Stretch) {
+        (self.position.source_offset, self.position.leader_epoch) = (item.source_next, item.leader_epoch);
+        self.on_moved(stretch);
+    }
+
+    /// Moves the position back or forward to an offset whose leader epoch is unknown.
+    pub(super) fn jump_to(&mut self, source_offset: i64) {
+        let goes_back = source_offset < self.position.source_offset;
+        (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
+        if goes_back {
+            self.restart_map();
+        }
+        self.on_moved(Stretch::None);
+    }
+
+    /// Records are at these offsets of the target.
+    pub(super) fn map_runs(&mut self, runs: impl IntoIterator<Item = Run>) {
+        for run in runs {
+            extend_map(&mut self.map, run);
+            self.note_shift(run);
+            self.last_record = Some(last_record_of(run));
+        }
+    }
+
+    /// A transaction has committed this position, with a fork of the map that ends with `last_run`.
+    pub(super) fn commit(&mut self, position: Position, fork: OffsetMap, last_run: Option<Run>) {
+        self.map.join(fork);
+        self.last_record = last_run.map(last_record_of).or(self.last_record);
+        self.position = position;
+    }
+
+    pub(super) fn break_map(&mut self) {
+        self.is_map_broken = true;
+    }
+
+    /// Nothing of before can be translated any more: the map restarts at the position.
+    pub(super) fn restart_map(&mut self) {
+        self.map = OffsetMap::new(self.position.source_offset, self.position.target_offset);
+    }
+
+    /// The next look at the target's end takes its sequences over, after a restart too.
+    pub(super) fn forget_sequences(&mut self) {
+        (self.position.sequences, self.adopts_sequences) = (Sequences::default(), true);
+    }
+
+    /// Numbers the source's own records from sequence 0 on.
+    pub(super) fn restart_sequences(&mut self) {
+        self.position.restart_sequences();
+        self.is_changed = true;
+    }
+
+    /// Moves the target offset behind the marker of the last commit, once the target's end shows it.
+    pub(super) fn on_log_end(&mut self, log_end: i64) {
+        if self.position.marker_follows && log_end > self.position.target_offset {
+            self.position.target_offset += 1;
+            self.position.marker_follows = false;
+        }
+    }
+
+    /// Deals with what the target holds beyond the position if sequences cannot count it: it is reported as repeated, and a position
+    /// without history takes the target's sequences over.
+    pub(super) fn accept_uncountable(&mut self, tail: &TargetEnd, delivery: Delivery) {
+        let writes_again = match delivery {
+            Delivery::AtLeastOnce => !self.adopts_sequences,
+            // The position was left by an instance that copied at least once.
+            Delivery::Once => self.adopts_sequences && self.position.sequences.is_empty(),
+        };
+        let repeated = if writes_again { tail.log_end - self.position.target_offset } else { 0 };
+        self.add_repeated(repeated);
+        if !self.adopts_sequences {
+            return;
+        }
+        // After a reset, records of ours may be there from offsets that the map has as passed by.
+        let has_unmapped = repeated > 0 && !tail.sequences.is_empty() && !self.map.ends_with_record();
+        for (origin, sequence) in tail.sequences.iter() {
+            self.position.sequences.set(origin, sequence);
+        }
+        self.position.target_offset = tail.log_end;
+        (self.is_changed, self.adopts_sequences) = (true, false);
+        if self.position.map.is_empty() || has_unmapped {
+            self.restart_map();
+        }
+    }
+}
+
+fn last_record_of(run: Run) -> (i64, i64) {
+    (run.source_base + run.count - 1, run.target_base + run.count - 1)
+}
+
+/// The map that was stored with a position; one that begins there where none was, or none that can be read.
+fn map_of(position: &Position) -> OffsetMap {
+    let new = || OffsetMap::new(position.source_offset, position.target_offset);
+    if position.map.is_empty() {
+        return new();
+    }
+    let mut map = OffsetMap::restore(&position.map).unwrap_or_else(|_| new());
+    map.advance(position.source_offset);
+    map
+}
+
+/// Runs of a batch whose first record got the offset `target_base`.
+pub(super) fn placed(runs: &[SourceRun], target_base: i64) -> impl Iterator<Item = Run> {
+    runs.iter().map(move |run| Run {
+        source_base: run.source_base,
+        target_base: target_base + run.index,
+        count: run.count,
+    })
+}
+
+/// What does not follow what is known restarts the map: after records were lost on either side.
+pub(super) fn extend_map(map: &mut OffsetMap, run: Run) {
+    if map.push(run.source_base, run.target_base, run.count).is_err() {
+        *map = OffsetMap::new(run.source_base, run.target_base);
+        let pushed = map.push(run.source_base, run.target_base, run.count);
+        debug_assert!(pushed.is_ok(), "a run follows a map that begins with it");
+    }
+}

@@ -1,0 +1,138 @@
+//! What the end of the remote partition means for a position, after a start or a failure.
+
+use std::cmp::Ordering;
+
+use super::uncounted::Uncounted;
+use crate::copy::identity::Origin;
+use crate::copy::position::{Beyond, Position, Sequence, TargetEnd, beyond, skipped_sequences};
+use crate::copy::state::{PartitionState, Side};
+
+/// What a recovering partition does next.
+#[derive(Debug)]
+pub(super) enum EndVerdict {
+    /// The partition runs, and first counts these records off.
+    Count(Uncounted),
+    /// The partition runs. It has taken the target's sequences over, so there is nothing to count.
+    Adopted,
+    /// The end is read again at once, with a search of the log for our batches.
+    SearchLog,
+    /// The same after a backoff, in which the followers may catch up.
+    SearchLogLater,
+    /// The end is read again after a backoff. The leader has offsets that its followers lack, which count when they are replicated or lost.
+    AwaitReplicas,
+    Stop(PartitionState),
+}
+
+/// How a position's sequences relate to the target's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SequenceBasis {
+    /// They were stored with the position.
+    Exact,
+    /// They were just taken from this end.
+    Adopted,
+    /// They were stored while offsets were counted.
+    LowerBound,
+}
+
+/// Compares a position with the target's end.
+pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd) -> EndVerdict {
+    if let Some((records, target_offset)) =
+        skipped_sequences(position, tail).filter(|_| basis != SequenceBasis::LowerBound)
+    {
+        let detail = format!(
+            "the target is missing {records} records before its offset {target_offset}: it refused them, but accepted \
+             later records because it had expired the flow's producer id. The copy is complete below source offset {}. \
+             Run `strait flow topic reset` to that offset to copy the missing records; the later records are then copied \
+             a second time",
+            position.source_offset
+        );
+        return EndVerdict::Stop(PartitionState::Diverged { detail });
+    }
+    let written = match beyond(position, tail) {
+        Beyond::Records(written) => written,
+        Beyond::Truncated { missing } => {
+            let last_offset = position.source_offset - 1;
+            let first_offset = (last_offset + 1 - missing).max(0);
+            return EndVerdict::Stop(PartitionState::Truncated {
+                side: Side::Target,
+                first_offset,
+                last_offset,
+            });
+        }
+    };
+    let records: i64 = written.iter().map(|(_, records)| records).sum();
+    match (position.target_offset + records).cmp(&tail.log_end) {
+        // There are no records, or they follow the position one by one.
+        _ if basis == SequenceBasis::Adopted || records == 0 => {
+            EndVerdict::Count(Uncounted::records(written, None))
+        }
+        Ordering::Equal => EndVerdict::Count(Uncounted::records(written, None)),
+        // A leader knows of batches that its followers do not have yet, and that would be lost with it. Or the target skipped
+        // sequences, which only its log shows.
+        Ordering::Greater => EndVerdict::SearchLogLater,
+        // Others wrote between them, so only the log shows their target offsets.
+        Ordering::Less if tail.batches.is_none() => EndVerdict::SearchLog,
+        Ordering::Less => EndVerdict::Count(Uncounted::records(written, tail.batches.clone())),
+    }
+}
+
+/// Whether the remote partition begins with sequence 0 although the position has another one. Earlier versions
+/// stored the first source offset as the first sequence, which an empty partition of Kafka 4.5 refuses. The
+/// corrected position may not have been stored before a crash, so the target's log decides. `None` means that it
+/// must be searched first.
+pub(super) fn began_at_first_sequence(position: &Position, tail: &TargetEnd) -> Option<bool> {
+    let stored = position.sequences.get(Origin::SOURCE);
+    if position.target_offset > 0 || stored == Sequence::FIRST {
+        return Some(false);
+    }
+    let Some((_, next)) = tail.sequences.iter().find(|(origin, _)| *origin == Origin::SOURCE) else {
+        return Some(tail.log_end == 0);
+    };
+    if next.since(stored) == tail.log_end {
+        return Some(false);
+    }
+    let first = tail.batches.as_ref()?.iter().find(|batch| batch.origin == Origin::SOURCE);
+    // The leader knows of a batch that its followers do not have yet if the log does not show it.
+    match first {
+        Some(first) => Some(first.base_sequence == Sequence::FIRST),
+        None if tail.log_end == 0 => None,
+        None => Some(false),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use strait_wire::ids::Uuid;
+
+    use super::*;
+    use crate::copy::position::{Sequences, WrittenBatch};
+
+    #[test]
+    fn each_end_has_its_verdict() {
+        let batch = |sequence, base_offset| {
+            let base_sequence = Sequence::from_offset(sequence);
+            Some(vec![WrittenBatch { origin: Origin::SOURCE, base_sequence, base_offset, records: 10 }])
+        };
+        // The position has sequence 100. Its target offset, the target's next sequence, end and batches, and the verdict.
+        for (target_offset, sequence, log_end, batches, expected) in [
+            (40, 100, 40, None, "count 0"),
+            (40, 100, 45, None, "count 0"),
+            (40, 110, 50, None, "count 10"),
+            (40, 110, 45, None, "SearchLogLater"),
+            (40, 110, 55, None, "SearchLog"),
+            (40, 110, 55, batch(100, 45), "count 10"),
+            (40, 115, 50, batch(105, 40), "diverged"),
+            (40, 90, 30, None, "truncated"),
+        ] {
+            let position = Position::resuming_at(Uuid::ZERO, 100, target_offset);
+            let tail =
+                TargetEnd { sequences: Sequences::beginning_at(sequence), log_end, batches, extent: None };
+            let verdict = match judge(&position, SequenceBasis::Exact, &tail) {
+                EndVerdict::Count(uncounted) => format!("count {}", uncounted.total()),
+                EndVerdict::Stop(state) => state.name().to_string(),
+                other => format!("{other:?}"),
+            };
+            assert_eq!(verdict, expected, "target offset {target_offset}, {tail:?}");
+        }
+    }
+}

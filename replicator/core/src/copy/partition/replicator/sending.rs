@@ -1,0 +1,236 @@
+//! The calls by which a driver sends batches and rounds, and reports their outcomes and those of transactions.
+
+use strait_wire::error_code::ErrorCode;
+
+use super::PartitionReplicator;
+use crate::copy::identity::Identities;
+use crate::copy::partition::appending::uncommitted_position;
+use crate::copy::partition::in_flight::Sent;
+use crate::copy::partition::outcome::{
+    BatchOutcome, Interruption, Outgoing, Progress, RefusedRecord, Wants, is_about_content,
+    state_after_refusal,
+};
+use crate::copy::partition::phase::Phase;
+use crate::copy::partition::same_offsets::{Round, RoundOutcome, RoundRoom, RoundVerdict};
+use crate::copy::partition::window::RequestRoom;
+use crate::copy::position::Position;
+use crate::copy::state::PartitionState;
+use crate::offset_map::SealedChunk;
+
+impl PartitionReplicator {
+    /// What the next batch needs.
+    pub fn wants(&self) -> Wants {
+        let is_held_back = self.keeps_offsets() && self.awaits_stored_position();
+        let window = self.phase.window().filter(|_| !is_held_back);
+        window.map_or(Wants::Nothing, |window| self.writer.wants(window, self.position(), &self.rules))
+    }
+
+    /// The size of the next batch before it is combined with others, or 0 if none is queued.
+    pub fn next_batch_bytes(&self) -> usize {
+        self.phase.window().map_or(0, |window| window.queue.next_batch_bytes())
+    }
+
+    /// Whether records wait for their turn to be sent, in the queue or below `source_end` at the source.
+    pub fn has_unsent_records(&self, source_end: i64) -> bool {
+        let is_behind = self.next_offset().is_some_and(|next| next < source_end);
+        !self.holds_last_record() && (self.queued_bytes() > 0 || is_behind)
+    }
+
+    /// Whether the partition sends nothing because an earlier request may still reach the target.
+    pub fn waits_for_late_requests(&self) -> bool {
+        match &self.phase {
+            Phase::Recovering(recovery) => recovery.waits_for_late_requests(),
+            Phase::Running(window) => self
+                .writer
+                .appending()
+                .is_some_and(|appending| appending.delays_last_record(window, &self.rules)),
+            Phase::Stopped(_) => false,
+        }
+    }
+
+    pub fn has_in_flight(&self) -> bool {
+        !self.phase.in_flight().is_empty()
+    }
+
+    /// The next batch, stamped; in flight from now on. `in_transaction`: this partition is part of an open one.
+    pub fn take_outgoing(&mut self, identities: &Identities, in_transaction: bool) -> Option<Outgoing> {
+        self.take_outgoing_within(identities, in_transaction, RequestRoom::UNLIMITED)
+    }
+
+    /// The same for a request with limited room. It may return `None` although the partition wanted a transaction,
+    /// because its last record stays out of it.
+    pub fn take_outgoing_within(
+        &mut self,
+        identities: &Identities,
+        in_transaction: bool,
+        room: RequestRoom,
+    ) -> Option<Outgoing> {
+        match self.wants() {
+            Wants::Produce => {}
+            Wants::Transaction if in_transaction => {}
+            Wants::Transaction | Wants::Round | Wants::Nothing => return None,
+        }
+        self.event(|this| {
+            let sent =
+                this.writer.send(this.phase.window_mut()?, &mut this.copied, &this.rules, identities, room);
+            this.unless_interrupted(sent)?
+        })
+    }
+
+    /// The answer to the oldest batch in flight. Progress in a transaction is reported by its commit.
+    pub fn on_outcome(&mut self, outcome: BatchOutcome, now_ms: u64) -> Progress {
+        self.event(|this| this.take_outcome(outcome, now_ms))
+    }
+
+    fn take_outcome(&mut self, outcome: BatchOutcome, now_ms: u64) -> Progress {
+        let sent = self.phase.in_flight_mut().pop_oldest().expect("an outcome belongs to a batch in flight");
+        if outcome == BatchOutcome::Ambiguous {
+            self.writer.on_unanswered(&sent, &self.rules);
+        }
+        // In another phase, the target's end will show whether it was written.
+        let Some(window) = self.phase.window_mut() else { return Progress::default() };
+        match outcome {
+            BatchOutcome::Acked { base_offset } => {
+                self.attempts.forget_failures();
+                let progress = window.on_acked(&sent, base_offset, &mut self.copied);
+                let continued = self.writer.on_acked(window, &mut self.copied);
+                self.unless_interrupted(continued);
+                return progress;
+            }
+            BatchOutcome::Refused { code } if is_about_content(code) => {
+                self.on_content_refused(&sent, code, now_ms)
+            }
+            BatchOutcome::Refused { code } => self.retry_showing(state_after_refusal(code), now_ms),
+            BatchOutcome::Ambiguous => self.back_off(now_ms),
+        }
+        Progress::default()
+    }
+
+    fn retry_showing(&mut self, state: Option<PartitionState>, now_ms: u64) {
+        self.back_off(now_ms);
+        self.state = state.unwrap_or(PartitionState::Waiting);
+    }
+
+    /// A refused batch is cut in half until the record that the target refuses has a batch of its own.
+    fn on_content_refused(&mut self, sent: &Sent, code: ErrorCode, now_ms: u64) {
+        if sent.records > 1 {
+            self.rules.cuts.insert(sent.middle);
+            self.attempts.on_failure();
+            return self.recover_at(now_ms);
+        }
+        let offset = sent.source_base;
+        self.refused = Some(RefusedRecord { offset, code });
+        self.interrupt(Interruption::Stop(PartitionState::Refused {
+            code,
+            first_offset: offset,
+            last_offset: offset,
+        }));
+    }
+
+    /// The record for which the partition stopped, when the target refused a single one.
+    pub fn refused(&self) -> Option<RefusedRecord> {
+        self.refused
+    }
+
+    /// The refused records will be skipped in what is fetched from now on: the partition resumes.
+    pub fn resume_without_refused(&mut self, now_ms: u64) {
+        if matches!(self.state, PartitionState::Refused { .. } | PartitionState::Poisoned { .. }) {
+            self.refused = None;
+            self.rules.cuts.clear();
+            self.resume(now_ms);
+        }
+    }
+
+    /// The next round, which is in flight from now on. The caller answers with [`Self::on_round`].
+    pub fn take_round(&mut self, identities: &Identities, room: RoundRoom) -> Option<Round> {
+        if self.wants() != Wants::Round {
+            return None;
+        }
+        self.event(|this| {
+            let (same, window) = this.writer.same_offsets_mut().zip(this.phase.window_mut())?;
+            let round = same.take_round(window, &this.copied.position, &this.rules, identities, room);
+            this.unless_interrupted(round)
+        })
+    }
+
+    /// Takes in the outcome of the round in flight. If the partition has stopped, the caller continues as after a refused batch.
+    pub fn on_round(&mut self, outcome: RoundOutcome, now_ms: u64) -> Progress {
+        self.event(|this| {
+            let same = this.writer.same_offsets_mut()?;
+            let verdict = same.end_round(outcome, this.phase.in_flight_mut(), &this.copied.position)?;
+            this.follow_round(verdict, now_ms)
+        })
+        .unwrap_or_default()
+    }
+
+    fn follow_round(&mut self, verdict: RoundVerdict, now_ms: u64) -> Option<Progress> {
+        match verdict {
+            RoundVerdict::Done { base_offset, round } => {
+                let progress = base_offset
+                    .map(|base_offset| self.take_outcome(BatchOutcome::Acked { base_offset }, now_ms));
+                if let Some((same, window)) = self.writer.same_offsets_mut().zip(self.phase.window_mut()) {
+                    self.attempts.forget_failures();
+                    same.on_round_done(round, window, &mut self.copied);
+                }
+                return progress;
+            }
+            RoundVerdict::BatchRefused(code) => _ = self.take_outcome(BatchOutcome::Refused { code }, now_ms),
+            RoundVerdict::Failed(state) if self.phase.window().is_some() => self.retry_showing(state, now_ms),
+            RoundVerdict::Failed(_) => {}
+            RoundVerdict::Unknown => self.back_off(now_ms),
+        }
+        None
+    }
+
+    /// Whether a batch of a transaction is not answered yet.
+    pub fn has_transactional_in_flight(&self) -> bool {
+        self.phase.in_flight().has_transactional()
+    }
+
+    /// Whether the partition adds nothing more to the open transaction, and waits for its commit.
+    pub fn holds_last_record(&self) -> bool {
+        self.phase.window().is_some_and(|window| window.holds_last_record)
+    }
+
+    /// Whether joining a transaction would only put a marker behind the partition's last record.
+    pub(crate) fn avoids_transaction(&self) -> bool {
+        let next = self.phase.window().and_then(|window| window.queue.next_data());
+        self.rules.ends_with_record() && !next.is_some_and(|next| next.transactional)
+    }
+
+    /// The position as it will be when the transaction is committed, and chunks of its map that must be stored before
+    /// it; `None` when the transaction has nothing of this partition.
+    pub fn uncommitted_position(&mut self) -> Option<(Position, Vec<SealedChunk>)> {
+        uncommitted_position(self.phase.window_mut()?, &mut self.copied, &self.rules)
+    }
+
+    /// The transaction is committed, with the position in it.
+    pub fn on_committed(&mut self) -> Progress {
+        self.event(|this| {
+            let (appending, window) = this.writer.appending_mut().zip(this.phase.window_mut())?;
+            let progress = appending.commit(window, &mut this.copied, &this.rules)?;
+            let routed = appending.route_after_commit(window, &mut this.copied, &this.rules);
+            this.unless_interrupted(routed);
+            Some(progress)
+        })
+        .unwrap_or_default()
+    }
+
+    /// The transaction is aborted: its records are copied again.
+    pub fn on_aborted(&mut self, now_ms: u64) {
+        if let Some(appending) = self.writer.appending_mut() {
+            appending.on_aborted(&self.rules);
+        }
+        let has_uncommitted = self.phase.window().is_some_and(|window| window.uncommitted.is_some());
+        if has_uncommitted || self.has_transactional_in_flight() {
+            self.reset(now_ms);
+        }
+    }
+
+    /// The transactional producer has a new epoch, in which sequences begin at 0.
+    pub fn on_transactional_identity(&mut self) {
+        if let Some(appending) = self.writer.appending_mut() {
+            appending.on_new_epoch();
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! The calls by which a driver reads the end of the remote partition: after a start or a failure, and to see a transaction's marker.
+
+use super::PartitionReplicator;
+use crate::copy::end_search::EndQuestion;
+use crate::copy::partition::end_verdict::EndVerdict;
+use crate::copy::partition::outcome::Interruption;
+use crate::copy::partition::phase::{Phase, Recovery};
+use crate::copy::partition::uncounted::Uncounted;
+use crate::copy::partition::window::Window;
+use crate::copy::position::TargetEnd;
+use crate::copy::state::PartitionState;
+
+/// What the caller of [`PartitionReplicator::on_end_found`] must do. If the partition has stopped, it also calls
+/// [`LossRules::on_target_end`](crate::copy::LossRules::on_target_end).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EndEffect {
+    /// The partition took the target's sequences over, so a restart could not count from the stored position. The caller passes it to
+    /// [`PositionPublisher::store_position`](crate::copy::PositionPublisher::store_position).
+    pub must_store_position: bool,
+    /// The caller warns that up to so many records are written twice.
+    pub repeated: u64,
+}
+
+impl PartitionReplicator {
+    /// The question for an [`EndSearch`](crate::copy::EndSearch), if the target's end is to be read now. The caller answers with
+    /// [`Self::on_end_found`] or [`Self::on_end_not_found`].
+    pub fn poll_end_question(&mut self, now_ms: u64) -> Option<EndQuestion> {
+        self.poll_target_end(now_ms).then(|| EndQuestion {
+            generation: self.generation,
+            from: self.position().target_offset,
+            needs_sequences: self.copied.has_left_position()
+                || !self.attempts.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
+            needs_extent: self.keeps_offsets(),
+            needs_batches: self.searches_batches(),
+        })
+    }
+
+    /// Takes in the result of a search. Returns `None` if the partition was reset since it asked.
+    pub fn on_end_found(&mut self, question: EndQuestion, end: &TargetEnd, now_ms: u64) -> Option<EndEffect> {
+        if question.generation != self.generation {
+            return None;
+        }
+        let (adopted, repeated_before) = (self.adopts_sequences(), self.repeated());
+        self.on_target_end(end, now_ms);
+        self.attempts.is_new_at_target = false;
+        let must_store_position = self.event(Self::follow_filter) || adopted && !self.adopts_sequences();
+        Some(EndEffect { must_store_position, repeated: self.repeated() - repeated_before })
+    }
+
+    /// A search has failed. The partition shows `state`, and asks again after a backoff.
+    pub fn on_end_not_found(&mut self, question: EndQuestion, state: PartitionState, now_ms: u64) {
+        if question.generation == self.generation {
+            self.on_target_end_failed(now_ms, state);
+        }
+    }
+
+    /// Whether the target's end is to be read now.
+    pub fn poll_target_end(&mut self, now_ms: u64) -> bool {
+        let is_due = match &mut self.phase {
+            Phase::Recovering(recovery) => recovery.poll(now_ms),
+            Phase::Running(window) => self.writer.appending().is_some_and(|appending| {
+                appending.poll_look(window, &self.copied.position, &self.rules, now_ms)
+            }),
+            Phase::Stopped(_) => false,
+        };
+        if is_due {
+            self.event(|this| this.writer.on_reading_end(now_ms));
+        }
+        is_due
+    }
+
+    /// Whether the machine waits for its target's end, now or after a backoff.
+    pub fn is_recovering(&self) -> bool {
+        match &self.phase {
+            Phase::Recovering(_) => true,
+            Phase::Running(window) => self
+                .writer
+                .appending()
+                .is_some_and(|appending| appending.needs_look(window, self.position(), &self.rules)),
+            Phase::Stopped(_) => false,
+        }
+    }
+
+    /// Whether the partition asks for the target's end only to learn its offset, and not to find records of ours.
+    pub fn needs_log_end_only(&self) -> bool {
+        self.phase.window().is_some()
+    }
+
+    /// Whether the next look at the target's end shall find our batches beyond the position, as far as is reasonable.
+    pub fn searches_batches(&self) -> bool {
+        self.attempts.searches_batches
+    }
+
+    pub fn on_target_end(&mut self, tail: &TargetEnd, now_ms: u64) {
+        self.event(|this| {
+            this.copied.on_log_end(tail.log_end);
+            if let Some(appending) = this.writer.appending_mut() {
+                appending.on_log_end(tail.log_end);
+            }
+            if let Some(window) = this.phase.window_mut() {
+                return window.looks.on_looked(&mut this.copied.position, now_ms);
+            }
+            let is_new = this.attempts.is_new_at_target;
+            let verdict = this.writer.on_target_end(tail, &mut this.copied, &this.rules, is_new);
+            this.follow_verdict(verdict, tail, now_ms);
+        });
+    }
+
+    fn follow_verdict(&mut self, verdict: EndVerdict, tail: &TargetEnd, now_ms: u64) {
+        match verdict {
+            EndVerdict::Count(written) => {
+                self.attempts.searches_batches = false;
+                let uncounted = self.writer.on_counted(written, tail, &mut self.copied, &self.rules);
+                self.run(uncounted);
+            }
+            EndVerdict::Adopted => {
+                self.run(Uncounted::default());
+                if self.padding().is_none() {
+                    self.pad_if_behind();
+                }
+            }
+            EndVerdict::SearchLog => {
+                self.attempts.searches_batches = true;
+                self.phase.change(|in_flight| Phase::Recovering(Recovery::at(now_ms, in_flight)));
+            }
+            EndVerdict::SearchLogLater => {
+                self.attempts.searches_batches = true;
+                self.back_off(now_ms);
+            }
+            EndVerdict::AwaitReplicas => self.back_off(now_ms),
+            EndVerdict::Stop(state) => self.interrupt(Interruption::Stop(state)),
+        }
+    }
+
+    fn run(&mut self, uncounted: Uncounted) {
+        let position = &self.copied.position;
+        self.phase.change(|in_flight| Phase::Running(Box::new(Window::open(position, uncounted, in_flight))));
+        self.state = PartitionState::Running;
+    }
+
+    /// Takes a changed filter into the position once the target's end is known, and returns whether it did. Records beyond the position
+    /// can be counted off only with the filter that they were written with, so they are reported as repeated, and the position is stored
+    /// before anything is written with the new filter.
+    fn follow_filter(&mut self) -> bool {
+        let filter_hash = self.rules.filter_hash;
+        let is_changed = self.position().filter_hash != filter_hash;
+        let Some((mut counter, history)) = self.counter().filter(|_| is_changed) else { return false };
+        if history.allows_fetch(counter.window) {
+            counter.give_up();
+        }
+        self.copied.position.filter_hash = filter_hash;
+        self.copied.mark_changed();
+        true
+    }
+
+    /// The tail could not be read.
+    pub fn on_target_end_failed(&mut self, now_ms: u64, state: PartitionState) {
+        self.event(|this| {
+            this.back_off(now_ms);
+            this.state = state;
+        });
+    }
+
+    /// Takes the target's end for what was written, after it lost records: the next batch follows it. Returns the
+    /// source offset to copy from when it is known, which the position then has.
+    pub fn accept_truncated_target(&mut self, tail: &TargetEnd, now_ms: u64) -> Option<i64> {
+        let from = self.copied.accept_truncated_target(tail, self.rules.settings.delivery);
+        self.pad_if_behind();
+        self.resume(now_ms);
+        from
+    }
+}

@@ -1,0 +1,151 @@
+//! The two ways in which a partition's records get their offsets at the target, behind the calls that both have.
+
+use super::appending::Appending;
+use super::copied::Copied;
+use super::end_verdict::{EndVerdict, SequenceBasis, began_at_first_sequence, judge};
+use super::in_flight::Sent;
+use super::outcome::{Interruption, Outgoing, Wants};
+use super::rules::Rules;
+use super::same_offsets::{Doubt, SameOffsets};
+use super::uncounted::{RemoteLog, Uncounted};
+use super::window::{RequestRoom, Window};
+use crate::copy::identity::Identities;
+use crate::copy::position::{Position, TargetEnd};
+use crate::rewrite::Prepared;
+
+/// Queues and sends a partition's batches.
+#[derive(Debug)]
+pub(super) enum Writer {
+    Appending(Appending),
+    SameOffsets(Box<SameOffsets>),
+}
+
+impl Writer {
+    pub(super) fn appending(&self) -> Option<&Appending> {
+        if let Self::Appending(appending) = self { Some(appending) } else { None }
+    }
+
+    pub(super) fn appending_mut(&mut self) -> Option<&mut Appending> {
+        if let Self::Appending(appending) = self { Some(appending) } else { None }
+    }
+
+    pub(super) fn same_offsets(&self) -> Option<&SameOffsets> {
+        if let Self::SameOffsets(same) = self { Some(same) } else { None }
+    }
+
+    pub(super) fn same_offsets_mut(&mut self) -> Option<&mut SameOffsets> {
+        if let Self::SameOffsets(same) = self { Some(same) } else { None }
+    }
+
+    /// `None` unless the partition keeps its offsets.
+    pub(super) fn remote(&self) -> Option<RemoteLog> {
+        self.same_offsets().map(SameOffsets::remote)
+    }
+
+    /// Queues an item that the target does not have yet.
+    pub(super) fn enqueue(
+        &mut self,
+        item: Prepared,
+        window: &mut Window,
+        copied: &mut Copied,
+        rules: &Rules,
+    ) -> Result<(), Interruption> {
+        match self {
+            Self::Appending(appending) => appending.enqueue(item, window, copied, rules),
+            Self::SameOffsets(same) => same.enqueue(item, window, copied, rules),
+        }
+    }
+
+    pub(super) fn wants(&self, window: &Window, position: &Position, rules: &Rules) -> Wants {
+        match self {
+            Self::Appending(appending) => appending.wants(window, position, rules),
+            Self::SameOffsets(same) => same.wants(window, position, rules),
+        }
+    }
+
+    /// Sends the batch that the partition wants to send.
+    pub(super) fn send(
+        &mut self,
+        window: &mut Window,
+        copied: &mut Copied,
+        rules: &Rules,
+        identities: &Identities,
+        room: RequestRoom,
+    ) -> Result<Option<Outgoing>, Interruption> {
+        match self {
+            Self::Appending(appending) => Ok(appending.send(window, copied, rules, identities, room)),
+            Self::SameOffsets(same) => Ok(same.send(window, &copied.position, rules, identities, room)?),
+        }
+    }
+
+    /// The window has taken in an acknowledgement.
+    pub(super) fn on_acked(&mut self, window: &mut Window, copied: &mut Copied) -> Result<(), Interruption> {
+        match self {
+            Self::Appending(_) => window.settle_skipped(copied),
+            Self::SameOffsets(same) => same.on_acked(window, copied)?,
+        }
+        Ok(())
+    }
+
+    /// A batch got no response, and may still arrive.
+    pub(super) fn on_unanswered(&mut self, sent: &Sent, rules: &Rules) {
+        match self {
+            Self::Appending(appending) => appending.late.on_unanswered(sent, rules.old_before_ms),
+            Self::SameOffsets(same) => same.doubt = Doubt::RAISED,
+        }
+    }
+
+    /// The target's end is read now.
+    pub(super) fn on_reading_end(&mut self, now_ms: u64) {
+        match self {
+            Self::Appending(appending) => appending.on_reading_end(now_ms),
+            Self::SameOffsets(same) => same.doubt.on_reading_end(now_ms),
+        }
+    }
+
+    /// Takes in the end that a recovery has read. The position takes the target's sequences over if it has none of its own.
+    pub(super) fn on_target_end(
+        &mut self,
+        tail: &TargetEnd,
+        copied: &mut Copied,
+        rules: &Rules,
+        is_new_at_target: bool,
+    ) -> EndVerdict {
+        let basis = match self {
+            Self::Appending(appending) => {
+                appending.on_target_end(tail, copied, rules);
+                if copied.adopts_sequences { SequenceBasis::Adopted } else { SequenceBasis::Exact }
+            }
+            Self::SameOffsets(same) => {
+                if let Some(verdict) = same.on_target_end(tail, copied, rules, is_new_at_target) {
+                    return verdict;
+                }
+                if rules.write.source_is_compacted { SequenceBasis::LowerBound } else { SequenceBasis::Exact }
+            }
+        };
+        copied.accept_uncountable(tail, rules.settings.delivery);
+        match began_at_first_sequence(&copied.position, tail) {
+            Some(true) => copied.restart_sequences(),
+            Some(false) => {}
+            None => return EndVerdict::SearchLogLater,
+        }
+        judge(&copied.position, basis, tail)
+    }
+
+    /// The target has the `written` records beyond the position. Returns what the partition counts off.
+    pub(super) fn on_counted(
+        &mut self,
+        written: Uncounted,
+        tail: &TargetEnd,
+        copied: &mut Copied,
+        rules: &Rules,
+    ) -> Uncounted {
+        if let Self::SameOffsets(same) = self {
+            return same.on_counted(written, tail, copied, rules);
+        }
+        if written.total() == 0 {
+            copied.position.target_offset = copied.position.target_offset.max(tail.log_end);
+        }
+        written
+    }
+}
