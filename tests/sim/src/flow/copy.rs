@@ -158,6 +158,7 @@ impl Copy {
             self.publish_positions();
             self.produce();
             self.start_rounds();
+            self.check_invariants();
         }
         if !self.is_stopping.get() {
             self.fetch();
@@ -188,7 +189,15 @@ impl Copy {
     pub(super) fn with<T>(&self, index: usize, act: impl FnOnce(&mut CopiedPartition) -> T) -> T {
         self.news.notify();
         self.publisher.borrow_mut().on_partition_changed();
-        act(&mut self.partitions.borrow_mut()[index])
+        let copied = &mut self.partitions.borrow_mut()[index];
+        let result = act(copied);
+        copied.replicator.check_invariants();
+        result
+    }
+
+    /// For the events that do not go through [`Self::with`].
+    pub(super) fn check_invariants(&self) {
+        self.partitions.borrow().iter().for_each(|copied| copied.replicator.check_invariants());
     }
 
     pub(super) fn old_before_ms(&self) -> i64 {

@@ -139,6 +139,7 @@ impl Copy {
             &mut self.publisher.borrow_mut(),
             self.now(),
         );
+        self.check_invariants();
         if transaction.reload_reason().is_some() {
             self.end.set(Some(CopyEnd::MustReload));
         } else if let TransactionEffect::Committed(_) = effect {
