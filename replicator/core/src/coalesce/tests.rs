@@ -84,7 +84,7 @@ fn what_gains_nothing_stays() {
 
 #[test]
 fn what_can_not_be_opened_stays_closed() {
-    let rules = CoalesceRules { decompression_limit: DecompressionLimit(300), ..RULES };
+    let rules = CoalesceRules { decompression_limit: DecompressionLimit(150), ..RULES };
     let items: Vec<Prepared> = (0..10).map(|offset| batch(&[offset], Compression::Lz4)).collect();
     assert_eq!(coalesce(items, &rules).len(), 10);
 }
