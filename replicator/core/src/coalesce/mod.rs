@@ -3,9 +3,13 @@
 //! batches to this module, so that their records are not compressed twice. The partition's machine combines batches
 //! once more if they have to wait for the target.
 
-use strait_wire::batch::{ClosedBatch, Compression, DecompressionLimit, Record, open};
+use strait_wire::batch::{Compression, DecompressionLimit, Record, open};
 
 use crate::rewrite::{Encoding, LeftOut, Prepared, PreparedKind, SourceOffsets};
+
+/// What the records of a combined batch may need after decompression. Brokers limit only the compressed size, but a consumer has to
+/// decompress a whole batch, and librdkafka refuses one of more than 100 MB by default.
+const MOST_COMBINED_BYTES: usize = 4 << 20;
 
 /// When batches are put together.
 #[derive(Clone, Copy, Debug)]
@@ -14,7 +18,7 @@ pub struct CoalesceRules {
     pub small_batch_bytes: usize,
     /// Most bytes of a batch made from several, at most the target's `max.message.bytes`.
     pub max_batch_bytes: usize,
-    /// What the opened records of one new batch may need.
+    /// What the opened records of one new batch may need. A combined batch never needs more than 4 MiB.
     pub decompression_limit: DecompressionLimit,
 }
 
@@ -28,7 +32,6 @@ pub fn coalesce(prepared: Vec<Prepared>, rules: &CoalesceRules) -> Vec<Prepared>
                 std::mem::take(&mut group).finish(rules, &mut out);
             }
             group.size += size;
-            group.data += usize::from(size > 0);
             group.items.push(item);
         } else {
             std::mem::take(&mut group).finish(rules, &mut out);
@@ -55,7 +58,6 @@ fn joins(item: &Prepared, rules: &CoalesceRules) -> Option<usize> {
 struct Group {
     items: Vec<Prepared>,
     size: usize,
-    data: usize,
 }
 
 impl Group {
@@ -70,58 +72,73 @@ impl Group {
             })
     }
 
-    fn finish(mut self, rules: &CoalesceRules, out: &mut Vec<Prepared>) {
-        // Skipped ranges at the ends need no batch.
-        let is_data = |item: &Prepared| item.records() > 0;
-        let (Some(first), Some(last)) =
-            (self.items.iter().position(is_data), self.items.iter().rposition(is_data))
-        else {
-            out.append(&mut self.items);
-            return;
-        };
-        let after = self.items.split_off(last + 1);
-        let middle = self.items.split_off(first);
-        out.append(&mut self.items);
-        match (self.data > 1).then(|| merge(&middle, rules)).flatten() {
-            Some(merged) => out.push(merged),
-            None => out.extend(middle.into_iter().map(|item| compressed(item, rules))),
+    fn finish(self, rules: &CoalesceRules, out: &mut Vec<Prepared>) {
+        let mut items = self.items.into_iter();
+        while !items.as_slice().is_empty() {
+            let (count, merged) = merge_leading(items.as_slice(), rules);
+            let leading = items.by_ref().take(count);
+            match merged {
+                Some(merged) => {
+                    leading.for_each(drop);
+                    out.push(merged);
+                }
+                None => out.extend(leading.map(|item| compressed(item, rules))),
+            }
         }
-        out.extend(after);
     }
 }
 
 /// A batch that stays alone, with the codec that it waited for.
 fn compressed(item: Prepared, rules: &CoalesceRules) -> Prepared {
-    let waits = item.deferred.is_some_and(|codec| codec.compression != Compression::None);
-    waits.then(|| merge(std::slice::from_ref(&item), rules)).flatten().unwrap_or(item)
+    if item.deferred.is_none_or(|codec| codec.compression == Compression::None) {
+        return item;
+    }
+    let records = records_of(&item, rules.decompression_limit.0);
+    records.and_then(|records| encode(&records, &item, &item, rules)).unwrap_or(item)
 }
 
-/// One batch of all records; `None` when they can't be opened within the limit or the result is too large.
-pub(crate) fn merge(items: &[Prepared], rules: &CoalesceRules) -> Option<Prepared> {
-    let mut records: Vec<Record> = Vec::new();
-    let mut budget = rules.decompression_limit.0;
-    let mut first: Option<(&Prepared, &ClosedBatch)> = None;
-    for item in items {
-        let PreparedKind::Data { batch, offsets, .. } = &item.kind else { continue };
-        let opened = open(batch, DecompressionLimit(budget)).ok()?;
-        budget = budget.checked_sub(opened.iter().map(needed_bytes).sum())?;
-        records.extend(opened.into_iter().zip(source_offsets(item.source_base, offsets)).map(place));
-        first.get_or_insert((item, batch));
+/// Makes one batch of as many leading items as can be opened together. Returns how many those are, which is at least one, and their
+/// batch unless there is only one or the result is too large. Skipped ranges count only between two batches.
+pub(crate) fn merge_leading(items: &[Prepared], rules: &CoalesceRules) -> (usize, Option<Prepared>) {
+    let is_data = |item: &Prepared| item.records() > 0;
+    let Some((first, _)) =
+        items.split_first().filter(|(first, rest)| is_data(first) && rest.iter().any(is_data))
+    else {
+        return (1, None);
+    };
+    let (mut records, mut count) = (Vec::new(), 1);
+    let mut budget = rules.decompression_limit.0.min(MOST_COMBINED_BYTES);
+    for (index, item) in items.iter().enumerate().filter(|(_, item)| is_data(item)) {
+        let Some(opened) = records_of(item, budget) else { break };
+        let Some(left) = budget.checked_sub(opened.iter().map(needed_bytes).sum()) else { break };
+        records.extend(opened);
+        (budget, count) = (left, index + 1);
     }
-    let (first, batch) = first?;
-    let last = items.last()?;
+    (count, (count > 1).then(|| encode(&records, first, &items[count - 1], rules)).flatten())
+}
+
+/// The records of a batch with their source offsets; `None` if it can't be opened within `limit` bytes.
+fn records_of(item: &Prepared, limit: usize) -> Option<Vec<Record>> {
+    let PreparedKind::Data { batch, offsets, .. } = &item.kind else { return None };
+    let mut records = open(batch, DecompressionLimit(limit)).ok()?;
+    records
+        .iter_mut()
+        .zip(source_offsets(item.source_base, offsets))
+        .for_each(|(record, offset)| record.offset = offset);
+    Some(records)
+}
+
+/// One batch of the records from `first` to `last`, in the codec of `first`; `None` if it is too large.
+fn encode(records: &[Record], first: &Prepared, last: &Prepared, rules: &CoalesceRules) -> Option<Prepared> {
     let encoding = Encoding {
-        codec: first.deferred.unwrap_or(batch.header().attributes.compression().ok()?.into()),
+        codec: first.codec()?,
         is_small: false,
         leader_epoch: last.leader_epoch,
         max_message_bytes: rules.max_batch_bytes,
         is_limit_assumed: false,
         left_out: &LeftOut::default(),
     };
-    let batch = encoding.encode(&records).ok()?;
-    if batch.size() > rules.max_batch_bytes {
-        return None;
-    }
+    let batch = encoding.encode(records).ok().filter(|batch| batch.size() <= rules.max_batch_bytes)?;
     let offsets = records.iter().map(|record| record.offset).collect();
     let merged = Prepared::encoded(batch, offsets, last.source_next, last.leader_epoch);
     Some(Prepared { origin: first.origin, transactional: first.transactional, ..merged })
@@ -132,10 +149,6 @@ fn source_offsets(source_base: i64, offsets: &SourceOffsets) -> Box<dyn Iterator
         SourceOffsets::Contiguous => Box::new(source_base..),
         SourceOffsets::Listed(listed) => Box::new(listed.iter().copied()),
     }
-}
-
-fn place((record, offset): (Record, i64)) -> Record {
-    Record { offset, ..record }
 }
 
 /// What an opened record takes in memory, about.

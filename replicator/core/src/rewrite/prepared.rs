@@ -131,6 +131,11 @@ impl Prepared {
         }
     }
 
+    /// The codec with which its records are to reach the target.
+    pub(crate) fn codec(&self) -> Option<Codec> {
+        self.deferred.or_else(|| self.batch()?.header().attributes.compression().ok().map(Codec::from))
+    }
+
     pub(crate) fn is_gap(&self) -> bool {
         matches!(self.kind, PreparedKind::Skipped(SkipReason::Gap))
     }

@@ -75,3 +75,29 @@ fn no_batch_exceeds_the_room_in_the_request() {
     }
     assert_eq!((records, replicator.position().source_offset), (541, 541));
 }
+
+/// Such records compress so well that the target's `max.message.bytes` would allow hundreds of megabytes of them in a batch.
+#[test]
+fn a_combined_batch_is_small_enough_for_consumers_to_decompress() {
+    let (value, decompression_limit) = (Bytes::from(vec![b'x'; 20_000]), DecompressionLimit(256 << 20));
+    let record = |offset| {
+        let mut builder = BatchBuilder::new(Compression::Zstd, 0);
+        builder.push(0, None, Some(&value), &[]);
+        let batch = builder.finish(Stamp::NONE, offset).expect("a small batch");
+        Prepared { leader_epoch: 0, ..Prepared::closed(batch, offset + 1) }
+    };
+    for records_per_fetch in [1, 500] {
+        let mut replicator = waiting(&[]);
+        replicator.set_rules(WriteRules {
+            coalesce: CoalesceRules { decompression_limit, ..RULES.coalesce },
+            ..RULES
+        });
+        for base in (1..=500).step_by(records_per_fetch) {
+            let next = base + records_per_fetch as i64;
+            replicator.on_fetched((base..next).map(record).collect(), next);
+        }
+        let sent =
+            sent_within(&mut replicator, RequestRoom { is_target_slow: true, ..RequestRoom::UNLIMITED });
+        assert_eq!(sent, [208, 208, 84], "4 MiB hold 208 of these records");
+    }
+}

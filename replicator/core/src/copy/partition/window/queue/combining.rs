@@ -7,7 +7,7 @@
 use strait_wire::batch::{BatchError, DecompressionLimit};
 
 use super::Queue;
-use crate::coalesce::{CoalesceRules, coalesce, merge};
+use crate::coalesce::{CoalesceRules, coalesce, merge_leading};
 use crate::copy::partition::rules::Rules;
 use crate::copy::pieces;
 use crate::rewrite::Prepared;
@@ -73,12 +73,15 @@ impl Queue {
             if items < 2 {
                 return self.pop_front();
             }
-            if let Some(merged) = merge(&self.items.make_contiguous()[..items], &limits) {
-                (0..items).for_each(|_| drop(self.pop_front()));
-                return Some(merged);
+            match merge_leading(&self.items.make_contiguous()[..items], &limits) {
+                (count, Some(merged)) => {
+                    (0..count).for_each(|_| drop(self.pop_front()));
+                    return Some(merged);
+                }
+                (1, None) => return self.pop_front(),
+                // They have grown in the first one's codec.
+                (_, None) => candidates.max_batch_bytes = bytes / 2,
             }
-            // They may have grown in the first one's codec, or one of them cannot be opened.
-            candidates.max_batch_bytes = bytes / 2;
         }
     }
 
