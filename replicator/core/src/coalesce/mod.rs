@@ -61,15 +61,9 @@ struct Group {
 }
 
 impl Group {
-    /// Batches of different origins keep their producer ids apart. Those of different leader epochs stay apart too,
-    /// because a truncation of the source is looked for where an epoch begins.
     fn is_like(&self, item: &Prepared) -> bool {
         let data = self.items.iter().find(|item| item.records() > 0);
-        item.records() == 0
-            || data.is_none_or(|data| {
-                (data.origin, data.transactional, data.leader_epoch)
-                    == (item.origin, item.transactional, item.leader_epoch)
-            })
+        item.records() == 0 || data.is_none_or(|data| item.may_join(data))
     }
 
     fn finish(self, rules: &CoalesceRules, out: &mut Vec<Prepared>) {

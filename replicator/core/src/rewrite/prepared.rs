@@ -136,6 +136,13 @@ impl Prepared {
         self.deferred.or_else(|| self.batch()?.header().attributes.compression().ok().map(Codec::from))
     }
 
+    /// Whether both may become one batch. Batches of different origins keep their producer ids apart. Those of different leader epochs
+    /// stay apart too, because a truncation of the source is looked for where an epoch begins.
+    pub(crate) fn may_join(&self, other: &Self) -> bool {
+        (self.origin, self.transactional, self.leader_epoch)
+            == (other.origin, other.transactional, other.leader_epoch)
+    }
+
     pub(crate) fn is_gap(&self) -> bool {
         matches!(self.kind, PreparedKind::Skipped(SkipReason::Gap))
     }

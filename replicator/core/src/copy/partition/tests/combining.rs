@@ -101,3 +101,12 @@ fn a_combined_batch_is_small_enough_for_consumers_to_decompress() {
         assert_eq!(sent, [208, 208, 84], "4 MiB hold 208 of these records");
     }
 }
+
+#[test]
+fn batches_of_different_leader_epochs_stay_apart() {
+    let mut replicator = waiting(&[1, 1]);
+    for offset in 3..6 {
+        replicator.on_fetched(vec![Prepared { leader_epoch: 1, ..batch(offset, 1) }], offset + 1);
+    }
+    assert_eq!(sent_within(&mut replicator, RequestRoom::UNLIMITED), [2, 3]);
+}

@@ -110,7 +110,7 @@ impl Queue {
                 break;
             }
             let Some(batch) = item.batch() else { continue };
-            let is_alike = item.origin == first.origin && item.transactional == first.transactional;
+            let is_alike = item.may_join(first);
             let fits =
                 batch.size() < rules.small_batch_bytes && bytes + batch.size() <= rules.max_batch_bytes;
             if !is_alike || !fits || item.source_next > cut {
