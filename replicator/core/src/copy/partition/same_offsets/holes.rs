@@ -12,7 +12,7 @@ use crate::copy::partition::rules::Rules;
 use crate::copy::partition::window::{RequestRoom, Window};
 use crate::copy::pieces;
 use crate::copy::position::Position;
-use crate::rewrite::Prepared;
+use crate::rewrite::{Codec, Prepared};
 
 /// The size of a batch with copies before it is compressed. It bounds the time of one step, here and at the broker.
 const MOST_UNCOMPRESSED_BYTES: usize = 8 << 20;
@@ -59,11 +59,19 @@ impl SameOffsets {
             .zip(offsets)
             .map(|(record, offset)| Record { offset, ..record })
             .collect();
+        // The real records stay in this batch after cleaning, so a consumer that can read the source must be able to read it.
+        let codec = item.codec().unwrap_or(Compression::None.into());
+        let most_bytes = room.min(rules.write.coalesce.max_batch_bytes);
+        let most_uncompressed = match codec.compression {
+            Compression::None => MOST_UNCOMPRESSED_BYTES.min(most_bytes),
+            _ => MOST_UNCOMPRESSED_BYTES,
+        };
         let mut end = item.source_next.min(begin + MOST_BATCH_RECORDS).min(rules.next_cut(begin));
         let batch = loop {
-            let batch = repeated(&records, begin..end, self.rules.codec).finish(Stamp::NONE, begin)?;
+            let batch =
+                repeated(&records, begin..end, codec, most_uncompressed).finish(Stamp::NONE, begin)?;
             end = batch.header().next_offset();
-            if batch.size() <= room.min(rules.write.coalesce.max_batch_bytes) || end - begin == 1 {
+            if batch.size() <= most_bytes || end - begin == 1 {
                 break batch;
             }
             end = begin + (end - begin) / 2;
@@ -83,15 +91,20 @@ impl SameOffsets {
 }
 
 /// For each of `offsets`, the first record that is not below it. It may end early, but has at least one.
-fn repeated(records: &[Record], offsets: std::ops::Range<i64>, codec: Compression) -> BatchBuilder {
-    let mut builder = BatchBuilder::new(codec, records.first().map_or(-1, |record| record.timestamp));
+fn repeated(
+    records: &[Record],
+    offsets: std::ops::Range<i64>,
+    codec: Codec,
+    most_bytes: usize,
+) -> BatchBuilder {
+    let mut builder =
+        BatchBuilder::new(codec.compression, records.first().map_or(-1, |record| record.timestamp))
+            .at_level(codec.level);
     let mut records = records.iter().peekable();
-    for offset in offsets {
+    for offset in offsets.clone() {
         while records.next_if(|record| record.offset < offset).is_some() {}
-        let Some(record) = records.peek().filter(|_| builder.size_estimate() < MOST_UNCOMPRESSED_BYTES)
-        else {
-            break;
-        };
+        let has_room = offset == offsets.start || builder.size_estimate() < most_bytes;
+        let Some(record) = records.peek().filter(|_| has_room) else { break };
         builder.push(record.timestamp, record.key.as_ref(), record.value.as_ref(), &record.headers);
     }
     builder

@@ -66,7 +66,7 @@ pub struct SameOffsetRules {
     pub may_delete: bool,
     /// A retention gap is padded with fillers even if that deletes older records of the remote partition.
     pub deletes_older_records: bool,
-    /// The codec of fillers and copies.
+    /// The codec of fillers. Copies have the codec of their record.
     pub codec: Compression,
 }
 

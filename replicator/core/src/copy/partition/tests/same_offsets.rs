@@ -156,3 +156,34 @@ fn a_compacted_copy_is_compared_at_the_next_record_that_both_sides_have() {
         assert_eq!(late(&partition), []);
     }
 }
+
+#[test]
+fn copies_have_the_codec_of_their_record() {
+    for codec in [Compression::None, Compression::Lz4] {
+        let mut partition = started(position(), true);
+        let abilities = Abilities::ALL.into();
+        partition.keep_offsets(SameOffsetRules {
+            abilities,
+            may_delete: false,
+            deletes_older_records: false,
+            codec: Compression::Zstd,
+        });
+        wait_for_late_requests(&mut partition);
+        let mut builder = BatchBuilder::new(codec, 0);
+        builder.push(0, Some(&Bytes::from("key")), Some(&Bytes::from("value")), &[]);
+        fetch(
+            &mut partition,
+            vec![Prepared::closed(builder.finish(Stamp::NONE, 104).expect("a batch"), 105)],
+        );
+        let sent = send(&mut partition).expect("four copies and their record");
+        assert_eq!((sent.records, closed(&sent).header().attributes.compression()), (5, Ok(codec)));
+    }
+}
+
+/// Leaves the partition running at [`position`], when no request of an earlier instance can arrive any more.
+fn wait_for_late_requests(partition: &mut PartitionReplicator) {
+    assert!(partition.poll_target_end(0));
+    partition.resume(60_000);
+    assert!(partition.poll_target_end(60_000));
+    partition.on_target_end(&target(0, 0), 60_000);
+}
