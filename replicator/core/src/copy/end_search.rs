@@ -8,6 +8,8 @@ use super::position::{LogExtent, Sequence, Sequences, TargetEnd, WrittenBatch};
 
 /// So much of the log is searched for batches that do not simply follow the position.
 const MOST_SEARCHED_BYTES: usize = 64 << 20;
+/// A search fails after so many responses in a row without a batch.
+const MOST_EMPTY_RESPONSES: u32 = 3;
 
 /// What is to be found out about a remote partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +41,7 @@ pub struct EndSearch<'a> {
     is_forgotten: bool,
     next_offset: Option<i64>,
     searched_bytes: usize,
+    empty_responses: u32,
     /// The log's start and the leader's log end.
     extent: Option<(i64, i64)>,
     /// `None` once somebody else's batch was found.
@@ -69,6 +72,7 @@ impl<'a> EndSearch<'a> {
             is_forgotten,
             next_offset: reads_log.then_some(question.from),
             searched_bytes: 0,
+            empty_responses: 0,
             extent: None,
             own_markers: question.needs_batches.then_some(0),
         }
@@ -87,13 +91,22 @@ impl<'a> EndSearch<'a> {
         self.next_offset.filter(|offset| *offset < self.log_end && may_continue)
     }
 
-    /// Takes in the records that the fetch returned.
+    /// Takes in the records that the fetch returned. A response without a batch is not the log's end, so the fetch is repeated a few
+    /// times before the search fails.
     pub fn on_records(&mut self, bytes: Bytes) -> Result<(), BatchError> {
         let Some(asked) = self.next_offset else { return Ok(()) };
         self.searched_bytes += bytes.len();
         let mut next = asked;
         for entry in closed_batches(bytes) {
-            let Entry::Closed(batch) = entry? else { continue };
+            let batch = match entry? {
+                Entry::Closed(batch) => batch,
+                Entry::Legacy(set) => {
+                    // Formats 0 and 1 have no producer id, so these are somebody else's records.
+                    self.own_markers = self.own_markers.filter(|_| set.last_offset() < asked);
+                    next = next.max(set.last_offset().saturating_add(1));
+                    continue;
+                }
+            };
             let header = batch.header();
             next = next.max(header.next_offset());
             if header.next_offset() > asked && self.identities.origin_of(header.producer_id).is_none() {
@@ -111,8 +124,9 @@ impl<'a> EndSearch<'a> {
                 }
             }
         }
-        self.next_offset = (next > asked).then_some(next);
-        Ok(())
+        self.next_offset = Some(next);
+        self.empty_responses = if next > asked { 0 } else { self.empty_responses + 1 };
+        if self.empty_responses < MOST_EMPTY_RESPONSES { Ok(()) } else { Err(not_returned(asked)) }
     }
 
     /// The fetch was out of range, and the log begins at this offset: retention deletes old records soon after they were copied.
@@ -136,6 +150,11 @@ impl<'a> EndSearch<'a> {
             self.extent.map(|(log_start, leader_end)| LogExtent { log_start, leader_end, own_markers });
         TargetEnd { sequences, log_end: self.log_end, batches: self.batches, extent }
     }
+}
+
+/// A fetch below the log's end has returned no batch. A broker answers so when its read from tiered storage times out.
+pub(super) fn not_returned(base_offset: i64) -> BatchError {
+    BatchError::InvalidRecord { base_offset, index: 0, what: "the broker returned no data for it" }
 }
 
 #[cfg(test)]
@@ -166,6 +185,24 @@ mod tests {
         let search = EndSearch::new(QUESTION, &identities, 20, [(3, 99), (7, 14)]);
         assert_eq!(search.next_offset(), None);
         assert_eq!(search.finish().sequences, Sequences::beginning_at(15));
+    }
+
+    #[test]
+    fn an_empty_response_is_not_the_end_of_the_log() {
+        let identities = Identities::new(identity(7));
+        let mut search = EndSearch::new(QUESTION, &identities, 12, []);
+        for offset in [10, 11] {
+            for _ in 1..MOST_EMPTY_RESPONSES {
+                search.on_records(Bytes::new()).expect("another attempt");
+                assert_eq!(search.next_offset(), Some(offset));
+            }
+            search.on_records(one_record(7, offset as i32, offset)).expect("readable");
+        }
+        assert_eq!((search.next_offset(), search.finish().sequences), (None, Sequences::beginning_at(12)));
+
+        let mut search = EndSearch::new(QUESTION, &identities, 12, []);
+        let failure = (0..MOST_EMPTY_RESPONSES).try_for_each(|_| search.on_records(Bytes::new()));
+        assert_eq!(failure, Err(not_returned(10)));
     }
 
     #[test]

@@ -98,13 +98,13 @@ impl Copy {
             Ok(data) if !compares || ErrorCode(data.error_code) == ErrorCode::OFFSET_OUT_OF_RANGE => {
                 copied.replicator.on_target_record(generation, &AtTarget::Deleted);
             }
-            Ok(data) => {
+            Ok(data) if data.records.as_ref().is_some_and(|records| !records.is_empty()) => {
                 let bytes = data.records.unwrap_or_default().into_bytes();
                 let found =
                     AtTarget::find(bytes, offset, &self.identities.borrow(), DecompressionLimit(16 << 20));
                 copied.replicator.on_target_record(generation, &found.expect("the target has whole batches"));
             }
-            Err(Lost) => {
+            Ok(_) | Err(Lost) => {
                 let state = PartitionState::Unreachable { detail: "no answer".to_owned() };
                 copied.replicator.on_target_record_failed(generation, state, now);
             }

@@ -54,9 +54,8 @@ impl Copy {
             let of = place.clone();
             let data = target.call(move |cluster| cluster.fetch(&of, offset, -1, false, SCAN_BYTES)).await?;
             if ErrorCode(data.error_code).is_ok() {
-                search
-                    .on_records(data.records.unwrap_or_default().into_bytes())
-                    .expect("the target has whole batches");
+                // A new leader may have less than the end that its predecessor reported.
+                search.on_records(data.records.unwrap_or_default().into_bytes()).map_err(|_| Lost)?;
             } else if !search.on_log_start(data.log_start_offset) {
                 return Err(Lost);
             }

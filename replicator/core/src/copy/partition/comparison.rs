@@ -13,6 +13,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_batches, open};
 
+use crate::copy::end_search::not_returned;
 use crate::copy::identity::{Identities, Origin};
 use crate::copy::position::{Position, Sequence};
 use crate::rewrite::Prepared;
@@ -40,14 +41,15 @@ pub enum AtTarget {
 }
 
 impl AtTarget {
-    /// Reads the successful response to a fetch from `offset`.
+    /// Reads the successful response to a fetch from `offset`. One without a batch shows nothing, and is an error.
     pub fn find(
         fetched: Bytes,
         offset: i64,
         identities: &Identities,
         limit: DecompressionLimit,
     ) -> Result<Self, BatchError> {
-        let Some(Entry::Closed(batch)) = closed_batches(fetched).next().transpose()? else {
+        let Entry::Closed(batch) = closed_batches(fetched).next().ok_or_else(|| not_returned(offset))??
+        else {
             return Ok(Self::Compacted { next_offset: offset.saturating_add(1) });
         };
         let header = batch.header();

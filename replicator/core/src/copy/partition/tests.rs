@@ -414,6 +414,11 @@ fn sequences_are_taken_over_after_copying_at_least_once() {
     assert!(matches!(found, crate::offset_map::Located::Known(crate::offset_map::Translation::Exact(_))));
 }
 
+#[test]
+fn an_empty_response_does_not_show_that_the_target_has_compacted_a_record() {
+    assert!(AtTarget::find(Bytes::new(), 7, &identities(), SETTINGS.decompression_limit).is_err());
+}
+
 // A broker's rules against the machine, by seed.
 mod faults;
 // A target that expires producers.
