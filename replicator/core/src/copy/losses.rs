@@ -192,18 +192,20 @@ impl LossRules<'_> {
         if self.policies.on_truncated == LossPolicy::Stop {
             return vec![LossAction::ReportStop("the target lost records that were already copied")];
         }
-        let last_offset = self.replicator.position().source_offset - 1;
-        match self.replicator.accept_truncated_target(end, self.now_ms) {
+        let (last_offset, repeated_before) =
+            (self.replicator.position().source_offset - 1, self.replicator.repeated());
+        let from = self.replicator.accept_truncated_target(end, self.now_ms);
+        let mut actions = self.repeats_since(repeated_before);
+        match from {
             Some(first_offset) => {
                 self.leave_out_refused_below(i64::MAX);
-                // A restart from the old position would misread what is copied again as a second loss.
-                vec![LossAction::ReportCopiedAgain { first_offset, last_offset }, LossAction::StorePosition]
+                actions.push(LossAction::ReportCopiedAgain { first_offset, last_offset });
             }
-            None => {
-                let loss = Loss::new(StateName::Truncated, (-1, last_offset));
-                vec![LossAction::Record(loss), LossAction::StorePosition]
-            }
+            None => actions.push(LossAction::Record(Loss::new(StateName::Truncated, (-1, last_offset)))),
         }
+        // A restart from the old position would misread what is copied again as a second loss.
+        actions.push(LossAction::StorePosition);
+        actions
     }
 
     /// The source topic was deleted and created again, and the old one had been copied up to `stopped_at`.

@@ -23,6 +23,15 @@ pub(super) enum EndVerdict {
     Stop(PartitionState),
 }
 
+impl EndVerdict {
+    /// The target has lost so many offsets below the position.
+    pub(super) fn truncated(position: &Position, missing: i64) -> Self {
+        let last_offset = position.source_offset - 1;
+        let first_offset = (last_offset + 1 - missing).max(0);
+        Self::Stop(PartitionState::Truncated { side: Side::Target, first_offset, last_offset })
+    }
+}
+
 /// How a position's sequences relate to the target's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SequenceBasis {
@@ -50,15 +59,7 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
     }
     let written = match beyond(position, tail) {
         Beyond::Records(written) => written,
-        Beyond::Truncated { missing } => {
-            let last_offset = position.source_offset - 1;
-            let first_offset = (last_offset + 1 - missing).max(0);
-            return EndVerdict::Stop(PartitionState::Truncated {
-                side: Side::Target,
-                first_offset,
-                last_offset,
-            });
-        }
+        Beyond::Truncated { missing } => return EndVerdict::truncated(position, missing),
     };
     let records: i64 = written.iter().map(|(_, records)| records).sum();
     match (position.target_offset + records).cmp(&tail.log_end) {
@@ -67,6 +68,12 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
             EndVerdict::Count(Uncounted::records(written, None))
         }
         Ordering::Equal => EndVerdict::Count(Uncounted::records(written, None)),
+        Ordering::Greater
+            if basis == SequenceBasis::Exact
+                && let Some(offset) = overwritten_from(position, tail) =>
+        {
+            EndVerdict::truncated(position, position.target_offset - offset)
+        }
         // A leader knows of batches that its followers do not have yet, and that would be lost with it. Or the target skipped
         // sequences, which only its log shows.
         Ordering::Greater => EndVerdict::SearchLogLater,
@@ -74,6 +81,14 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         Ordering::Less if tail.batches.is_none() => EndVerdict::SearchLog,
         Ordering::Less => EndVerdict::Count(Uncounted::records(written, tail.batches.clone())),
     }
+}
+
+/// The offset of a batch that follows the position by its sequence, but begins below it: the target accepted it after it lost records.
+fn overwritten_from(position: &Position, tail: &TargetEnd) -> Option<i64> {
+    let first = tail.batches.as_ref()?.first()?;
+    let stored = position.sequences.get(first.origin);
+    let follows = first.base_sequence.since(stored) <= stored.since(first.base_sequence);
+    (follows && first.base_offset < position.target_offset).then_some(first.base_offset)
 }
 
 /// Whether the remote partition begins with sequence 0 although the position has another one. Earlier versions
@@ -122,6 +137,7 @@ mod tests {
             (40, 110, 55, None, "SearchLog"),
             (40, 110, 55, batch(100, 45), "count 10"),
             (40, 115, 50, batch(105, 40), "diverged"),
+            (40, 110, 45, batch(100, 35), "truncated"),
             (40, 90, 30, None, "truncated"),
         ] {
             let position = Position::resuming_at(Uuid::ZERO, 100, target_offset);

@@ -429,6 +429,8 @@ mod first_sequence;
 mod combining;
 // The record behind the commit marker, and compacted topics without transactions.
 mod last_record;
+// A target that acknowledges batches after it has lost records.
+mod emptied_target;
 // A changed filter.
 mod filter_change;
 // Records beyond the position, with equal offsets.

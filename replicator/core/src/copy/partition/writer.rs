@@ -124,6 +124,13 @@ impl Writer {
             }
         };
         copied.accept_uncountable(tail, rules.settings.delivery);
+        if let Some(offset) = copied.lost_from() {
+            // The log may have grown beyond the position again.
+            return EndVerdict::truncated(
+                &copied.position,
+                copied.position.target_offset - offset.min(tail.log_end),
+            );
+        }
         match began_at_first_sequence(&copied.position, tail) {
             Some(true) => copied.restart_sequences(),
             Some(false) => {}

@@ -30,6 +30,8 @@ pub(super) struct Copied {
     last_record: Option<(i64, i64)>,
     /// Records that the target may hold twice.
     repeated: u64,
+    /// A batch was acknowledged at this target offset, below the position. The target has lost at least what it had from there on.
+    lost_from: Option<i64>,
 }
 
 impl Copied {
@@ -43,6 +45,7 @@ impl Copied {
             is_shifted: position.target_offset > position.source_offset,
             last_record: None,
             repeated: 0,
+            lost_from: None,
             position,
         }
     }
@@ -112,6 +115,7 @@ impl Copied {
     pub(super) fn jump_to(&mut self, source_offset: i64) {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
+        self.lost_from = None;
         if goes_back {
             self.restart_map();
         }

@@ -1,26 +1,50 @@
-//! Where a partition continues after the target has lost records that it had acknowledged.
+//! Notices that the target has lost records that it had acknowledged, and finds where the partition continues.
 
+use super::super::in_flight::Sent;
 use super::super::rules::Delivery;
 use super::Copied;
+use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
 use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, beyond};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
 
 impl Copied {
+    pub(in crate::copy::partition) fn lost_from(&self) -> Option<i64> {
+        self.lost_from
+    }
+
+    /// Compares the offset at which a batch was acknowledged with the position, and returns whether the target has lost records. A broker
+    /// that has lost a partition's log has lost its producer state too, so it accepts any sequence.
+    pub(in crate::copy::partition) fn notice_loss(&mut self, sent: &Sent, base_offset: i64) -> bool {
+        // Markers and other writers' records may lie between our last record and the position.
+        let follows_last_record =
+            self.last_record.is_some_and(|(_, target_offset)| base_offset > target_offset);
+        if base_offset >= self.position.target_offset || follows_last_record {
+            return false;
+        }
+        self.lost_from = Some(base_offset);
+        let (first_offset, last_offset) = (sent.source_base, sent.source_next - 1);
+        let range = LateRange { first_offset, last_offset, shift: base_offset - first_offset };
+        self.report_late(Some(range).filter(|range| range.shift != 0));
+        true
+    }
+
     /// Takes the target's end for what was written. Returns the source offset that follows it if that is known, and moves there.
     pub(in crate::copy::partition) fn accept_truncated_target(
         &mut self,
         tail: &TargetEnd,
         delivery: Delivery,
     ) -> Option<i64> {
-        let from = self.source_of_tail(tail);
-        let sequence = tail.sequences.iter().next();
-        // If the position stays, batches that the target accepted beyond it after its loss must still be counted off.
+        let kept_end = self.lost_from.take().map_or(tail.log_end, |offset| offset.min(tail.log_end));
         let written = match beyond(&Position { target_offset: 0, ..self.position.clone() }, tail) {
-            Beyond::Records(written) if from.is_none() => written.iter().map(|(_, records)| records).sum(),
-            Beyond::Records(_) | Beyond::Truncated { .. } => 0,
+            Beyond::Records(written) => written.iter().map(|(_, records)| records).sum(),
+            Beyond::Truncated { .. } => 0,
         };
+        // If the target has accepted batches after its loss, the lost records would come behind them. So the position stays, and those
+        // batches are counted off.
+        let from = if written > 0 { None } else { self.source_of_end(kept_end, &tail.sequences) };
+        let sequence = tail.sequences.iter().next();
         self.position.sequences = match (delivery, sequence, from) {
             (Delivery::AtLeastOnce, ..) => Sequences::default(),
             (Delivery::Once, ..) if written > 0 => self.position.sequences.clone(),
@@ -34,27 +58,31 @@ impl Copied {
         };
         self.position.target_offset = (tail.log_end - written).max(0);
         (self.position.marker_follows, self.position.continues_by_sequence) = (false, false);
+        if self.position.alignment.is_some() && self.position.target_offset < self.position.source_offset {
+            // They are early, so they are written again behind the padding.
+            self.add_repeated(written);
+        }
         self.is_changed = true;
         self.restart_map();
         from.inspect(|from| self.jump_to(*from))
     }
 
     /// What of the source follows the target's last record, after it lost some.
-    fn source_of_tail(&self, tail: &TargetEnd) -> Option<i64> {
-        if tail.log_end == 0 {
+    fn source_of_end(&self, kept_end: i64, sequences: &Sequences) -> Option<i64> {
+        if kept_end == 0 {
             // All is copied again: from where copying began, if the map reaches back so far.
             let begin = self.map.begin();
             return Some(if begin.target == 0 { begin.source } else { 0 });
         }
         let is_counted =
-            self.position.is_gap_free() && tail.sequences.iter().all(|(origin, _)| origin == Origin::SOURCE);
+            self.position.is_gap_free() && sequences.iter().all(|(origin, _)| origin == Origin::SOURCE);
         let behind = |missing: i64| Some(self.position.source_offset - missing).filter(|from| *from >= 0);
-        if is_counted && let Some((_, sequence)) = tail.sequences.iter().next() {
+        if is_counted && let Some((_, sequence)) = sequences.iter().next() {
             return behind(self.position.sequences.get(Origin::SOURCE).since(sequence));
         }
-        match self.map.locate_back(Downstream::offset(tail.log_end)) {
+        match self.map.locate_back(Downstream::offset(kept_end)) {
             Located::Known(Translation::Exact(source)) => Some(source.value()),
-            _ if is_counted => behind(self.position.target_offset - tail.log_end),
+            _ if is_counted => behind(self.position.target_offset - kept_end),
             Located::Known(_) | Located::InChunk(_) => None,
         }
     }

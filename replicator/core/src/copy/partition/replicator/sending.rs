@@ -90,6 +90,16 @@ impl PartitionReplicator {
         // In another phase, the target's end will show whether it was written.
         let Some(window) = self.phase.window_mut() else { return Progress::default() };
         match outcome {
+            // The target has lost records. Its end will show which, and a transaction that they were in is aborted.
+            BatchOutcome::Acked { base_offset }
+                if self.copied.notice_loss(&sent, base_offset)
+                    || window
+                        .uncommitted
+                        .as_ref()
+                        .is_some_and(|earlier| earlier.has_records_from(base_offset)) =>
+            {
+                self.back_off(now_ms)
+            }
             BatchOutcome::Acked { base_offset } => {
                 self.attempts.forget_failures();
                 let progress = window.on_acked(&sent, base_offset, &mut self.copied);

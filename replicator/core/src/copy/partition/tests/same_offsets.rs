@@ -187,3 +187,18 @@ fn wait_for_late_requests(partition: &mut PartitionReplicator) {
     assert!(partition.poll_target_end(60_000));
     partition.on_target_end(&target(0, 0), 60_000);
 }
+
+#[test]
+fn a_target_that_was_emptied_stops_the_partition_and_shows_the_early_records() {
+    let mut partition = started(position(), false);
+    partition.on_target_end(&target(0, 0), 0);
+    fetch(&mut partition, vec![batch(100, 0, "new")]);
+    send(&mut partition).expect("a batch");
+    partition.on_outcome(BatchOutcome::Acked { base_offset: 0 }, 0);
+    let extent = Some(LogExtent { log_start: 0, leader_end: 10, own_markers: None });
+    let tail = TargetEnd { log_end: 10, extent, ..ours(110) };
+    partition.on_target_end(&tail, 0);
+    assert_eq!((partition.state().name(), late(&partition)), (StateName::Truncated, vec![(100, 109, -100)]));
+    assert_eq!(partition.accept_truncated_target(&tail, 0), None);
+    assert_eq!((partition.padding(), partition.repeated()), (Some((10, 100)), 10));
+}

@@ -31,6 +31,11 @@ impl Uncommitted {
         }
     }
 
+    /// Whether a batch at this target offset would lie where the transaction had records.
+    pub(in crate::copy::partition) fn has_records_from(&self, target_offset: i64) -> bool {
+        self.runs.last().is_some_and(|run| target_offset < run.target_base + run.count)
+    }
+
     pub(super) fn on_acked(&mut self, sent: &Sent, base_offset: i64) {
         (self.source_next, self.leader_epoch) = (sent.source_next, sent.leader_epoch);
         self.target_offset = base_offset + sent.records;
