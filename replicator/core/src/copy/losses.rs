@@ -104,11 +104,23 @@ impl LossRules<'_> {
     /// The source rejected a fetch: retention has overtaken the partition, or the log was truncated.
     pub fn on_rejected_fetch(&mut self, rejected: RejectedFetch) -> Vec<LossAction> {
         let RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch } = rejected;
+        if self.replicator.is_probing_epoch() {
+            // A probe has no leader epoch, so an answer about one belongs to an earlier fetch.
+            if epoch_end.is_none() {
+                self.replicator.on_probe_rejected();
+            }
+            return Vec::new();
+        }
         let fetched_epoch = self.replicator.fetched_epoch();
         let (offset, leader_epoch, kind) = match epoch_end {
             // The epoch that was fetched last is not in the log at all, and the one before it reaches further than it did.
             Some(end) if end.end_offset >= fetch_offset => {
-                (fetch_offset, end.epoch, TruncationKind::ReplacedEarlier)
+                let kind = TruncationKind::ReplacedEarlier;
+                self.replicator.on_missing_epoch(
+                    Truncation { offset: fetch_offset, leader_epoch: end.epoch, kind },
+                    log_start,
+                );
+                return Vec::new();
             }
             // The source never had our last epoch, which may have begun before its own earlier one ended (KIP-279).
             Some(end) if log_end > end.end_offset && end.epoch < fetched_epoch => {
@@ -312,10 +324,13 @@ fn stopped_for(Loss { reason, first_offset, last_offset }: Loss) -> PartitionSta
     if reason == StateName::Truncated {
         return PartitionState::Truncated { side: Side::Source, first_offset, last_offset };
     }
-    let from = if first_offset < 0 { "an unknown offset".to_owned() } else { first_offset.to_string() };
-    let detail = format!(
-        "the source now has different records at offsets that were already copied: source offsets {from} to {last_offset}"
-    );
+    let range = match first_offset {
+        ..0 => format!(
+            "the range ends at source offset {last_offset}, and the source cannot tell where it begins"
+        ),
+        _ => format!("source offsets {first_offset} to {last_offset}"),
+    };
+    let detail = format!("the source now has different records at offsets that were already copied: {range}");
     PartitionState::Diverged { detail }
 }
 

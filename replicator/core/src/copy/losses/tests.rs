@@ -1,9 +1,10 @@
-use strait_wire::batch::Record;
+use strait_wire::batch::{DecompressionLimit, Record};
 use strait_wire::error_code::ErrorCode;
 
 use super::*;
+use crate::coalesce::CoalesceRules;
 use crate::copy::testing::{batch, fetch, running, send, target_with, write_all};
-use crate::copy::{AtTarget, BatchOutcome, Origin, Sequence, TargetRecord};
+use crate::copy::{AtTarget, BatchOutcome, Origin, Sequence, TargetRecord, TransactionUse, WriteRules};
 use crate::rewrite::{Prepared, SkipReason};
 
 struct Partition {
@@ -143,6 +144,73 @@ fn a_source_that_never_had_the_last_epoch_diverged_at_an_unknown_offset() {
         partition.apply(|rules| rules.on_rejected_fetch(rejected));
         assert_eq!(partition.poll(), continues_after(StateName::Diverged, (-1, 109)));
         assert_eq!(partition.position(), position);
+    }
+}
+
+/// A compacted topic that was copied up to offset 110 in leader epoch 1. The source says that its epoch 0 reaches `end_offset`.
+fn without_the_last_epoch(end_offset: i64) -> Partition {
+    let mut partition = Partition::new(running(100, 100), LossPolicy::Stop);
+    let coalesce = CoalesceRules {
+        small_batch_bytes: 0,
+        max_batch_bytes: 1 << 20,
+        decompression_limit: DecompressionLimit(1 << 20),
+    };
+    partition.replicator.set_rules(WriteRules {
+        transactions: TransactionUse::Never,
+        source_is_compacted: true,
+        coalesce,
+    });
+    fetch(&mut partition.replicator, vec![batch(100, 1, "old")]);
+    write_all(&mut partition.replicator, 100);
+    partition.truncate(end_offset, 200);
+    assert_eq!(partition.poll(), []);
+    assert_eq!((partition.replicator.fetch_offset(), partition.replicator.fetched_epoch()), (Some(109), -1));
+    partition
+}
+
+#[test]
+fn an_epoch_that_the_cleaner_has_removed_is_no_loss() {
+    for end_offset in [110, 150] {
+        let mut partition = without_the_last_epoch(end_offset);
+        partition.replicator.on_fetched(Vec::new(), 109);
+        assert_eq!(partition.replicator.fetch_offset(), Some(109), "an empty response shows nothing");
+        fetch(&mut partition.replicator, vec![batch(end_offset, 2, "new")]);
+        assert_eq!(
+            (partition.replicator.fetch_offset(), partition.replicator.fetched_epoch()),
+            (Some(110), 0)
+        );
+        fetch(&mut partition.replicator, vec![batch(end_offset, 2, "new")]);
+        write_all(&mut partition.replicator, 110);
+        assert_eq!((partition.poll(), partition.position()), (vec![], end_offset + 10));
+    }
+}
+
+#[test]
+fn a_compacted_source_has_diverged_unless_the_last_fetched_offset_is_seen_to_be_empty() {
+    for (is_reset, is_deleted) in [(false, false), (true, false), (false, true)] {
+        let mut partition = without_the_last_epoch(110);
+        if is_reset {
+            partition.replicator.reset(0);
+            partition.replicator.on_target_end(&target_with(110), 0);
+        }
+        if is_deleted {
+            let rejected = RejectedFetch {
+                fetch_offset: 109,
+                epoch_end: None,
+                log_start: 110,
+                log_end: 200,
+                leader_epoch: 2,
+            };
+            partition.apply(|rules| rules.on_rejected_fetch(rejected));
+        } else {
+            fetch(&mut partition.replicator, vec![batch(100, 0, "other")]);
+        }
+        assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_)]));
+        assert_eq!(
+            partition.replicator.state().to_string(),
+            "the source now has different records at offsets that were already copied: the range ends at source offset 109, and the \
+             source cannot tell where it begins"
+        );
     }
 }
 

@@ -2,8 +2,14 @@
 //!
 //! The source reports a truncation against the *fetch offset*, which is ahead of the position by whatever is queued or in flight. So the
 //! partition fetches nothing beyond the truncation, writes what it holds, and only then moves back. It never moves forward.
+//!
+//! One report is no proof of a truncation: that the source lacks the leader epoch which was fetched last, while an earlier epoch reaches
+//! the fetch offset. A replica learns epochs from the batches that it copies, so it also answers like that if the log cleaner had removed
+//! the whole epoch before the replica was built. The last fetched offset tells the two apart: after a truncation it holds a batch of the
+//! earlier epoch, and after cleaning it holds none.
 
 use super::window::Window;
+use crate::rewrite::Prepared;
 
 /// The offset from which the source's log differs from what was fetched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,11 +30,32 @@ pub(crate) enum TruncationKind {
     ReplacedEarlier,
 }
 
+/// The source of a compacted topic does not know the leader epoch that was fetched last.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct MissingEpoch {
+    /// What has happened unless the log cleaner has removed that epoch.
+    pub(super) suspected: Truncation,
+}
+
+impl MissingEpoch {
+    /// The offset that is fetched, without a leader epoch, to find out.
+    pub(super) fn probed_offset(self) -> i64 {
+        self.suspected.offset - 1
+    }
+
+    /// Whether the first item at or behind the probed offset proves the truncation.
+    pub(super) fn is_proven_by(self, first: &Prepared) -> bool {
+        first.leader_epoch <= self.suspected.leader_epoch
+    }
+}
+
 /// What keeps a partition from reading on at the source. It outlives resets.
 #[derive(Debug, Default)]
 pub(super) struct SourceHistory {
     /// A source that keeps its leader epoch can't report it again once its log has grown.
     pub(super) truncation: Option<Truncation>,
+    /// Nothing else is fetched until it is explained.
+    pub(super) missing_epoch: Option<MissingEpoch>,
     /// The position has jumped. Records written from there on could not be counted from the stored position.
     pub(super) is_jump_unstored: bool,
 }
@@ -50,6 +77,10 @@ impl SourceHistory {
             self.truncation = Some(truncation);
         }
         is_earliest
+    }
+
+    pub(super) fn forget_truncation(&mut self) {
+        (self.truncation, self.missing_epoch) = (None, None);
     }
 
     /// The truncation, once the partition has drained.

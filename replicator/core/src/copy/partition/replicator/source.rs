@@ -6,7 +6,7 @@ use super::PartitionReplicator;
 use crate::copy::partition::comparison::{AtTarget, EpochCheck, Finding};
 use crate::copy::partition::intake::take_in;
 use crate::copy::partition::rules::Delivery;
-use crate::copy::partition::source_history::{Truncation, TruncationKind};
+use crate::copy::partition::source_history::{MissingEpoch, Truncation, TruncationKind};
 use crate::copy::partition::stretch::Stretch;
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Poison, Prepared};
@@ -22,17 +22,24 @@ impl PartitionReplicator {
         let window = self.phase.window()?;
         let is_padding =
             self.writer.same_offsets().is_some_and(|same| same.is_writing_padding(self.position()));
-        (self.history.allows_fetch(window) && !is_padding).then_some(window.fetch_offset)
+        let offset = self.history.missing_epoch.map_or(window.fetch_offset, MissingEpoch::probed_offset);
+        (self.history.allows_fetch(window) && !is_padding).then_some(offset)
     }
 
     /// Leader epoch of the batch before the fetch offset, for the source to compare; -1 when it is not known.
     pub fn fetched_epoch(&self) -> i32 {
+        if self.is_probing_epoch() {
+            return -1;
+        }
         self.phase.window().map_or(self.position().leader_epoch, |window| window.fetched_epoch)
     }
 
     /// Takes in the batches of a fetch of this generation, in order; `fetch_offset` is where the next one begins.
     pub fn on_fetched(&mut self, prepared: Vec<Prepared>, fetch_offset: i64) {
         self.event(|this| {
+            if this.is_probing_epoch() {
+                return prepared.first().into_iter().for_each(|first| this.on_probed(first));
+            }
             let Some((mut counter, history)) = this.counter() else { return };
             match take_in(&mut counter, history, prepared, fetch_offset) {
                 Ok(()) => this.rewind_to_admitted(),
@@ -136,6 +143,41 @@ impl PartitionReplicator {
         }
     }
 
+    /// The source lacks the leader epoch that was fetched last, and an earlier one reaches the fetch offset. That is the `suspected`
+    /// truncation, unless the log cleaner has removed the epoch. `log_start` is the source's first offset.
+    pub(crate) fn on_missing_epoch(&mut self, suspected: Truncation, log_start: i64) {
+        let missing = MissingEpoch { suspected };
+        let may_be_cleaned = self.rules.write.source_is_compacted && missing.probed_offset() >= log_start;
+        if may_be_cleaned && self.history.truncation.is_none() {
+            self.history.missing_epoch = Some(missing);
+        } else {
+            self.on_truncation(suspected);
+        }
+    }
+
+    /// Whether the next fetch only finds out why the source lacks a leader epoch.
+    pub(crate) fn is_probing_epoch(&self) -> bool {
+        self.history.missing_epoch.is_some()
+    }
+
+    fn on_probed(&mut self, first: &Prepared) {
+        let Some(missing) = self.history.missing_epoch.take() else { return };
+        let Truncation { offset, leader_epoch, .. } = missing.suspected;
+        if missing.is_proven_by(first) {
+            self.on_truncation(missing.suspected);
+        } else if let Some(window) = self.phase.window_mut().filter(|window| window.fetch_offset == offset) {
+            // The source accepts its own epoch for this offset, and can still report a truncation against it.
+            window.fetched_epoch = leader_epoch;
+        }
+    }
+
+    /// The source no longer has the probed offset, so the truncation cannot be ruled out.
+    pub(crate) fn on_probe_rejected(&mut self) {
+        if let Some(missing) = self.history.missing_epoch.take() {
+            self.on_truncation(missing.suspected);
+        }
+    }
+
     /// The truncation, once the partition has drained.
     pub(crate) fn due_truncation(&self) -> Option<Truncation> {
         self.history.due_truncation(self.phase.window()?)
@@ -143,7 +185,7 @@ impl PartitionReplicator {
 
     /// Continues from the position as if there had been no truncation. The partition must be idle.
     pub(crate) fn forget_truncation(&mut self) {
-        self.history.truncation = None;
+        self.history.forget_truncation();
         if let Some(window) = self.phase.window_mut() {
             window.fetch_from(&self.copied.position);
         }
@@ -155,7 +197,7 @@ impl PartitionReplicator {
             // The count may have been wrong for another reason, and then these are records that the source still has.
             self.copied.add_repeated(self.uncounted_records());
         }
-        self.history.truncation = None;
+        self.history.forget_truncation();
         self.move_to(truncation.offset.min(self.position().source_offset));
         // With the epoch the source can report a second truncation before any new record has been fetched.
         self.copied.position.leader_epoch = truncation.leader_epoch;
