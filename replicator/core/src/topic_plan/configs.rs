@@ -18,6 +18,8 @@ pub const DEFAULT_CONFIG_EXCLUDES: [&str; 6] = [
     r"unclean\.leader\.election\.enable",
     r"min\.insync\.replicas",
 ];
+/// Kafka's default of `message.timestamp.after.max.ms` since 4.0. Earlier versions have no limit.
+const DEFAULT_TIMESTAMP_AFTER_MAX_MS: i64 = 60 * 60 * 1_000;
 
 /// Whose default counts where the source topic does not set a value (`use.defaults.from`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -30,6 +32,19 @@ pub enum DefaultsFrom {
 /// Whether a setting says something about the cluster that a topic is at, which no copy takes over.
 pub fn is_of_one_cluster(name: &str) -> bool {
     name.starts_with(OF_OUR_BROKER)
+}
+
+/// Whether a setting could make the target refuse records that the source holds. The source checked them when they were written, if it
+/// had the setting then, but the target checks them when they are copied. A limit that is wider than Kafka's default only helps.
+pub(super) fn could_block_copy(entry: &ConfigEntry) -> bool {
+    let Some(limit) = entry.value.as_deref().and_then(|value| value.parse::<i64>().ok()) else {
+        return false;
+    };
+    match entry.name.as_str() {
+        "message.timestamp.before.max.ms" | "message.timestamp.difference.max.ms" => limit < i64::MAX,
+        "message.timestamp.after.max.ms" => limit <= DEFAULT_TIMESTAMP_AFTER_MAX_MS,
+        _ => false,
+    }
 }
 
 /// What is taken over.
@@ -133,6 +148,7 @@ impl ConfigRules {
 
     fn is_left_to_target(&self, source: &ConfigEntry) -> bool {
         source.origin == ConfigOrigin::Default && self.defaults_from == DefaultsFrom::Target
+            || could_block_copy(source)
     }
 
     /// A pattern that can't be decided excludes: leaving a setting alone is the harmless side.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::configs::is_of_one_cluster;
+use super::configs::{could_block_copy, is_of_one_cluster};
 use super::{ConfigEntry, ConfigOrigin, ConfigRules};
 
 /// A setting that differs.
@@ -75,6 +75,7 @@ impl ConfigRules {
         if self.is_taken_over(source) {
             return match change {
                 Some(_) => Some(DriftKind::Unsettled),
+                None if is_set(source) && could_block_copy(source) => differs.then_some(DriftKind::Excluded),
                 None => differs.then_some(DriftKind::SetAtTarget),
             };
         }

@@ -130,6 +130,37 @@ fn settings_about_one_cluster_are_not_copied() {
     assert_eq!(rules.configs.drift(&moved, &[], &BTreeSet::new()), []);
 }
 
+#[test]
+fn a_timestamp_limit_is_copied_only_if_it_lets_the_target_accept_more() {
+    let (before, after) = ("message.timestamp.before.max.ms", "message.timestamp.after.max.ms");
+    let unlimited = i64::MAX.to_string();
+    for (name, value, is_copied) in [
+        (before, "20000", false),
+        ("message.timestamp.difference.max.ms", "20000", false),
+        (after, "20000", false),
+        (after, "86400000", true),
+        (before, unlimited.as_str(), true),
+    ] {
+        for defaults_from in [DefaultsFrom::Target, DefaultsFrom::Source] {
+            let rules = ConfigRules::new(&[], defaults_from).expect("no patterns");
+            let (source, target) =
+                ([entry(name, value, ConfigOrigin::Topic)], [entry(name, "99999", ConfigOrigin::Topic)]);
+            assert_eq!(rules.at_creation(&source).contains_key(name), is_copied, "{name}={value}");
+            assert_eq!(rules.changes(&source, &target, &BTreeSet::new()).contains_key(name), is_copied);
+            let kind = if is_copied { DriftKind::Unsettled } else { DriftKind::Excluded };
+            assert_eq!(rules.drift(&source, &target, &BTreeSet::new())[0].kind, kind);
+        }
+    }
+}
+
+#[test]
+fn a_timestamp_limit_that_the_flow_has_set_is_removed() {
+    let name = "message.timestamp.before.max.ms";
+    let both = [entry(name, "20000", ConfigOrigin::Topic)];
+    let changes = rules(DefaultsFrom::Target).configs.changes(&both, &both, &[name.to_owned()].into());
+    assert_eq!(changes, BTreeMap::from([(name.to_owned(), ConfigChange::Delete)]));
+}
+
 /// What makes a remote topic take its records is not undone, and what the flow set itself is.
 #[test]
 fn only_the_flows_own_settings_are_taken_back() {
