@@ -195,12 +195,14 @@ impl Counter<'_> {
 
     /// The target holds records beyond the position, and the source has deleted offsets by which they would be counted.
     /// Sequences can't tell how many of these were markers or aborted records. A partition that never had a gap is taken to have none
-    /// there: no record is skipped by that, and those that come twice if it is wrong count as repeated. Any other partition stops.
+    /// there: no record is skipped by that, and those that come twice if it is wrong count as repeated. Any other partition stops,
+    /// unless it keeps its offsets and the records fill the target without a gap, which proves that they had none at the source.
     fn count_deleted(&mut self, (first, last): (i64, i64)) -> Result<(), Interruption> {
         let (written, source_base) = (self.window.uncounted.total(), self.copied.position.source_offset);
         let has_other_origins =
             self.window.uncounted.has_other_origins() || self.window.sequences.has_other_origins();
-        if !self.copied.position.is_gap_free() || has_other_origins {
+        let is_proven = self.writer.remote().is_some_and(|remote| remote.end == source_base + written);
+        if !(is_proven || self.copied.position.is_gap_free()) || has_other_origins {
             let detail = format!(
                 "source records {first} to {last} were deleted, and {written} of the records after source offset {source_base} are \
                  already at the target; if you reset the partition to the earliest offset, up to {written} records are copied twice"
@@ -212,7 +214,9 @@ impl Counter<'_> {
         let count = written.min(last + 1 - source_base);
         self.count_off(Origin::SOURCE, &[SourceRun { source_base, index: 0, count }]);
         self.copied.position.source_offset += count;
-        self.copied.add_repeated(count);
+        if !is_proven {
+            self.copied.add_repeated(count);
+        }
         self.copied.on_moved(self.window.stretch);
         Ok(())
     }

@@ -202,3 +202,21 @@ fn a_target_that_was_emptied_stops_the_partition_and_shows_the_early_records() {
     assert_eq!(partition.accept_truncated_target(&tail, 0), None);
     assert_eq!((partition.padding(), partition.repeated()), (Some((10, 100)), 10));
 }
+
+/// Markers have filled an earlier retention gap of 40 offsets, so the sequences no longer count source offsets.
+#[test]
+fn retention_that_overtakes_a_crash_stops_the_partition_only_if_offsets_beyond_the_position_lack_a_record() {
+    for (markers, log_start, lost) in [(0, 104, Some((104, 103))), (0, 115, Some((110, 114))), (3, 104, None)]
+    {
+        let mut partition =
+            started(Position { sequence_shift: Sequence::from_offset(-40), ..position() }, false);
+        assert!(!partition.position().is_gap_free());
+        partition.on_target_end(&target(markers, 10), 0);
+        assert_eq!((partition.on_retention_gap(log_start), partition.repeated()), (lost, 0));
+        assert_eq!(partition.state().name() == StateName::Diverged, lost.is_none());
+        if lost.is_some() {
+            assert_eq!((partition.position().source_offset, late(&partition)), (log_start, vec![]));
+            assert_eq!(partition.uncounted_records(), (110 - log_start).max(0));
+        }
+    }
+}
