@@ -116,7 +116,8 @@ impl Copied {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
         self.lost_from = None;
-        if goes_back {
+        // The offsets that are jumped over would be translated to an offset before records that the map does not know.
+        if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {
             self.restart_map();
         }
         self.on_moved(Stretch::None);

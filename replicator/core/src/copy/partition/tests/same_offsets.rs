@@ -220,3 +220,12 @@ fn retention_that_overtakes_a_crash_stops_the_partition_only_if_offsets_beyond_t
         }
     }
 }
+
+#[test]
+fn a_retention_gap_is_not_translated_to_an_offset_before_records_that_were_passed_over() {
+    let mut partition = started(position(), true);
+    let extent = Some(LogExtent { log_start: 0, leader_end: 113, own_markers: None });
+    partition.on_target_end(&TargetEnd { extent, ..target(3, 10) }, 0);
+    assert_eq!(partition.on_retention_gap(150), Some((100, 149)));
+    assert_eq!(partition.map().locate(Upstream::offset(120)), Located::Known(Translation::Forgotten));
+}
