@@ -17,18 +17,12 @@ pub enum Bug {
     /// What came from the target is copied back.
     CopiesReturning,
     /// Records that are older than the target remembers producers are written without a transaction. Their age is still known,
-    /// so only one batch of them is in flight. Each batch arrives a second time, which is harmless unless its producer has expired.
+    /// so only one batch of them is in flight.
     OldWithoutTransaction,
     /// Offsets in a chunk of the offset map that was lost are answered by where the next chunk begins.
     NeighbouringChunk,
     /// A group that is ahead of the copy is committed where it would be if the copy were there.
     GroupBeyondCopy,
-    /// The target is opened before everything is copied.
-    OpensBeforeDrain,
-    /// An operation that is aborted leaves the side closed that it closed.
-    AbortLeavesClosed,
-    /// Groups are said to be at the target before their last offsets are.
-    MovesGroupsEarly,
     /// A position that was sent twice arrives once more, after a transaction has committed a newer one.
     PositionsArriveAgain,
     /// The end of a transaction that was sent twice arrives once more, and ends the next one before its position is in it.
@@ -51,7 +45,7 @@ pub enum Bug {
 
 impl Bug {
     /// Those that a few hundred seeds find.
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 17] = [
         Self::ResendsWithoutLook,
         Self::PositionBeforeAcknowledgement,
         Self::SequenceStandsStill,
@@ -61,9 +55,6 @@ impl Bug {
         Self::OldWithoutTransaction,
         Self::NeighbouringChunk,
         Self::GroupBeyondCopy,
-        Self::OpensBeforeDrain,
-        Self::AbortLeavesClosed,
-        Self::MovesGroupsEarly,
         Self::PositionsArriveAgain,
         Self::EndsArriveAgain,
         Self::MovesBeforeDrain,

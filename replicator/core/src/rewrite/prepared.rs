@@ -123,6 +123,26 @@ impl Prepared {
         }
     }
 
+    /// `None` for a range without data.
+    pub(crate) fn batch(&self) -> Option<&ClosedBatch> {
+        match &self.kind {
+            PreparedKind::Data { batch, .. } => Some(batch),
+            PreparedKind::Skipped(_) => None,
+        }
+    }
+
+    /// The codec with which its records are to reach the target.
+    pub(crate) fn codec(&self) -> Option<Codec> {
+        self.deferred.or_else(|| self.batch()?.header().attributes.compression().ok().map(Codec::from))
+    }
+
+    /// Whether both may become one batch. Batches of different origins keep their producer ids apart. Those of different leader epochs
+    /// stay apart too, because a truncation of the source is looked for where an epoch begins.
+    pub(crate) fn may_join(&self, other: &Self) -> bool {
+        (self.origin, self.transactional, self.leader_epoch)
+            == (other.origin, other.transactional, other.leader_epoch)
+    }
+
     pub(crate) fn is_gap(&self) -> bool {
         matches!(self.kind, PreparedKind::Skipped(SkipReason::Gap))
     }

@@ -95,7 +95,7 @@ impl Copy {
         let executor = self.context.executor.clone();
         let (mut ticked_at, mut ticks, mut deadline) = (executor.now(), 0, None);
         while self.end.get().is_none() {
-            if !self.context.flow.is_wanted.get() && deadline.is_none() {
+            if self.context.flow.is_paused.get() && deadline.is_none() {
                 self.is_stopping.set(true);
                 deadline = Some(executor.now() + DRAIN_MS);
             }
@@ -158,6 +158,7 @@ impl Copy {
             self.publish_positions();
             self.produce();
             self.start_rounds();
+            self.check_invariants();
         }
         if !self.is_stopping.get() {
             self.fetch();
@@ -188,7 +189,15 @@ impl Copy {
     pub(super) fn with<T>(&self, index: usize, act: impl FnOnce(&mut CopiedPartition) -> T) -> T {
         self.news.notify();
         self.publisher.borrow_mut().on_partition_changed();
-        act(&mut self.partitions.borrow_mut()[index])
+        let copied = &mut self.partitions.borrow_mut()[index];
+        let result = act(copied);
+        copied.replicator.check_invariants();
+        result
+    }
+
+    /// For the events that do not go through [`Self::with`].
+    pub(super) fn check_invariants(&self) {
+        self.partitions.borrow().iter().for_each(|copied| copied.replicator.check_invariants());
     }
 
     pub(super) fn old_before_ms(&self) -> i64 {
@@ -226,11 +235,7 @@ impl Copy {
             format!("{} sends {records} records, {end} is acknowledged, {wants:?}", place_name(&place))
         });
         let transactional_id = (wants == Wants::Transaction).then(|| self.context.transactional_id());
-        let repeats = self.context.flow.has(Bug::OldWithoutTransaction) && transactional_id.is_none();
         let produced = self.context.produces.submit(move |cluster, reply| {
-            if repeats {
-                cluster.write_again(place.clone(), batch.clone(), 2_000);
-            }
             cluster.produce(place, &batch, transactional_id.as_deref(), reply);
         });
         self.in_flight.set(self.in_flight.get() + 1);

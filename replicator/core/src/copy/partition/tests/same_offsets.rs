@@ -1,24 +1,22 @@
 //! What a partition makes of records beyond its position that it cannot simply count off.
 
-use strait_wire::batch::{DecompressionLimit, Record};
-use strait_wire::ids::Uuid;
+use strait_wire::batch::Record;
 
 use super::*;
 use crate::copy::testing::{batch, fetch};
-use crate::copy::{
-    AtTarget, Delivery, LogExtent, Origin, Position, Sequence, Sequences, Settings, TargetEnd, TargetRecord,
-    WrittenBatch,
-};
+use crate::copy::{Alignment, LogExtent};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::{Downstream, Upstream};
 
 fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
-    let decompression_limit = DecompressionLimit(1 << 20);
-    let settings =
-        Settings { window: 5, queue_bytes: 1 << 20, decompression_limit, delivery: Delivery::Once };
     let adopts_sequences = position.sequences.is_empty();
-    let mut partition = PartitionReplicator::new(settings, position, adopts_sequences);
-    partition.rules.source_is_compacted = is_compacted;
+    let mut partition = PartitionReplicator::new(SETTINGS, position, adopts_sequences);
+    let coalesce = CoalesceRules { small_batch_bytes: 0, ..RULES.coalesce };
+    partition.set_rules(WriteRules {
+        transactions: TransactionUse::Never,
+        source_is_compacted: is_compacted,
+        coalesce,
+    });
     let (abilities, codec) = (Abilities::ALL.into(), Compression::None);
     partition.keep_offsets(SameOffsetRules {
         abilities,
@@ -82,7 +80,11 @@ fn a_position_that_was_left_before_the_end_was_read_is_checked_after_a_restart()
         assert!(partition.poll_end_question(0).expect("a question").needs_sequences);
         partition.on_target_end(&target(markers, records), 0);
         assert_eq!(late(&partition), Vec::from_iter(expected), "{markers} markers, {records} records");
-        assert!(partition.take_must_store() && !partition.has_left_position());
+        assert!(partition.take_must_store());
+        assert_eq!(
+            partition.position().alignment.as_ref().map(|alignment| alignment.left_position),
+            Some(None)
+        );
     }
 }
 
@@ -153,4 +155,77 @@ fn a_compacted_copy_is_compared_at_the_next_record_that_both_sides_have() {
         assert_eq!((*source_offset, *target_offset, sequences), expected, "{answers:?}");
         assert_eq!(late(&partition), []);
     }
+}
+
+#[test]
+fn copies_have_the_codec_of_their_record() {
+    for codec in [Compression::None, Compression::Lz4] {
+        let mut partition = started(position(), true);
+        let abilities = Abilities::ALL.into();
+        partition.keep_offsets(SameOffsetRules {
+            abilities,
+            may_delete: false,
+            deletes_older_records: false,
+            codec: Compression::Zstd,
+        });
+        wait_for_late_requests(&mut partition);
+        let mut builder = BatchBuilder::new(codec, 0);
+        builder.push(0, Some(&Bytes::from("key")), Some(&Bytes::from("value")), &[]);
+        fetch(
+            &mut partition,
+            vec![Prepared::closed(builder.finish(Stamp::NONE, 104).expect("a batch"), 105)],
+        );
+        let sent = send(&mut partition).expect("four copies and their record");
+        assert_eq!((sent.records, closed(&sent).header().attributes.compression()), (5, Ok(codec)));
+    }
+}
+
+/// Leaves the partition running at [`position`], when no request of an earlier instance can arrive any more.
+fn wait_for_late_requests(partition: &mut PartitionReplicator) {
+    assert!(partition.poll_target_end(0));
+    partition.resume(60_000);
+    assert!(partition.poll_target_end(60_000));
+    partition.on_target_end(&target(0, 0), 60_000);
+}
+
+#[test]
+fn a_target_that_was_emptied_stops_the_partition_and_shows_the_early_records() {
+    let mut partition = started(position(), false);
+    partition.on_target_end(&target(0, 0), 0);
+    fetch(&mut partition, vec![batch(100, 0, "new")]);
+    send(&mut partition).expect("a batch");
+    partition.on_outcome(BatchOutcome::Acked { base_offset: 0 }, 0);
+    let extent = Some(LogExtent { log_start: 0, leader_end: 10, own_markers: None });
+    let tail = TargetEnd { log_end: 10, extent, ..ours(110) };
+    partition.on_target_end(&tail, 0);
+    assert_eq!((partition.state().name(), late(&partition)), (StateName::Truncated, vec![(100, 109, -100)]));
+    assert_eq!(partition.accept_truncated_target(&tail, 0), None);
+    assert_eq!((partition.padding(), partition.repeated()), (Some((10, 100)), 10));
+}
+
+/// Markers have filled an earlier retention gap of 40 offsets, so the sequences no longer count source offsets.
+#[test]
+fn retention_that_overtakes_a_crash_stops_the_partition_only_if_offsets_beyond_the_position_lack_a_record() {
+    for (markers, log_start, lost) in [(0, 104, Some((104, 103))), (0, 115, Some((110, 114))), (3, 104, None)]
+    {
+        let mut partition =
+            started(Position { sequence_shift: Sequence::from_offset(-40), ..position() }, false);
+        assert!(!partition.position().is_gap_free());
+        partition.on_target_end(&target(markers, 10), 0);
+        assert_eq!((partition.on_retention_gap(log_start), partition.repeated()), (lost, 0));
+        assert_eq!(partition.state().name() == StateName::Diverged, lost.is_none());
+        if lost.is_some() {
+            assert_eq!((partition.position().source_offset, late(&partition)), (log_start, vec![]));
+            assert_eq!(partition.uncounted_records(), (110 - log_start).max(0));
+        }
+    }
+}
+
+#[test]
+fn a_retention_gap_is_not_translated_to_an_offset_before_records_that_were_passed_over() {
+    let mut partition = started(position(), true);
+    let extent = Some(LogExtent { log_start: 0, leader_end: 113, own_markers: None });
+    partition.on_target_end(&TargetEnd { extent, ..target(3, 10) }, 0);
+    assert_eq!(partition.on_retention_gap(150), Some((100, 149)));
+    assert_eq!(partition.map().locate(Upstream::offset(120)), Located::Known(Translation::Forgotten));
 }
