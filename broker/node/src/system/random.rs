@@ -1,6 +1,5 @@
 //! Randomness of the broker: ids, and jitter.
 
-use aws_lc_rs::rand;
 use strait_wire::ids::Uuid;
 
 /// The system gave no randomness.
@@ -13,7 +12,7 @@ pub struct NoRandomnessError;
 pub(crate) fn uuid() -> Result<Uuid, NoRandomnessError> {
     loop {
         let mut bytes = [0; 16];
-        rand::fill(&mut bytes).map_err(|_| NoRandomnessError)?;
+        getrandom::fill(&mut bytes).map_err(|_| NoRandomnessError)?;
         bytes[6] = bytes[6] & 0x0f | 0x40;
         bytes[8] = bytes[8] & 0x3f | 0x80;
         let id = Uuid(bytes);
@@ -31,7 +30,7 @@ pub(crate) fn printable() -> Result<String, NoRandomnessError> {
 /// A random number.
 pub(crate) fn number() -> Result<u128, NoRandomnessError> {
     let mut bytes = [0; 16];
-    rand::fill(&mut bytes).map_err(|_| NoRandomnessError)?;
+    getrandom::fill(&mut bytes).map_err(|_| NoRandomnessError)?;
     Ok(u128::from_be_bytes(bytes))
 }
 

@@ -8,7 +8,6 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use aws_lc_rs::rand;
 use strait_wire::error_code::ErrorCode;
 
 pub(crate) use session::{Change, FetchSession, SentOffsets, SessionPartition, TopicKey};
@@ -74,7 +73,7 @@ impl FetchSessions {
             return None;
         }
         let mut bytes = [0; 4];
-        rand::fill(&mut bytes).ok()?;
+        getrandom::fill(&mut bytes).ok()?;
         let id = (i32::from_be_bytes(bytes) & i32::MAX).max(1);
         let is_free = !sessions.contains_key(&id);
         is_free.then(|| FetchSession::new(id, is_by_id, change))
