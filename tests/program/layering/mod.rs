@@ -65,6 +65,19 @@ const ARROWS: &[(&str, &[&str])] = &[
     // For its delay line only: what judges a copy shares no code with it.
     ("strait-cluster-tests", &["strait-bench"]),
     ("strait-released-crates", &[]),
+    ("strait-kernel", &[]),
+    // It runs the broker and the daemon, and judges them as a client: it shares no code with their rules.
+    (
+        "strait-histories",
+        &[
+            "strait-kernel",
+            "strait-broker",
+            "strait-broker-log",
+            "strait-replicator",
+            "strait-client",
+            "strait-wire",
+        ],
+    ),
     ("strait-sim", &["strait-broker-core", "strait-replicator-core", "strait-failover", "strait-wire"]),
 ];
 
@@ -75,7 +88,8 @@ const RESERVED: &[(&str, &[&str])] = &[
     ("maud", &["strait-console"]),
     ("sled", &["strait-replicator-flow"]),
     ("libloading", &["strait-gssapi"]),
-    ("clap", &["strait"]),
+    ("clap", &["strait", "strait-histories"]),
+    ("corosensei", &["strait-kernel"]),
     ("config", &["strait"]),
 ];
 

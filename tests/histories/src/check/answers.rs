@@ -1,0 +1,151 @@
+//! The parts of Strait's REST answers that the checker reads. They are declared here, as any client would declare them.
+
+use serde::Deserialize;
+
+use crate::history::{Operation, Pair, Site};
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct FlowStatus {
+    pub(crate) source: Site,
+    pub(crate) target: Site,
+    pub(crate) state: String,
+    pub(crate) last_error: Option<String>,
+    pub(crate) inactive: Option<Inactive>,
+    pub(crate) partition_count: u64,
+    pub(crate) repeated_records_total: u64,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Inactive {
+    pub(crate) is_failed_over: bool,
+    pub(crate) next_step: String,
+}
+
+impl FlowStatus {
+    pub(crate) fn pair(&self) -> Pair {
+        Pair { source: self.source, target: self.target }
+    }
+
+    pub(crate) fn is_failed_over(&self) -> bool {
+        self.inactive.as_ref().is_some_and(|inactive| inactive.is_failed_over)
+    }
+
+    /// Whether the flow is paused because clients work at its target.
+    pub(crate) fn is_resting(&self) -> bool {
+        self.inactive.is_some() && self.state == "paused"
+    }
+
+    /// The operation that the status asks for, unless that is only the way home.
+    pub(crate) fn next_operation(&self) -> Option<(Operation, Pair)> {
+        let command = self.inactive.as_ref()?.next_step.split('`').nth(1)?;
+        let (operation, flow) = command.strip_prefix("strait flow ")?.split_once(' ')?;
+        Some((operation.parse().ok()?, Pair::parse(flow)?))
+            .filter(|(operation, _)| *operation != Operation::Failback)
+    }
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct PartitionStatus {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) state: String,
+    pub(crate) detail: String,
+    pub(crate) same_offsets: Option<SameOffsets>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct SameOffsets {
+    #[serde(default)]
+    pub(crate) shifted: Vec<serde::de::IgnoredAny>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct ActiveSide {
+    /// `None` while neither side takes writes.
+    pub(crate) cluster: Option<Site>,
+    /// `source` or `target`.
+    pub(crate) groups_side: String,
+    pub(crate) split_brain_at_ms: Option<i64>,
+}
+
+/// An entry of a ledger, or records that a report counts as unsent.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Loss {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) first_offset: i64,
+    pub(crate) last_offset: i64,
+    /// Only in a ledger.
+    pub(crate) reason: Option<String>,
+    /// Only in a report.
+    pub(crate) records: Option<usize>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Readiness {
+    pub(crate) checks: Vec<CheckResult>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct CheckResult {
+    pub(crate) check: String,
+    pub(crate) level: String,
+    pub(crate) found: String,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Report {
+    pub(crate) result: String,
+    pub(crate) operation: ReportedOperation,
+    pub(crate) findings: Findings,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct ReportedOperation {
+    pub(crate) kind: Operation,
+    pub(crate) state: String,
+    pub(crate) aborted_because: Option<String>,
+    pub(crate) options: Options,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Options {
+    pub(crate) unsent: Option<String>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Findings {
+    #[serde(default)]
+    pub(crate) gaps: Vec<String>,
+    #[serde(default)]
+    pub(crate) groups: Vec<GroupMove>,
+    #[serde(default)]
+    pub(crate) has_source_lost_records: bool,
+    /// `None` if Strait does not know them.
+    pub(crate) unsent: Option<Vec<Loss>>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct GroupMove {
+    pub(crate) group: String,
+    pub(crate) state: String,
+    pub(crate) replayed: Option<usize>,
+    pub(crate) skipped: Option<usize>,
+}
+
+impl Report {
+    /// The result, with the reasons that the report gives for it.
+    pub(crate) fn summary(&self) -> String {
+        let reasons = self.operation.aborted_because.iter().chain(&self.findings.gaps);
+        reasons.fold(self.result.clone(), |text, reason| format!("{text}; {reason}"))
+    }
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Verification {
+    pub(crate) id: String,
+    pub(crate) state: String,
+    pub(crate) is_complete: bool,
+    pub(crate) differences: u64,
+    pub(crate) differences_by_kind: serde_json::Value,
+}

@@ -1,0 +1,416 @@
+//! Everything that the checker knows: what clients were told, what the clusters hold, and what Strait has said.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use strait_client::Acl;
+
+use super::{ActiveSide, Circumstance, FlowStatus, PartitionStatus, Readiness};
+use crate::history::{Authorizer, Delivery, Group, Pair, Setup, Site, Topic, User};
+
+/// After this long without a disturbance, Strait has synced every earlier offset and ACL. Its longest interval is 10 s.
+const SYNC_TIME: Duration = Duration::from_secs(15);
+
+/// The place of a record in `Facts::records`. The record carries it in a header.
+pub(crate) type RecordId = usize;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LogId {
+    pub(crate) site: Site,
+    pub(crate) name: String,
+    pub(crate) partition: i32,
+}
+
+impl LogId {
+    pub(crate) fn is_of(&self, topic: Topic) -> bool {
+        Topic::named(&self.name) == Some(topic)
+    }
+}
+
+impl fmt::Display for LogId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{} at {}", self.name, self.partition, self.site)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct Entry {
+    pub(crate) offset: i64,
+    /// `None` if no application wrote it.
+    pub(crate) record: Option<RecordId>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Log {
+    /// What a consumer with `read_committed` gets.
+    pub(crate) entries: Vec<Entry>,
+    /// The records of aborted and open transactions.
+    pub(crate) uncommitted: Vec<Entry>,
+    /// Applications never compress.
+    pub(crate) has_compressed_records: bool,
+}
+
+impl Log {
+    pub(crate) fn records(&self) -> impl DoubleEndedIterator<Item = RecordId> {
+        self.entries.iter().filter_map(|entry| entry.record)
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
+    Unknown,
+    Acknowledged,
+    Aborted,
+}
+
+/// A record that an application has tried to write.
+#[derive(Clone, Debug)]
+pub(crate) struct Written {
+    pub(crate) topic: Topic,
+    pub(crate) log: LogId,
+    pub(crate) offset: Option<i64>,
+    pub(crate) fate: Fate,
+    pub(crate) at: Duration,
+    /// The value of `Facts::stay` when its producer began.
+    pub(crate) stay: u32,
+    pub(crate) key: u8,
+    pub(crate) is_tombstone: bool,
+    /// A flow with a filter drops it.
+    pub(crate) is_private: bool,
+    /// No cluster has to have it, for example because its topic was deleted.
+    pub(crate) is_optional: bool,
+    /// It may have been destroyed where Strait could not see it.
+    pub(crate) may_vanish: bool,
+    /// An operator has asked for it to be copied again.
+    pub(crate) may_repeat: bool,
+    /// The clusters that have lost it, and that nothing is meant to refill.
+    pub(crate) not_expected_at: BTreeSet<Site>,
+}
+
+impl Written {
+    pub(crate) fn new(topic: Topic, log: LogId, stay: u32, at: Duration) -> Self {
+        let (offset, key, is_tombstone, is_private, is_optional, may_vanish, may_repeat, not_expected_at) =
+            Default::default();
+        Self {
+            topic,
+            log,
+            offset,
+            fate: Fate::Unknown,
+            at,
+            stay,
+            key,
+            is_tombstone,
+            is_private,
+            is_optional,
+            may_vanish,
+            may_repeat,
+            not_expected_at,
+        }
+    }
+
+    /// Orders the records of a partition from the oldest to the newest, across moves.
+    pub(super) fn age_rank(&self) -> (u32, Option<i64>) {
+        (self.stay, self.offset)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct TopicFacts {
+    pub(crate) producers_at: Site,
+    pub(crate) consumers_at: Site,
+    /// Strait has closed the old side, and not yet opened the new one.
+    pub(crate) is_closed: bool,
+    /// When it was created or last got a partition. `None` while it does not exist.
+    pub(crate) changed_at: Option<Duration>,
+    pub(crate) is_deleted: bool,
+    /// When a flow was last seen copying it.
+    pub(crate) copied_at: Option<Duration>,
+    /// The permissions that are certain.
+    pub(crate) rights: BTreeMap<User, Right>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Right {
+    pub(crate) operations: &'static [i8],
+    pub(crate) changed_at: Duration,
+}
+
+/// A group's progress in one topic.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Reader {
+    pub(crate) read: BTreeSet<RecordId>,
+    /// When and where it last committed. `None` if the offsets may have expired, or were lost in a failover.
+    pub(crate) committed: Option<(Duration, Site)>,
+    /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
+    pub(crate) may_skip: bool,
+}
+
+/// Source offsets that Strait has named as lost or unsent.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Named {
+    pub(crate) flow: Pair,
+    pub(crate) log: LogId,
+    pub(crate) first_offset: i64,
+    pub(crate) last_offset: i64,
+    /// `None` if a report counts the records as unsent.
+    pub(crate) reason: Option<String>,
+}
+
+/// What the running daemons say now.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Status {
+    /// With the number of the daemon.
+    pub(crate) flows: Vec<(usize, FlowStatus)>,
+    pub(crate) partitions: Vec<(Pair, PartitionStatus)>,
+    pub(crate) active: BTreeMap<Pair, ActiveSide>,
+    /// Only at the end of a history.
+    pub(crate) readiness: Vec<(usize, Pair, Readiness)>,
+}
+
+impl Status {
+    pub(crate) fn of(&self, pair: Pair) -> impl Iterator<Item = &FlowStatus> {
+        self.flows.iter().map(|(_, flow)| flow).filter(move |flow| flow.pair() == pair)
+    }
+}
+
+/// How long nothing has disturbed the copy.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Calm {
+    since: Option<Duration>,
+    /// Everything before this time is synced.
+    synced_until: Option<Duration>,
+}
+
+impl Calm {
+    pub(crate) fn note(&mut self, is_calm: bool, now: Duration) {
+        self.since = is_calm.then(|| self.since.unwrap_or(now));
+        if self.has_lasted(SYNC_TIME, now) {
+            self.synced_until = Some(now - SYNC_TIME);
+        }
+    }
+
+    pub(crate) fn has_lasted(&self, time: Duration, now: Duration) -> bool {
+        self.since.is_some_and(|since| now >= since + time)
+    }
+
+    pub(crate) fn has_synced(&self, change: Duration) -> bool {
+        self.synced_until.is_some_and(|until| change <= until)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Facts {
+    /// With the settings that are in force now.
+    pub(crate) setup: Setup,
+    /// The time of the last look, since the history began.
+    pub(crate) now: Duration,
+    pub(crate) circumstances: BTreeSet<Circumstance>,
+    pub(crate) calm: Calm,
+    /// Like `calm`, but not ended by the trouble of `troubled_topics`.
+    pub(crate) calm_elsewhere: Calm,
+    pub(crate) troubled_topics: BTreeSet<Topic>,
+
+    pub(crate) records: Vec<Written>,
+    /// Counts the moves and the damage, after each of which offsets say nothing about the order of records.
+    pub(crate) stay: u32,
+    pub(crate) topics: BTreeMap<Topic, TopicFacts>,
+    pub(crate) readers: BTreeMap<(Group, Topic), Reader>,
+    /// For each cluster but east, the flow through which clients first came there.
+    pub(crate) arrived_by: BTreeMap<Site, Pair>,
+    /// The configured flows whose clients have ever moved.
+    pub(crate) moved: BTreeSet<Pair>,
+    /// The flows at whose source an application has written after they failed over.
+    pub(crate) strayed: BTreeSet<Pair>,
+
+    /// As last read. For a cluster that is down, that was just before it stopped.
+    pub(crate) logs: BTreeMap<LogId, Log>,
+    /// Every offset at which a log has ever had a record.
+    seen: BTreeMap<LogId, BTreeSet<(i64, RecordId)>>,
+    pub(crate) committed: BTreeMap<(Group, LogId), i64>,
+    pub(crate) acls: BTreeMap<Site, Vec<Acl>>,
+
+    pub(crate) status: Status,
+    pub(crate) named: BTreeSet<Named>,
+    /// The targets to which Strait may copy a record twice, because it was told to or has said so.
+    pub(crate) may_repeat_at: BTreeSet<Site>,
+    pub(crate) has_warned_of_split_brain: bool,
+    /// The flows that select topics by a mistyped pattern, of which no answer has warned.
+    pub(crate) mistyped: BTreeSet<Pair>,
+}
+
+impl Facts {
+    pub(crate) fn new(setup: &Setup) -> Self {
+        use strum::VariantArray;
+        let topic = TopicFacts {
+            producers_at: Site::East,
+            consumers_at: Site::East,
+            is_closed: false,
+            changed_at: None,
+            is_deleted: false,
+            copied_at: None,
+            rights: BTreeMap::new(),
+        };
+        let flows = || setup.flows.iter();
+        let circumstances = [
+            (Circumstance::SameOffsets, flows().any(|flow| flow.keeps_offsets())),
+            (Circumstance::Latest, flows().any(|flow| flow.starts_at_latest)),
+            (Circumstance::TwoWay, flows().any(|flow| setup.is_two_way(flow.pair))),
+            (Circumstance::Graph, setup.sites().len() > 2),
+            (Circumstance::SeveralDaemons, setup.daemons > 1),
+            (Circumstance::MissingCalls, setup.missing_calls.is_some()),
+            (Circumstance::OpenByDefault, setup.authorizer == Authorizer::OpenByDefault),
+        ];
+        Self {
+            setup: setup.clone(),
+            now: Duration::ZERO,
+            circumstances: circumstances
+                .into_iter()
+                .filter(|(_, holds)| *holds)
+                .map(|(one, _)| one)
+                .collect(),
+            calm: Calm::default(),
+            calm_elsewhere: Calm::default(),
+            troubled_topics: BTreeSet::new(),
+            records: Vec::new(),
+            stay: 0,
+            topics: Topic::VARIANTS.iter().map(|name| (*name, topic.clone())).collect(),
+            readers: BTreeMap::new(),
+            arrived_by: BTreeMap::new(),
+            moved: BTreeSet::new(),
+            strayed: BTreeSet::new(),
+            logs: BTreeMap::new(),
+            seen: BTreeMap::new(),
+            committed: BTreeMap::new(),
+            acls: BTreeMap::new(),
+            status: Status::default(),
+            named: BTreeSet::new(),
+            may_repeat_at: flows()
+                .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
+                .map(|flow| flow.pair.target)
+                .collect(),
+            has_warned_of_split_brain: false,
+            mistyped: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn topic(&mut self, topic: Topic) -> &mut TopicFacts {
+        self.topics.get_mut(&topic).expect("every topic has an entry")
+    }
+
+    pub(crate) fn has(&self, circumstance: Circumstance) -> bool {
+        self.circumstances.contains(&circumstance)
+    }
+
+    pub(crate) fn disturb(&mut self) {
+        self.calm.note(false, self.now);
+        self.calm_elsewhere.note(false, self.now);
+    }
+
+    pub(crate) fn set_right(
+        &mut self,
+        topic: Topic,
+        user: User,
+        operations: &'static [i8],
+        changed_at: Duration,
+    ) {
+        self.topic(topic).rights.insert(user, Right { operations, changed_at });
+    }
+
+    pub(crate) fn note_created(&mut self, topic: Topic, now: Duration) {
+        let state = self.topic(topic);
+        (state.changed_at, state.is_deleted) = (Some(now), false);
+    }
+
+    /// Applications have deleted the topic, so nothing is promised about its records.
+    pub(crate) fn forget_topic(&mut self, topic: Topic) {
+        let state = self.topic(topic);
+        (state.changed_at, state.is_deleted) = (None, true);
+        self.each_record(Some(topic), |record| (record.is_optional, record.may_repeat) = (true, true));
+        self.stay += 1;
+    }
+
+    /// A failover cannot bring the ACLs and offsets that changed just before it.
+    pub(crate) fn forget_unsynced(&mut self, topic: Topic) {
+        let calm = self.calm;
+        self.topic(topic).rights.retain(|_, right| calm.has_synced(right.changed_at));
+        for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
+            reader.committed.take_if(|(at, _)| !calm.has_synced(*at));
+        }
+    }
+
+    /// Notes what the producer was told about a record, and about its transaction if it has one.
+    pub(crate) fn decide(&mut self, id: RecordId, offset: i64, fate: Fate) {
+        let record = &mut self.records[id];
+        (record.offset, record.fate) = (Some(offset), fate);
+        if fate == Fate::Acknowledged {
+            self.seen.entry(record.log.clone()).or_default().insert((offset, id));
+        }
+    }
+
+    /// Replaces all logs of a cluster.
+    pub(crate) fn set_logs(&mut self, site: Site, logs: BTreeMap<LogId, Log>) {
+        for (id, log) in logs.iter().filter(|(id, log)| self.logs.get(id) != Some(log)) {
+            let seen = self.seen.entry(id.clone()).or_default();
+            for (offset, record) in log.entries.iter().filter_map(|entry| Some((entry.offset, entry.record?)))
+            {
+                if seen.insert((offset, record)) && self.records[record].log == *id {
+                    self.records[record].offset.get_or_insert(offset);
+                }
+            }
+        }
+        self.logs.retain(|id, _| id.site != site);
+        self.logs.extend(logs);
+    }
+
+    /// Changes the records that have been written to `topic`, or to any topic.
+    pub(crate) fn each_record(&mut self, topic: Option<Topic>, change: impl FnMut(&mut Written)) {
+        self.records
+            .iter_mut()
+            .filter(|record| topic.is_none_or(|topic| topic == record.topic))
+            .for_each(change);
+    }
+
+    pub(super) fn ever_at(
+        &self,
+        log: &LogId,
+        offsets: RangeInclusive<i64>,
+    ) -> impl Iterator<Item = RecordId> {
+        let range = (*offsets.start(), 0)..=(*offsets.end().max(offsets.start()), RecordId::MAX);
+        self.seen
+            .get(log)
+            .into_iter()
+            .flat_map(move |seen| seen.range(range.clone()))
+            .map(|(_, record)| *record)
+    }
+
+    pub(super) fn ever_in(&self, log: &LogId) -> impl Iterator<Item = RecordId> {
+        self.ever_at(log, 0..=i64::MAX)
+    }
+
+    /// The records that have ever been at another cluster than the one that accepted them.
+    pub(super) fn ever_copied(&self) -> BTreeSet<RecordId> {
+        let copies = self
+            .seen
+            .keys()
+            .flat_map(|log| self.ever_in(log).filter(|id| self.records[*id].log.site != log.site));
+        copies.collect()
+    }
+
+    pub(super) fn named_records(&self) -> BTreeSet<RecordId> {
+        self.named
+            .iter()
+            .flat_map(|named| self.ever_at(&named.log, named.first_offset..=named.last_offset))
+            .collect()
+    }
+
+    /// Says which record this is, for the message of a failure.
+    pub(super) fn describe(&self, id: RecordId) -> String {
+        let Written { log, offset, .. } = &self.records[id];
+        format!(
+            "record {id} (written to {log}{})",
+            offset.map_or(String::new(), |offset| format!(", offset {offset}"))
+        )
+    }
+}

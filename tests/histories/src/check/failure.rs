@@ -1,0 +1,116 @@
+//! What the checker can find, and the circumstances by which known failures are told from new ones.
+
+use serde::{Deserialize, Serialize};
+use strum::{Display, EnumString};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display, EnumString)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum Symptom {
+    /// A cluster lacks a record that another one has, and Strait has not named it as lost.
+    MissingRecord,
+    /// Retention removed a record before it was copied, and Strait has not named it as lost.
+    UnnamedLoss,
+    DoubledRecord,
+    ReorderedRecord,
+    AbortedRecordCopied,
+    /// A topic has a record that no application wrote.
+    ForeignRecord,
+    /// In a compacted topic, a key ends with an older value than the log has had.
+    OldValueWins,
+    CodecChanged,
+    DeletedTopicReturned,
+    EndlessRepeats,
+    /// With equal offsets, the clusters disagree about an offset, and the status does not say so.
+    UnreportedShift,
+    /// With equal offsets, the new side assigned an offset that the old side had already assigned.
+    OffsetReused,
+    GroupSkipped,
+    GroupLostOffset,
+    /// Consumers were sent to a cluster before their offsets had arrived there.
+    GroupSentEarly,
+    PermissionsChanged,
+    /// ACLs let an application write to a topic at two clusters, and no alert fires.
+    TwoSidesOpen,
+    /// An operation opened a cluster while clients were at a third one.
+    TwoSidesActive,
+    StrayWriteUnnoticed,
+    WrongUnsentCount,
+    WrongRereadCount,
+    /// A report says `passed`, and lists something that was not moved.
+    PassedWithGaps,
+    /// A planned operation between healthy clusters was refused or did not pass.
+    HealthyMoveFailed,
+    EndlessOperation,
+    AdviceUndoesMove,
+    /// One partition's trouble kept the records of another topic from being copied.
+    HeldUp,
+    /// A partition stopped, although nothing had happened to its records.
+    NeedlessStop,
+    /// A flow or partition is still not running after the next steps were followed.
+    Stuck,
+    /// New records are not copied, and nothing needs attention.
+    UnprotectedInSilence,
+    IdlePatternUnnoticed,
+    /// Everything is copied, and the status needs attention or readiness fails.
+    FalseAlarm,
+    VerificationMissed,
+    VerificationFalseAlarm,
+    RequestStorm,
+    /// A process panicked, ended by itself, or computed without end.
+    Crash,
+    /// The history could not be played to its end, which is a fault of the broker or of this crate.
+    Unplayable,
+}
+
+impl Symptom {
+    /// Whether anything that the checker would find afterwards is a mere consequence.
+    pub(crate) fn ends_history(self) -> bool {
+        use Symptom::*;
+        matches!(self, EndlessRepeats | RequestStorm | TwoSidesActive | AdviceUndoesMove | Crash | Unplayable)
+    }
+}
+
+/// Something unusual that a history has, or that happened in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display, EnumString)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum Circumstance {
+    /// Any operation that moves clients.
+    Move,
+    Failover,
+    /// A cluster returned without some of its data.
+    Damage,
+    Days,
+    Expiry,
+    Refusal,
+    Oversized,
+    TimestampLimit,
+    DeletedTopic,
+    AddedPartition,
+    /// A flow's settings were changed or reset, or the flow was deleted.
+    Edit,
+    /// A topic was copied again, pruned or reset.
+    Recopy,
+    StrayWrite,
+    SameOffsets,
+    Latest,
+    TwoWay,
+    /// More than two clusters.
+    Graph,
+    SeveralDaemons,
+    MissingCalls,
+    OpenByDefault,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Failure {
+    pub(crate) symptom: Symptom,
+    pub(crate) detail: String,
+}
+
+impl Failure {
+    pub(crate) fn new(symptom: Symptom, detail: impl Into<String>) -> Self {
+        Self { symptom, detail: detail.into() }
+    }
+}

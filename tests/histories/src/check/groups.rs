@@ -1,0 +1,105 @@
+//! No group skips a record that is not named as lost, or loses its place when it moves.
+
+use super::{Circumstance, Facts, Failure, Fate, LogId, RecordId, Symptom, readable_names};
+use crate::history::{Group, Site, Topic};
+
+/// The logs that the group reads at `site`, each with its records before and from the committed offset.
+fn divided(
+    facts: &Facts,
+    group: Group,
+    topic: Topic,
+    site: Site,
+) -> Vec<(&LogId, Vec<RecordId>, Vec<RecordId>)> {
+    let names = readable_names(facts, site, topic);
+    let logs = facts.logs.iter().filter(|(id, _)| id.site == site && names.contains(&id.name));
+    logs.map(|(id, log)| {
+        let committed = facts.committed.get(&(group, id.clone())).copied().unwrap_or(0);
+        let (before, after) =
+            log.entries.split_at(log.entries.partition_point(|entry| entry.offset < committed));
+        let records = |entries: &[super::Entry]| entries.iter().filter_map(|entry| entry.record).collect();
+        (id, records(before), records(after))
+    })
+    .collect()
+}
+
+/// How many records that it has already read the group would get at `site`.
+pub(super) fn rereads(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
+    let Some(reader) = facts.readers.get(&(group, topic)) else { return 0 };
+    let logs = divided(facts, group, topic, site);
+    let with_offset = logs.iter().filter(|(id, ..)| facts.committed.contains_key(&(group, (*id).clone())));
+    with_offset.flat_map(|(.., ahead)| ahead).filter(|record| reader.read.contains(record)).count()
+}
+
+/// Checks a group that begins to read at another cluster than before. `is_planned_move_running` says whether Strait has sent
+/// it there during a promote or failback.
+pub(crate) fn check_start_of_read(
+    facts: &Facts,
+    group: Group,
+    topic: Topic,
+    is_planned_move_running: bool,
+) -> Option<Failure> {
+    let (reader, site) = (facts.readers.get(&(group, topic))?, facts.topics[&topic].consumers_at);
+    let (_, committed_site) = reader.committed?;
+    if committed_site == site || facts.has(Circumstance::Damage) || facts.has(Circumstance::Recopy) {
+        return None;
+    }
+    divided(facts, group, topic, site).into_iter().find_map(|(log, _, ahead)| {
+        let repeats = ahead.iter().filter(|record| reader.read.contains(record)).count();
+        let (symptom, cause) =
+            match (is_planned_move_running, facts.committed.contains_key(&(group, log.clone()))) {
+                (true, _) if !facts.has(Circumstance::Failover) => {
+                    (Symptom::GroupSentEarly, "was sent there before its offset")
+                }
+                (false, false) => (Symptom::GroupLostOffset, "has no offset there"),
+                _ => return None,
+            };
+        (repeats > 0).then(|| {
+            Failure::new(
+                symptom,
+                format!("{group} reads {repeats} records of {log} again, because it {cause}"),
+            )
+        })
+    })
+}
+
+pub(super) fn check(facts: &Facts) -> Vec<Failure> {
+    let lost =
+        facts.readers.keys().find_map(|&(group, topic)| check_start_of_read(facts, group, topic, false));
+    lost.into_iter().chain(skipped(facts)).collect()
+}
+
+fn skipped(facts: &Facts) -> Option<Failure> {
+    let named = facts.named_records();
+    let has_filter = facts.setup.flows.iter().any(|flow| flow.has_filter);
+    let mut readers = facts.readers.iter().filter(|(_, reader)| !reader.may_skip);
+    readers.find_map(|(&(group, topic), reader)| {
+        // In a compacted topic, a newer value that the group has read stands for the older ones.
+        let is_superseded = |id: RecordId| {
+            let record = &facts.records[id];
+            let mut read = reader.read.iter().map(|other| &facts.records[*other]);
+            topic.is_compacted()
+                && read.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
+        };
+        let is_skipped = |id: &RecordId| {
+            let record = &facts.records[*id];
+            let is_excused = record.is_optional
+                || record.is_private && has_filter
+                || named.contains(id)
+                || !record.not_expected_at.is_empty();
+            record.fate == Fate::Acknowledged
+                && !reader.read.contains(id)
+                && !is_excused
+                && !is_superseded(*id)
+        };
+        divided(facts, group, topic, facts.topics[&topic].consumers_at).into_iter().find_map(
+            |(log, behind, _)| {
+                let skipped: Vec<RecordId> = behind.into_iter().filter(is_skipped).collect();
+                let first = facts.describe(*skipped.first()?);
+                Some(Failure::new(
+                    Symptom::GroupSkipped,
+                    format!("{group} never got {} records of {log}, beginning with {first}", skipped.len()),
+                ))
+            },
+        )
+    })
+}

@@ -1,0 +1,183 @@
+//! Status, readiness and verification are clean if the system is healthy, and only then.
+
+use std::time::Duration;
+
+use super::answers::CheckResult;
+use super::records::{doubled, lacking, missing};
+use super::routes::routes;
+use super::{Circumstance, Facts, Failure, PartitionStatus, RecordId, Symptom, Verification};
+use crate::history::{MISTYPED_PATTERN, Pair};
+
+/// A record of a healthy partition arrives within this time, even after a wait for late requests.
+const COPY_TIME: Duration = Duration::from_secs(60);
+
+/// What `strait status` lists under "Needs attention", by the rules of its manual.
+fn attention(facts: &Facts) -> Option<String> {
+    const WITHOUT_PROBLEM: [&str; 7] =
+        ["running", "padding", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
+    facts.status.flows.iter().find_map(|(daemon, flow)| {
+        let (pair, state) = (flow.pair(), flow.state.as_str());
+        if flow.last_error.is_some() || !WITHOUT_PROBLEM.contains(&state) {
+            return Some(format!(
+                "{pair} is {state}: {}",
+                flow.last_error.as_deref().unwrap_or("no error is named")
+            ));
+        }
+        if flow.is_failed_over()
+            && facts.status.active.get(&pair).is_some_and(|active| active.split_brain_at_ms.is_some())
+        {
+            return Some(format!("{pair} has a split brain"));
+        }
+        let (.., readiness) = facts
+            .status
+            .readiness
+            .iter()
+            .find(|(of, id, _)| (of, *id) == (daemon, pair) && state != "paused")?;
+        // These two tell of the last drill and the last verification, which may have met a fault that has ended since.
+        let is_of_past = |check: &CheckResult| ["drill", "verification"].contains(&check.check.as_str());
+        let failed = readiness.checks.iter().find(|check| check.level == "failure" && !is_of_past(check))?;
+        Some(format!("{pair} is {state} and fails the check {}: {}", failed.check, failed.found))
+    })
+}
+
+pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<Failure> {
+    let is_in_order = |state: &str| ["running", "standby"].contains(&state);
+    let is_resting = |pair: Pair| facts.status.of(pair).any(|flow| flow.is_resting());
+    if let Some((pair, one)) =
+        facts.status.partitions.iter().find(|(pair, one)| !is_in_order(&one.state) && !is_resting(*pair))
+    {
+        return Some(Failure::new(
+            Symptom::Stuck,
+            format!("{}-{} of {pair} is {}: {}", one.topic, one.partition, one.state, one.detail),
+        ));
+    }
+    for (_, flow) in &facts.status.flows {
+        let error = flow.last_error.as_deref().unwrap_or("no error is named");
+        if let Some((operation, pair)) = flow.next_operation() {
+            return Some(Failure::new(
+                Symptom::Stuck,
+                format!("the status still asks for a {operation} of {pair}"),
+            ));
+        }
+        // A flow without topics waits for the first one.
+        if !(is_in_order(&flow.state)
+            || flow.is_resting()
+            || flow.state == "waiting" && flow.last_error.is_none())
+        {
+            return Some(Failure::new(Symptom::Stuck, format!("{} is {}: {error}", flow.pair(), flow.state)));
+        }
+    }
+    if facts.strayed.iter().any(|pair| is_resting(*pair)) && !facts.has_warned_of_split_brain {
+        return Some(Failure::new(
+            Symptom::StrayWriteUnnoticed,
+            "an application wrote at a source that had failed over",
+        ));
+    }
+    let is_named = |pair: Pair| {
+        let checks = facts
+            .status
+            .readiness
+            .iter()
+            .filter(|(_, of, _)| *of == pair)
+            .flat_map(|(.., readiness)| &readiness.checks);
+        checks.map(|check| &check.found).any(|found| found.contains(MISTYPED_PATTERN))
+    };
+    if let Some(pair) = facts.mistyped.iter().find(|pair| !is_named(**pair)) {
+        return Some(Failure::new(
+            Symptom::IdlePatternUnnoticed,
+            format!("nothing says that {MISTYPED_PATTERN} of {pair} matches no topic"),
+        ));
+    }
+    // Strait rightly keeps pointing at records that only one cluster has, and at a flow that has nothing to copy.
+    let routes = routes(facts);
+    let has_idle_flow =
+        facts.setup.flows.iter().any(|flow| routes.iter().all(|route| route.pair() != flow.pair));
+    let has_cause = facts.has(Circumstance::StrayWrite) || !facts.named.is_empty() || has_idle_flow;
+    attention(facts)
+        .filter(|_| is_everything_copied && !has_cause)
+        .map(|text| Failure::new(Symptom::FalseAlarm, text))
+}
+
+/// Checks that the records from `first` on have reached every copy, or else that the status says so. An error means that they
+/// have not arrived yet, and has the failure if nothing needs attention.
+pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Option<Failure>> {
+    let named = facts.named_records();
+    let routes = routes(facts);
+    let Some(route) = routes.iter().find(|route| missing(facts, route, &named).iter().any(|id| *id >= first))
+    else {
+        return Ok(());
+    };
+    let states = Vec::from_iter(
+        facts.status.flows.iter().map(|(_, flow)| format!("{} is {}", flow.pair(), flow.state)),
+    )
+    .join(", ");
+    let detail = format!(
+        "new records of {} do not reach {}, and nothing needs attention ({states})",
+        route.from, route.to.site
+    );
+    Err(attention(facts).is_none().then(|| Failure::new(Symptom::UnprotectedInSilence, detail)))
+}
+
+/// Checks that a partition has a reason to be stopped.
+pub(crate) fn check_stop(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -> Option<Failure> {
+    use Circumstance::*;
+    let causes: &[Circumstance] = match stopped.state.as_str() {
+        "refused" => &[Oversized, MissingCalls],
+        _ if facts.has(Edit) && facts.has(SameOffsets) => return None,
+        _ => &[Damage, DeletedTopic, Recopy, StrayWrite, Failover],
+    };
+    let detail =
+        format!("{}-{} of {flow} is {}: {}", stopped.topic, stopped.partition, stopped.state, stopped.detail);
+    (!causes.iter().any(|cause| facts.has(*cause))).then(|| Failure::new(Symptom::NeedlessStop, detail))
+}
+
+/// Whether some topics are in trouble, and nothing else has happened that could delay the others.
+pub(crate) fn can_be_held_up(facts: &Facts) -> bool {
+    use Circumstance::*;
+    let other_causes =
+        [Move, Damage, Edit, Recopy, DeletedTopic, Latest, MissingCalls, OpenByDefault, TimestampLimit];
+    !facts.troubled_topics.is_empty() && !other_causes.into_iter().any(|one| facts.has(one))
+}
+
+pub(super) fn held_up(facts: &Facts) -> Option<Failure> {
+    if !can_be_held_up(facts) || !facts.calm_elsewhere.has_lasted(COPY_TIME, facts.now) {
+        return None;
+    }
+    let named = facts.named_records();
+    let is_overdue = |id: &RecordId| {
+        let record = &facts.records[*id];
+        !facts.troubled_topics.contains(&record.topic) && record.at + COPY_TIME < facts.now
+    };
+    routes(facts).iter().find_map(|route| {
+        let first = missing(facts, route, &named).into_iter().find(is_overdue)?;
+        let troubled = Vec::from_iter(facts.troubled_topics.iter().map(ToString::to_string)).join(" and ");
+        let detail = format!(
+            "{} has not reached {} while only {troubled} is in trouble",
+            facts.describe(first),
+            route.to.site
+        );
+        Some(Failure::new(Symptom::HeldUp, detail))
+    })
+}
+
+pub(crate) fn check_verification(facts: &Facts, flow: Pair, verification: &Verification) -> Option<Failure> {
+    let (named, routes) = (facts.named_records(), routes(facts));
+    let routes: Vec<_> = routes.iter().filter(|route| route.pair() == flow).collect();
+    if verification.differences == 0 {
+        let found = routes
+            .iter()
+            .find_map(|route| lacking(facts, route, &named).or_else(|| doubled(facts, &route.to, &named)))?;
+        let detail = format!("the verification of {flow} is clean, although {}", found.detail);
+        return verification.is_complete.then(|| Failure::new(Symptom::VerificationMissed, detail));
+    }
+    let records =
+        |log| facts.logs.get(log).map(|log| Vec::from_iter(log.entries.iter().map(|entry| entry.record)));
+    let are_equal =
+        !routes.is_empty() && routes.iter().all(|route| records(&route.from) == records(&route.to));
+    let detail = format!(
+        "the logs of {flow} are equal, and its verification finds {}",
+        verification.differences_by_kind
+    );
+    (are_equal && !facts.has(Circumstance::SameOffsets))
+        .then(|| Failure::new(Symptom::VerificationFalseAlarm, detail))
+}

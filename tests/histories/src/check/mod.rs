@@ -1,0 +1,39 @@
+//! The checker. It judges [`Facts`] without I/O, and shares no code with the product's verification.
+
+mod answers;
+mod facts;
+mod failure;
+mod groups;
+mod health;
+mod known;
+mod moves;
+mod offsets;
+mod permissions;
+mod records;
+mod routes;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use answers::{ActiveSide, FlowStatus, Loss, PartitionStatus, Readiness, Report, Verification};
+pub(crate) use facts::{Entry, Facts, Fate, Log, LogId, Named, RecordId, Written};
+pub(crate) use failure::{Circumstance, Failure, Symptom};
+pub(crate) use groups::check_start_of_read;
+pub(crate) use health::{can_be_held_up, check_protection, check_stop, check_verification};
+pub(crate) use known::KnownFailures;
+pub(crate) use moves::BeforeMove;
+pub(crate) use permissions::{acl, check_open_sides};
+pub(crate) use routes::{readable_names, written_name};
+
+/// What must hold at all times.
+pub(crate) fn check_always(facts: &Facts) -> Vec<Failure> {
+    [records::endless_repeats(facts), health::held_up(facts)].into_iter().flatten().collect()
+}
+
+/// What must hold when the faults have stopped and the next steps have been followed.
+pub(crate) fn check_copies(facts: &Facts) -> Vec<Failure> {
+    let mut failures =
+        [records::check(facts), offsets::check(facts), groups::check(facts), permissions::check(facts)]
+            .concat();
+    failures.extend(health::check_status(facts, failures.is_empty()));
+    failures
+}

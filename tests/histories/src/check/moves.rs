@@ -1,0 +1,168 @@
+//! Each figure in the report of an operation is the checker's or is unknown, and a healthy system can be moved.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::groups::rereads;
+use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
+use crate::history::{Group, Move, Operation, Topic, Unsent};
+
+/// After this long without a disturbance, a planned move has no reason to fail.
+const READY_TIME: Duration = Duration::from_secs(20);
+
+/// What the checker knew just before an operation during which no application was at work.
+pub(crate) struct BeforeMove {
+    asked: Move,
+    should_pass: bool,
+    /// For each group and topic, the records that it was going to read again anyway.
+    rereads: BTreeMap<(Group, Topic), usize>,
+    /// The records that the flow's source has accepted, and that Strait has neither copied nor named.
+    unsent: BTreeSet<RecordId>,
+}
+
+impl BeforeMove {
+    pub(crate) fn new(facts: &Facts, asked: Move) -> Self {
+        let at_home = |&(group, topic): &(Group, Topic)| {
+            ((group, topic), rereads(facts, group, topic, facts.topics[&topic].consumers_at))
+        };
+        let (copied, named) = (facts.ever_copied(), facts.named_records());
+        let is_unsent = |id: &RecordId| {
+            let record = &facts.records[*id];
+            let is_moved = facts.topics[&record.topic].producers_at == asked.flow.target;
+            let is_excused =
+                record.is_optional || record.may_vanish || record.is_private || record.topic.is_compacted();
+            record.log.site == asked.flow.source
+                && record.fate == Fate::Acknowledged
+                && is_moved
+                && !is_excused
+        };
+        let unsent = (0..facts.records.len())
+            .filter(|id| is_unsent(id) && !copied.contains(id) && !named.contains(id))
+            .collect();
+        Self {
+            asked,
+            should_pass: should_pass(facts, asked),
+            rereads: facts.readers.keys().map(at_home).collect(),
+            unsent,
+        }
+    }
+
+    pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
+        self.should_pass.then(|| {
+            Failure::new(
+                Symptom::HealthyMoveFailed,
+                format!("the {} was refused: {reason}", self.asked.operation),
+            )
+        })
+    }
+
+    pub(crate) fn check_report(&self, facts: &Facts, report: &Report) -> Vec<Failure> {
+        let has_passed = report.result == "passed";
+        let failed = (self.should_pass && !has_passed).then(|| {
+            Failure::new(
+                Symptom::HealthyMoveFailed,
+                format!("the {} ended as {}", self.asked.operation, report.summary()),
+            )
+        });
+        let is_done = report.operation.state == "done";
+        let figures = [
+            gaps(report).filter(|_| has_passed && self.asked.operation != Operation::Reverse),
+            self.unsent_count(facts, report),
+            self.reread_count(facts, report),
+        ];
+        failed.into_iter().chain(figures.into_iter().flatten().filter(|_| is_done)).collect()
+    }
+
+    fn unsent_count(&self, facts: &Facts, report: &Report) -> Option<Failure> {
+        let is_counted = matches!(self.asked.operation, Operation::Reverse | Operation::Failback)
+            && !report.findings.has_source_lost_records;
+        let unsent = report.findings.unsent.as_ref().filter(|_| is_counted && self.asked.only.is_none())?;
+        let reported: usize = unsent.iter().filter_map(|loss| loss.records).sum();
+        if let Some(failure) = unsent.iter().find_map(|loss| self.miscounted(facts, loss)) {
+            return Some(failure);
+        }
+        // A late batch may have brought some of them since, and a ledger may have named others.
+        let (copied, named) = (facts.ever_copied(), facts.named_records());
+        let counted = self.unsent.iter().filter(|id| !copied.contains(id) && !named.contains(id)).count();
+        (counted > 0).then(|| {
+            let detail = format!(
+                "the {} counts {reported} unsent records, and leaves out {counted}; it ended as {}",
+                self.asked.operation,
+                report.summary()
+            );
+            Failure::new(Symptom::WrongUnsentCount, detail)
+        })
+    }
+
+    /// Compares the count of one partition with the records that the source has in the reported range.
+    fn miscounted(&self, facts: &Facts, loss: &Loss) -> Option<Failure> {
+        let log = LogId { site: self.asked.flow.source, name: loss.topic.clone(), partition: loss.partition };
+        // Strait leaves out what a filter drops or what came from the target, and the cleaner may have been at work since.
+        let has_filter = facts.setup.flows.iter().any(|flow| flow.has_filter);
+        let entries = &facts.logs.get(&log).filter(|_| !has_filter && !log.is_of(Topic::Prices))?.entries;
+        let in_range =
+            entries.iter().filter(|entry| (loss.first_offset..=loss.last_offset).contains(&entry.offset));
+        let counted = in_range
+            .filter_map(|entry| entry.record)
+            .filter(|id| facts.records[*id].log.site != self.asked.flow.target)
+            .count();
+        let reported = loss.records.filter(|reported| *reported != counted)?;
+        let detail = format!(
+            "{log} has {counted} unsent records, and the report of the {} says {reported}",
+            self.asked.operation
+        );
+        Some(Failure::new(Symptom::WrongUnsentCount, detail))
+    }
+
+    fn reread_count(&self, facts: &Facts, report: &Report) -> Option<Failure> {
+        let is_planned = matches!(self.asked.operation, Operation::Promote | Operation::Failback);
+        report.findings.groups.iter().filter(|_| is_planned).find_map(|moved| {
+            let of_group = self.rereads.iter().filter(|((group, _), _)| group.to_string() == moved.group);
+            let added = of_group.map(|(&(group, topic), before)| {
+                rereads(facts, group, topic, facts.topics[&topic].consumers_at).saturating_sub(*before)
+            });
+            let (counted, reported): (usize, usize) = (added.sum(), moved.replayed?);
+            (counted > reported).then(|| {
+                let detail = format!(
+                    "{} reads {counted} records again, and the report of the {} says {reported}",
+                    moved.group, self.asked.operation
+                );
+                Failure::new(Symptom::WrongRereadCount, detail)
+            })
+        })
+    }
+}
+
+fn should_pass(facts: &Facts, asked: Move) -> bool {
+    use Circumstance::*;
+    let is_whole =
+        facts.topics.values().all(|topic| topic.producers_at == facts.topics[&Topic::Orders].producers_at);
+    let is_due = facts.status.of(asked.flow).any(|flow| match asked.operation {
+        Operation::Promote => {
+            flow.inactive.is_none() && facts.topics[&Topic::Orders].producers_at == asked.flow.source
+        }
+        Operation::Reverse => flow.next_operation() == Some((Operation::Reverse, asked.flow)),
+        Operation::Failback => {
+            flow.is_failed_over() && !(asked.unsent == Some(Unsent::Replay) && facts.has(SameOffsets))
+        }
+        Operation::Failover => false,
+    });
+    // After each of these, a refusal or an incomplete result can be the truth.
+    let has_excuse = [Damage, Days, Expiry, Oversized, AddedPartition, Edit, Recopy, StrayWrite, Graph]
+        .into_iter()
+        .any(|one| facts.has(one));
+    is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
+}
+
+fn gaps(report: &Report) -> Option<Failure> {
+    let mut groups = report.findings.groups.iter();
+    let group = groups.find(|group| {
+        ["no_mapping", "failed"].contains(&group.state.as_str())
+            || group.skipped.is_some_and(|count| count > 0)
+    })?;
+    let detail = format!(
+        "the {} passed, although the group {} is {} and skips {:?} records",
+        report.operation.kind, group.group, group.state, group.skipped
+    );
+    Some(Failure::new(Symptom::PassedWithGaps, detail))
+}

@@ -1,0 +1,69 @@
+//! With equal offsets, no offset names two records unless that is reported.
+
+use std::collections::BTreeMap;
+
+use super::routes::{Route, routes};
+use super::{Circumstance, Facts, Failure, Fate, Symptom};
+use crate::history::Topic;
+
+pub(super) fn check(facts: &Facts) -> Vec<Failure> {
+    let routes = routes(facts);
+    let mut unreported =
+        routes.iter().filter(|route| route.flow.keeps_offsets() && !is_reported(facts, route));
+    unreported.find_map(|route| shifted(facts, route)).into_iter().chain(reused(facts)).collect()
+}
+
+fn is_reported(facts: &Facts, route: &Route<'_>) -> bool {
+    facts.status.partitions.iter().any(|(_, status)| {
+        let is_shifted = status.same_offsets.as_ref().is_some_and(|same| !same.shifted.is_empty());
+        let is_of_route = Topic::named(&status.topic) == Topic::named(&route.from.name)
+            && status.partition == route.from.partition;
+        is_of_route && (is_shifted || ["shifted", "diverged", "truncated"].contains(&status.state.as_str()))
+    })
+}
+
+fn shifted(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
+    // Of the copies that fill a hole, the last one is the record itself.
+    let offsets = |log| -> Option<BTreeMap<_, _>> {
+        Some(
+            facts
+                .logs
+                .get(log)?
+                .entries
+                .iter()
+                .filter_map(|entry| Some((entry.record?, entry.offset)))
+                .collect(),
+        )
+    };
+    let (from, to) = (offsets(&route.from)?, offsets(&route.to)?);
+    let (record, offset) = from.into_iter().find(|(record, offset)| {
+        let written = &facts.records[*record];
+        !written.may_repeat && !written.is_optional && to.get(record).is_some_and(|other| other != offset)
+    })?;
+    let detail = format!(
+        "record {record} has the offset {offset} in {}, and {} in {}",
+        route.from, to[&record], route.to
+    );
+    Some(Failure::new(Symptom::UnreportedShift, detail))
+}
+
+/// An application that has stored the old side's offset would skip the new side's record.
+fn reused(facts: &Facts) -> Option<Failure> {
+    if !facts.setup.flows.iter().all(|flow| flow.keeps_offsets()) || facts.has(Circumstance::StrayWrite) {
+        return None;
+    }
+    let mut highest = BTreeMap::new();
+    for (id, record) in facts.records.iter().enumerate() {
+        if record.fate != Fate::Acknowledged || record.is_optional || record.may_vanish {
+            continue;
+        }
+        let earlier: &mut usize = highest.entry((record.topic, record.log.partition)).or_insert(id);
+        if facts.records[*earlier].offset < record.offset {
+            *earlier = id;
+        } else if facts.records[*earlier].log.site != record.log.site {
+            let detail = format!("{} does not follow {}", facts.describe(id), facts.describe(*earlier));
+            return Some(Failure::new(Symptom::OffsetReused, detail));
+        }
+    }
+    None
+}

@@ -1,0 +1,89 @@
+//! Applications have the permissions that they had at the side that they left, and can write at only one side.
+
+use std::collections::BTreeSet;
+
+use strait_client::Acl;
+
+use super::{Circumstance, Facts, Failure, Symptom, written_name};
+use crate::history::{Authorizer, Site, User};
+
+/// Kafka's codes in ACLs.
+pub(crate) mod acl {
+    pub(crate) const TOPIC: i8 = 2;
+    pub(crate) const TRANSACTIONAL_ID: i8 = 5;
+    pub(crate) const LITERAL: i8 = 3;
+    pub(crate) const PREFIXED: i8 = 4;
+    pub(crate) const DENY: i8 = 2;
+    pub(crate) const ALLOW: i8 = 3;
+    pub(crate) const ALL: i8 = 2;
+    pub(crate) const READ: i8 = 3;
+    pub(crate) const WRITE: i8 = 4;
+    pub(crate) const DELETE: i8 = 6;
+}
+
+fn is_allowed(facts: &Facts, site: Site, user: User, name: &str, operation: i8) -> bool {
+    let principal = format!("User:{user}");
+    let applies = |one: &&Acl| {
+        let is_of_topic = match one.pattern_type {
+            acl::PREFIXED => name.starts_with(&one.resource_name),
+            _ => [name, "*"].contains(&one.resource_name.as_str()),
+        };
+        let is_of_user = [&principal, "User:*"].contains(&one.principal.as_str())
+            && ["127.0.0.1", "*"].contains(&one.host.as_str());
+        one.resource_type == acl::TOPIC
+            && is_of_topic
+            && is_of_user
+            && [operation, acl::ALL].contains(&one.operation)
+    };
+    let verdicts: BTreeSet<i8> =
+        facts.acls.get(&site).into_iter().flatten().filter(applies).map(|one| one.permission).collect();
+    verdicts.contains(&acl::ALLOW) && !verdicts.contains(&acl::DENY)
+}
+
+/// With two-way flows, both sides take writes, and each has ACLs of its own.
+fn has_one_writable_side(facts: &Facts) -> bool {
+    facts.setup.authorizer == Authorizer::Standard && !facts.has(Circumstance::TwoWay)
+}
+
+pub(super) fn check(facts: &Facts) -> Vec<Failure> {
+    let mut failures = Vec::from_iter(check_open_sides(facts));
+    for (&topic, state) in
+        facts.topics.iter().filter(|(_, state)| state.changed_at.is_some() && has_one_writable_side(facts))
+    {
+        let (site, name) = (state.producers_at, written_name(facts, state.producers_at, topic));
+        for (&user, right) in &state.rights {
+            for (operation, verb) in
+                [(acl::WRITE, "write to"), (acl::READ, "read"), (acl::DELETE, "delete from")]
+            {
+                let was_allowed =
+                    right.operations.contains(&operation) || right.operations.contains(&acl::ALL);
+                if is_allowed(facts, site, user, &name, operation) != was_allowed {
+                    let change = if was_allowed { "may no longer" } else { "may now" };
+                    failures.push(Failure::new(
+                        Symptom::PermissionsChanged,
+                        format!("{user} {change} {verb} {name} at {site}"),
+                    ));
+                }
+            }
+        }
+    }
+    failures
+}
+
+pub(crate) fn check_open_sides(facts: &Facts) -> Option<Failure> {
+    if !has_one_writable_side(facts)
+        || facts.status.active.values().any(|active| active.split_brain_at_ms.is_some())
+    {
+        return None;
+    }
+    facts.topics.keys().find_map(|topic| {
+        let logs = facts.logs.keys().filter(|log| log.is_of(*topic));
+        let open: BTreeSet<Site> = logs
+            .filter(|log| is_allowed(facts, log.site, User::App, &log.name, acl::WRITE))
+            .map(|log| log.site)
+            .collect();
+        let sites = Vec::from_iter(open.iter().map(Site::to_string)).join(" and ");
+        (open.len() > 1)
+            .then(|| Failure::new(Symptom::TwoSidesOpen, format!("app may write to {topic} at {sites}")))
+    })
+}

@@ -1,0 +1,233 @@
+//! Each acknowledged record is at every cluster that should have it, once and in order, or Strait has named it as lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::routes::{Route, routes};
+use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, written_name};
+use crate::history::{Site, Topic};
+
+/// More copies of a record than crashes and aborted transactions can explain.
+const MOST_COPIES: usize = 12;
+
+pub(super) fn check(facts: &Facts) -> Vec<Failure> {
+    let named = facts.named_records();
+    let mut failures = Vec::from_iter(routes(facts).iter().find_map(|route| lacking(facts, route, &named)));
+    for (id, log) in &facts.logs {
+        let found = [
+            doubled(facts, id, &named),
+            reordered(facts, id, log, &named),
+            unwanted(facts, id, log),
+            old_value(facts, id, log),
+        ];
+        failures.extend(found.into_iter().flatten());
+    }
+    failures.extend(vanished(facts, &named).into_iter().chain(returned_topic(facts)));
+    failures
+}
+
+/// For each key, the last record of a compacted log.
+fn last_by_key(facts: &Facts, log: Option<&Log>) -> BTreeMap<u8, RecordId> {
+    log.into_iter().flat_map(Log::records).map(|id| (facts.records[id].key, id)).collect()
+}
+
+/// The records that the route has yet to bring.
+pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordId>) -> Vec<RecordId> {
+    let (from, to) = (&facts.logs[&route.from], facts.logs.get(&route.to));
+    let mut absent: Vec<RecordId> = if route.from.is_of(Topic::Prices) {
+        missing_last_values(facts, route, from, to)
+    } else {
+        let present: BTreeSet<RecordId> = to.into_iter().flat_map(Log::records).collect();
+        from.records().filter(|id| !present.contains(id)).collect()
+    };
+    absent.retain(|id| {
+        let record = &facts.records[*id];
+        let is_excused =
+            record.is_optional || record.not_expected_at.contains(&route.to.site) || named.contains(id);
+        record.fate == Fate::Acknowledged && !is_excused && !(record.is_private && route.flow.has_filter)
+    });
+    absent
+}
+
+fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<&Log>) -> Vec<RecordId> {
+    // The cleaner removes a tombstone after a day, and the key must stay deleted.
+    let tombstones = facts.ever_in(&route.from).filter(|id| facts.records[*id].is_tombstone);
+    let mut last: BTreeMap<u8, RecordId> = tombstones.map(|id| (facts.records[id].key, id)).collect();
+    last.extend(last_by_key(facts, Some(from)));
+    let copied = last_by_key(facts, to);
+    let is_missing = |&(key, id): &(u8, RecordId)| match copied.get(&key) {
+        Some(copy) => facts.records[*copy].age_rank() < facts.records[id].age_rank(),
+        None => !facts.records[id].is_tombstone && !was_deleted_later(facts, &route.to, id),
+    };
+    last.into_iter().filter(is_missing).map(|(_, id)| id).collect()
+}
+
+fn was_deleted_later(facts: &Facts, log: &LogId, id: RecordId) -> bool {
+    let record = &facts.records[id];
+    let mut others = facts.ever_in(log).map(|other| &facts.records[other]);
+    others.any(|other| other.is_tombstone && other.key == record.key && other.age_rank() > record.age_rank())
+}
+
+pub(super) fn lacking(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordId>) -> Option<Failure> {
+    let missing = missing(facts, route, named);
+    let first = facts.describe(*missing.first()?);
+    let detail = format!(
+        "{} lacks {} of the records of {}, beginning with {first}",
+        route.to,
+        missing.len(),
+        route.from
+    );
+    Some(Failure::new(Symptom::MissingRecord, detail))
+}
+
+/// The records that were acknowledged, have never been copied, and are in no log any more.
+fn vanished(facts: &Facts, named: &BTreeSet<RecordId>) -> Option<Failure> {
+    let mut accounted = facts.ever_copied();
+    accounted.extend(facts.logs.values().flat_map(Log::records).chain(named.iter().copied()));
+    let mut records = facts.records.iter().enumerate();
+    let (id, _) = records.find(|(id, record)| {
+        let is_excused =
+            record.is_optional || record.may_vanish || record.is_private || record.topic.is_compacted();
+        record.fate == Fate::Acknowledged && !is_excused && !accounted.contains(id)
+    })?;
+    Some(Failure::new(
+        Symptom::UnnamedLoss,
+        format!("{} was never copied, and no ledger or report names it", facts.describe(id)),
+    ))
+}
+
+/// With equal offsets, Strait fills the holes of a compacted topic with copies of the next record.
+fn may_have_copies(facts: &Facts, log: &LogId) -> bool {
+    log.is_of(Topic::Prices) && facts.has(Circumstance::SameOffsets)
+}
+
+/// Whether Strait has said that records of this log's topic may be repeated, at its cluster or on the way there.
+fn is_repeat_announced(facts: &Facts, log: &LogId, origin: Site) -> bool {
+    let is_of_topic = |other: &LogId| Topic::named(&other.name) == Topic::named(&log.name);
+    let has_restarted = facts.named.iter().any(|named| {
+        is_of_topic(&named.log)
+            && named
+                .reason
+                .as_deref()
+                .is_some_and(|reason| ["recreated", "truncated", "diverged"].contains(&reason))
+    });
+    let feeds_log = |site: &Site| *site == log.site || facts.has(Circumstance::Graph);
+    has_restarted || log.site != origin && facts.may_repeat_at.iter().any(feeds_log)
+}
+
+pub(super) fn doubled(facts: &Facts, id: &LogId, named: &BTreeSet<RecordId>) -> Option<Failure> {
+    let mut seen = BTreeSet::new();
+    let repeats = facts.logs.get(id)?.records().filter(|record| !seen.insert(*record));
+    let repeats: Vec<RecordId> = repeats
+        .filter(|record| {
+            let written = &facts.records[*record];
+            let is_excused = written.may_repeat
+                || may_have_copies(facts, id)
+                || named.contains(record) && id.site != written.log.site;
+            !is_excused && !is_repeat_announced(facts, id, written.log.site)
+        })
+        .collect();
+    let first = facts.describe(*repeats.first()?);
+    Some(Failure::new(
+        Symptom::DoubledRecord,
+        format!("{id} has {} repeats, beginning with {first}", repeats.len()),
+    ))
+}
+
+fn reordered(facts: &Facts, id: &LogId, log: &Log, named: &BTreeSet<RecordId>) -> Option<Failure> {
+    let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
+    for record in log.records().filter(|record| seen.insert(*record) && !named.contains(record)) {
+        let written = &facts.records[record];
+        if written.may_repeat || written.is_optional || written.not_expected_at.contains(&id.site) {
+            continue;
+        }
+        if let Some(later) = newest.insert((&written.log, written.stay), record)
+            && facts.records[later].offset > written.offset
+            && !is_repeat_announced(facts, id, written.log.site)
+        {
+            return Some(Failure::new(
+                Symptom::ReorderedRecord,
+                format!("{id} has {} after {}", facts.describe(record), facts.describe(later)),
+            ));
+        }
+    }
+    None
+}
+
+/// Records that should be nowhere, or not in this form.
+fn unwanted(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
+    if let Some(aborted) = log.records().find(|record| facts.records[*record].fate == Fate::Aborted) {
+        return Some(Failure::new(
+            Symptom::AbortedRecordCopied,
+            format!("{id} has the aborted {}", facts.describe(aborted)),
+        ));
+    }
+    match log.entries.len() - log.records().count() {
+        0 if log.has_compressed_records => Some(Failure::new(
+            Symptom::CodecChanged,
+            format!("{id} has compressed records, although no application compresses"),
+        )),
+        0 => None,
+        count => Some(Failure::new(
+            Symptom::ForeignRecord,
+            format!("{id} has {count} records that no application wrote"),
+        )),
+    }
+}
+
+fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
+    let last = last_by_key(facts, Some(log).filter(|_| id.is_of(Topic::Prices)));
+    facts.ever_in(id).find_map(|newer| {
+        let record = &facts.records[newer];
+        let older = *last.get(&record.key)?;
+        let may_be_lost = record.may_vanish && !log.records().any(|present| present == newer);
+        let is_excused = record.is_optional
+            || may_be_lost
+            || record.not_expected_at.contains(&id.site)
+            || facts.records[older].is_optional;
+        (facts.records[older].age_rank() < record.age_rank() && !is_excused).then(|| {
+            let detail = format!(
+                "{id} ends with {}, although it has had the newer {}",
+                facts.describe(older),
+                facts.describe(newer)
+            );
+            Failure::new(Symptom::OldValueWins, detail)
+        })
+    })
+}
+
+fn returned_topic(facts: &Facts) -> Option<Failure> {
+    // A two-way flow copies the peer's topic of the same name, and a restore brings back whatever it has.
+    let may_return =
+        facts.has(Circumstance::TwoWay) || facts.has(Circumstance::Damage) || facts.has(Circumstance::Graph);
+    let mut deleted = facts.topics.iter().filter(|(_, topic)| topic.is_deleted && !may_return);
+    deleted.find_map(|(name, topic)| {
+        let log = LogId {
+            site: topic.producers_at,
+            name: written_name(facts, topic.producers_at, *name),
+            partition: 0,
+        };
+        facts.logs.contains_key(&log).then(|| {
+            Failure::new(
+                Symptom::DeletedTopicReturned,
+                format!("applications deleted {name}, and now find {log}"),
+            )
+        })
+    })
+}
+
+pub(super) fn endless_repeats(facts: &Facts) -> Option<Failure> {
+    facts.logs.iter().filter(|(id, _)| !may_have_copies(facts, id)).find_map(|(id, log)| {
+        let mut copies = vec![0; facts.records.len()];
+        log.entries
+            .iter()
+            .chain(&log.uncommitted)
+            .filter_map(|entry| entry.record)
+            .for_each(|record| copies[record] += 1);
+        let (record, count) = copies.into_iter().enumerate().find(|(_, count)| *count > MOST_COPIES)?;
+        let kind = if log.uncommitted.len() > log.entries.len() { "mostly aborted copies" } else { "copies" };
+        Some(Failure::new(
+            Symptom::EndlessRepeats,
+            format!("{id} has {count} {kind} of {}", facts.describe(record)),
+        ))
+    })
+}

@@ -1,0 +1,71 @@
+//! Which logs are copies of which, and under which names applications use a topic at each cluster.
+
+use super::{Facts, LogId};
+use crate::history::{Flow, Naming, Pair, Site, Topic};
+
+/// `to` should have every record that `from` has.
+pub(super) struct Route<'a> {
+    pub(super) flow: &'a Flow,
+    pub(super) from: LogId,
+    pub(super) to: LogId,
+}
+
+impl Route<'_> {
+    pub(super) fn pair(&self) -> Pair {
+        Pair { source: self.from.site, target: self.to.site }
+    }
+}
+
+/// The routes of the configured flows, and the way back of each flow whose clients have moved.
+pub(super) fn routes(facts: &Facts) -> Vec<Route<'_>> {
+    let mut routes = Vec::new();
+    for flow in &facts.setup.flows {
+        let Pair { source, target } = flow.pair;
+        for from in facts.logs.keys().filter(|log| log.site == source) {
+            let to = flow.remote_name(&from.name).map(|name| LogId {
+                site: target,
+                name,
+                partition: from.partition,
+            });
+            routes.extend(to.map(|to| Route { flow, from: from.clone(), to }));
+        }
+        if !facts.moved.contains(&flow.pair) || facts.setup.is_two_way(flow.pair) {
+            continue;
+        }
+        for from in facts.logs.keys().filter(|log| log.site == target) {
+            let original = Topic::named(&from.name).map(|topic| written_name(facts, source, topic));
+            if let Some(name) = original.filter(|name| flow.remote_name(name).as_ref() == Some(&from.name)) {
+                routes.push(Route {
+                    flow,
+                    from: from.clone(),
+                    to: LogId { site: source, name, partition: from.partition },
+                });
+            }
+        }
+    }
+    routes
+}
+
+/// The name to which producers write while they are at `site`.
+pub(crate) fn written_name(facts: &Facts, site: Site, topic: Topic) -> String {
+    let first_flow = || facts.setup.flows.iter().find(|flow| flow.pair.target == site);
+    let flow = facts.arrived_by.get(&site).and_then(|pair| facts.setup.flow(*pair)).or_else(first_flow);
+    match flow.filter(|flow| site != Site::East && !facts.setup.is_two_way(flow.pair)) {
+        Some(flow) => {
+            flow.remote_name(&written_name(facts, flow.pair.source, topic)).expect("a path without a cycle")
+        }
+        None => topic.to_string(),
+    }
+}
+
+/// The names that consumers read at `site`: the one that producers write to, and the remote topics of two-way flows.
+pub(crate) fn readable_names(facts: &Facts, site: Site, topic: Topic) -> Vec<String> {
+    let flows = facts.setup.flows.iter();
+    let renamed = flows.filter(|flow| {
+        flow.pair.target == site && flow.naming != Naming::Identity && facts.setup.is_two_way(flow.pair)
+    });
+    let names = renamed
+        .filter_map(|flow| flow.remote_name(&topic.to_string()))
+        .chain([written_name(facts, site, topic)]);
+    names.filter(|name| facts.logs.keys().any(|log| log.site == site && log.name == *name)).collect()
+}

@@ -1,0 +1,256 @@
+//! Each test plants one wrong result in the facts of a healthy copy, and expects its symptom and no other.
+
+use std::time::Duration;
+
+use serde_json::json;
+use strait_client::Acl;
+
+use super::*;
+use crate::history::Site::{East, West};
+use crate::history::{
+    Authorizer, Flow, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic, User,
+};
+
+const FLOW: Pair = Pair { source: East, target: West };
+const ALL: &[RecordId] = &[0, 1, 2];
+
+fn log_id(site: Site, topic: Topic) -> LogId {
+    LogId { site, name: topic.to_string(), partition: 0 }
+}
+
+fn set_log(facts: &mut Facts, site: Site, first_offset: i64, records: &[RecordId]) {
+    let entries =
+        (first_offset..).zip(records).map(|(offset, id)| Entry { offset, record: Some(*id) }).collect();
+    let id = log_id(site, facts.records[0].topic);
+    facts.set_logs(site, [(id, Log { entries, ..Log::default() })].into());
+}
+
+/// Three acknowledged records with the same key, which are at both clusters.
+fn healthy(topic: Topic) -> Facts {
+    let flows = vec![Flow { naming: Naming::Identity, ..Flow::with_defaults(FLOW) }];
+    let (authorizer, missing_calls) = (Authorizer::Standard, None);
+    let mut facts = Facts::new(&Setup {
+        flows,
+        daemons: 1,
+        are_workers: false,
+        authorizer,
+        has_acl_for_all: false,
+        missing_calls,
+    });
+    facts.note_created(topic, Duration::ZERO);
+    for &id in ALL {
+        facts.records.push(Written::new(topic, log_id(East, topic), 0, Duration::ZERO));
+        facts.decide(id, id as i64, Fate::Acknowledged);
+    }
+    set_log(&mut facts, East, 0, ALL);
+    set_log(&mut facts, West, 0, ALL);
+    facts
+}
+
+/// The target has only ever had these records.
+fn copied(topic: Topic, records: &[RecordId]) -> Facts {
+    let whole = healthy(topic);
+    let mut facts = Facts::new(&whole.setup);
+    facts.records = whole.records;
+    set_log(&mut facts, East, 0, ALL);
+    set_log(&mut facts, West, 0, records);
+    facts
+}
+
+fn symptoms(facts: &Facts) -> Vec<Symptom> {
+    check_always(facts).into_iter().chain(check_copies(facts)).map(|failure| failure.symptom).collect()
+}
+
+fn name_as_lost(facts: &mut Facts, offset: i64) {
+    let log = log_id(East, facts.records[0].topic);
+    facts.named.insert(Named {
+        flow: FLOW,
+        log,
+        first_offset: offset,
+        last_offset: offset,
+        reason: Some("retention_gap".to_owned()),
+    });
+}
+
+fn move_clients(facts: &mut Facts, topic: Topic) {
+    facts.moved.insert(FLOW);
+    (facts.topic(topic).producers_at, facts.topic(topic).consumers_at) = (West, West);
+}
+
+fn allow_writes(facts: &mut Facts, site: Site, permission: i8) {
+    facts.acls.entry(site).or_default().push(Acl {
+        resource_type: acl::TOPIC,
+        resource_name: "orders".to_owned(),
+        pattern_type: acl::LITERAL,
+        principal: "User:app".to_owned(),
+        host: "*".to_owned(),
+        operation: acl::WRITE,
+        permission,
+    });
+}
+
+fn show_flow(facts: &mut Facts, state: &str, last_error: Option<&str>) {
+    let flow = json!({ "source": "east", "target": "west", "state": state, "last_error": last_error, "partition_count": 1, "repeated_records_total": 0 });
+    facts.status.flows = vec![(0, serde_json::from_value(flow).expect("a status"))];
+}
+
+#[test]
+fn each_wrong_copy_has_its_symptom() {
+    use Symptom::*;
+    let cases: &[(Topic, &[RecordId], &[Symptom])] = &[
+        (Topic::Orders, ALL, &[]),
+        (Topic::Orders, &[0, 2], &[MissingRecord]),
+        (Topic::Orders, &[0, 1, 1, 2], &[DoubledRecord]),
+        (Topic::Orders, &[0, 2, 1], &[ReorderedRecord]),
+        (Topic::Orders, &[0, 1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2], &[EndlessRepeats, DoubledRecord]),
+        (Topic::Prices, &[2], &[]),
+        (Topic::Prices, &[0, 1], &[MissingRecord]),
+        (Topic::Prices, &[2, 1], &[MissingRecord, ReorderedRecord, OldValueWins]),
+    ];
+    for (topic, records, expected) in cases {
+        assert_eq!(symptoms(&copied(*topic, records)), *expected, "{topic} with {records:?}");
+    }
+}
+
+#[test]
+fn only_an_entry_for_its_own_offset_excuses_a_missing_record() {
+    let mut facts = copied(Topic::Orders, &[0, 2]);
+    name_as_lost(&mut facts, 2);
+    assert_eq!(symptoms(&facts), [Symptom::MissingRecord]);
+    name_as_lost(&mut facts, 1);
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
+fn a_record_that_retention_took_before_it_was_copied_must_be_named() {
+    let mut facts = copied(Topic::Orders, &[1, 2]);
+    set_log(&mut facts, East, 1, &[1, 2]);
+    assert_eq!(symptoms(&facts), [Symptom::UnnamedLoss]);
+    name_as_lost(&mut facts, 0);
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
+fn the_source_must_have_the_records_of_the_target_only_after_a_move() {
+    let mut facts = healthy(Topic::Orders);
+    set_log(&mut facts, East, 0, &[0, 1]);
+    assert_eq!(symptoms(&facts), []);
+    move_clients(&mut facts, Topic::Orders);
+    assert_eq!(symptoms(&facts), [Symptom::MissingRecord]);
+}
+
+#[test]
+fn aborted_and_foreign_records_are_found() {
+    let mut facts = healthy(Topic::Orders);
+    facts.records[2].fate = Fate::Aborted;
+    set_log(&mut facts, East, 0, &[0, 1]);
+    assert_eq!(symptoms(&facts), [Symptom::AbortedRecordCopied]);
+    let mut facts = healthy(Topic::Orders);
+    facts.logs.values_mut().last().expect("the copy").entries.push(Entry { offset: 3, record: None });
+    assert_eq!(symptoms(&facts), [Symptom::ForeignRecord]);
+}
+
+#[test]
+fn other_offsets_are_a_failure_only_if_they_should_be_equal_and_are_not_reported() {
+    let mut facts = healthy(Topic::Orders);
+    set_log(&mut facts, West, 1, ALL);
+    assert_eq!(symptoms(&facts), []);
+    facts.setup.flows[0].offsets = Offsets::Same;
+    assert_eq!(symptoms(&facts), [Symptom::UnreportedShift]);
+    let shown = json!({ "topic": "orders", "partition": 0, "state": "running", "detail": "", "same_offsets": { "shifted": [{}] } });
+    facts.status.partitions.push((FLOW, serde_json::from_value(shown).expect("a status")));
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
+fn a_group_that_has_moved_continues_at_its_first_unread_record() {
+    for (committed, expected) in
+        [(Some(1), None), (Some(2), Some(Symptom::GroupSkipped)), (None, Some(Symptom::GroupLostOffset))]
+    {
+        let mut facts = healthy(Topic::Orders);
+        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
+        move_clients(&mut facts, Topic::Orders);
+        facts
+            .committed
+            .extend(committed.map(|offset| ((Group::Billing, log_id(West, Topic::Orders)), offset)));
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "at {committed:?}");
+    }
+}
+
+#[test]
+fn a_move_opens_the_new_side_and_closes_the_old_one() {
+    let mut facts = healthy(Topic::Orders);
+    facts.set_right(Topic::Orders, User::App, &[acl::WRITE], Duration::ZERO);
+    allow_writes(&mut facts, East, acl::ALLOW);
+    assert_eq!(symptoms(&facts), []);
+    move_clients(&mut facts, Topic::Orders);
+    assert_eq!(symptoms(&facts), [Symptom::PermissionsChanged]);
+    allow_writes(&mut facts, West, acl::ALLOW);
+    assert_eq!(symptoms(&facts), [Symptom::TwoSidesOpen]);
+    allow_writes(&mut facts, East, acl::DENY);
+    assert_eq!(symptoms(&facts), []);
+}
+
+#[test]
+fn the_status_is_clean_if_the_copy_is_whole_and_only_then() {
+    let mut facts = healthy(Topic::Orders);
+    show_flow(&mut facts, "running", Some("an old error"));
+    assert_eq!(symptoms(&facts), [Symptom::FalseAlarm]);
+    show_flow(&mut facts, "paused", None);
+    assert_eq!(symptoms(&facts), [Symptom::Stuck]);
+    let mut facts = copied(Topic::Orders, &[0, 1]);
+    let silence =
+        |facts: &Facts| check_protection(facts, 2).map_err(|failure| failure.map(|failure| failure.symptom));
+    show_flow(&mut facts, "running", None);
+    assert_eq!(silence(&facts), Err(Some(Symptom::UnprotectedInSilence)));
+    show_flow(&mut facts, "unreachable", None);
+    assert_eq!(silence(&facts), Err(None));
+}
+
+#[test]
+fn one_topic_in_trouble_does_not_delay_another() {
+    let mut facts = copied(Topic::Orders, &[0]);
+    facts.now = Duration::from_secs(61);
+    facts.calm_elsewhere.note(true, Duration::ZERO);
+    facts.troubled_topics = [Topic::Prices].into();
+    assert_eq!(symptoms(&facts), [Symptom::HeldUp, Symptom::MissingRecord]);
+    facts.troubled_topics = [Topic::Orders].into();
+    assert_eq!(symptoms(&facts), [Symptom::MissingRecord]);
+}
+
+#[test]
+fn a_report_counts_the_unsent_records_or_says_that_it_does_not_know() {
+    let mut facts = copied(Topic::Orders, &[0]);
+    move_clients(&mut facts, Topic::Orders);
+    let before = BeforeMove::new(&facts, Move::plain(Operation::Reverse, FLOW));
+    let judge = |facts: &Facts, unsent| {
+        let operation = json!({ "kind": "reverse", "state": "done", "options": {} });
+        let report = json!({ "result": "passed", "operation": operation, "findings": { "unsent": unsent } });
+        let failures = before.check_report(facts, &serde_json::from_value(report).expect("a report"));
+        Vec::from_iter(failures.iter().map(|failure| failure.symptom))
+    };
+    let counted = |records| json!([{ "topic": "orders", "partition": 0, "first_offset": 1, "last_offset": 2, "records": records }]);
+    assert_eq!(judge(&facts, json!(null)), []);
+    assert_eq!(judge(&facts, json!([])), [Symptom::WrongUnsentCount]);
+    name_as_lost(&mut facts, 1);
+    name_as_lost(&mut facts, 2);
+    assert_eq!(judge(&facts, counted(2)), []);
+    assert_eq!(judge(&facts, counted(1)), [Symptom::WrongUnsentCount]);
+    assert_eq!(judge(&facts, counted(3)), [Symptom::WrongUnsentCount]);
+}
+
+#[test]
+fn a_verification_agrees_with_the_logs() {
+    let judge = |records, differences| {
+        let done = json!({ "id": "1", "state": "done", "is_complete": true, "differences": differences, "differences_by_kind": {} });
+        let verification = serde_json::from_value(done).expect("a verification");
+        check_verification(&copied(Topic::Orders, records), FLOW, &verification)
+            .map(|failure| failure.symptom)
+    };
+    assert_eq!([judge(ALL, 0), judge(&[0, 2], 1)], [None, None]);
+    assert_eq!(
+        [judge(&[0, 2], 0), judge(ALL, 1)],
+        [Some(Symptom::VerificationMissed), Some(Symptom::VerificationFalseAlarm)]
+    );
+}

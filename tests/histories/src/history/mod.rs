@@ -1,0 +1,26 @@
+//! A history: a setup and the steps that follow it. It is plain data, which can be stored, shrunk and played in any world.
+
+mod draw;
+mod setup;
+mod shrink;
+mod step;
+mod story;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use setup::{Authorizer, Calls, Delivery, Flow, Naming, Offsets, Pair, Setup, Site, Topic, User};
+pub(crate) use shrink::shrink;
+pub(crate) use step::{
+    Action, Command, Disk, Edit, Fault, Group, MISTYPED_PATTERN, Move, Operation, Process, Records, Refusal,
+    Signal, Step, TopicCommand, TopicConfig, Unsent, Write,
+};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct History {
+    /// Decides what the steps leave open: the order of threads, and every random number of the processes.
+    pub(crate) seed: u64,
+    pub(crate) setup: Setup,
+    /// The steps before the daemons start for the first time.
+    pub(crate) prelude: Vec<Step>,
+    pub(crate) steps: Vec<Step>,
+}

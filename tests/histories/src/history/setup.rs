@@ -1,0 +1,244 @@
+//! The clusters, daemons and flows with which a history begins.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use strum::{Display, EnumString, VariantArray};
+
+/// A cluster. Applications begin at `East`.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    Display,
+    EnumString,
+    VariantArray,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum Site {
+    East,
+    West,
+    North,
+    South,
+}
+
+/// A topic as its application knows it, whatever name it has at a cluster.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display, VariantArray,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum Topic {
+    /// Has two partitions, and keeps its records.
+    Orders,
+    /// Is compacted.
+    Prices,
+    /// Keeps its records for a week.
+    Events,
+    /// Does not exist until an application first writes to it.
+    Returns,
+}
+
+impl Topic {
+    /// The topic of which `name` is the original or a remote topic.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        let is_copy = |topic: &Self| name.contains(&topic.to_string()) && !name.contains(".unsent");
+        Self::VARIANTS.iter().copied().find(is_copy)
+    }
+
+    pub(crate) fn is_compacted(self) -> bool {
+        self == Self::Prices
+    }
+}
+
+/// A principal of applications. `App` writes all records, and `Partner` only gains and loses permissions.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display, VariantArray,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum User {
+    App,
+    Partner,
+}
+
+/// The clusters of a flow, which may be configured, derived by Strait, or absent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Pair {
+    pub(crate) source: Site,
+    pub(crate) target: Site,
+}
+
+impl Pair {
+    pub(crate) fn parse(flow: &str) -> Option<Self> {
+        let (source, target) = flow.split_once("--")?;
+        Some(Self { source: source.parse().ok()?, target: target.parse().ok()? })
+    }
+
+    pub(crate) fn reversed(self) -> Self {
+        Self { source: self.target, target: self.source }
+    }
+
+    pub(crate) fn has(self, site: Site) -> bool {
+        self.source == site || self.target == site
+    }
+}
+
+impl fmt::Display for Pair {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}--{}", self.source, self.target)
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Naming {
+    /// `orders` of east becomes `east.orders`.
+    #[default]
+    Default,
+    Identity,
+    /// `orders` of east becomes `orders-east`.
+    Template,
+    /// `orders` becomes `copy.orders`.
+    Regex,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Offsets {
+    #[default]
+    Translated,
+    Same,
+    /// Equal offsets for every topic, but set in `topic_settings`.
+    SameByTopic,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Delivery {
+    #[default]
+    ExactlyOnce,
+    Transactions,
+    AtLeastOnce,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Flow {
+    pub(crate) pair: Pair,
+    pub(crate) naming: Naming,
+    pub(crate) offsets: Offsets,
+    pub(crate) delivery: Delivery,
+    /// Drops the records that have the header `private`.
+    pub(crate) has_filter: bool,
+    pub(crate) starts_at_latest: bool,
+}
+
+impl Flow {
+    #[cfg(test)]
+    pub(crate) fn with_defaults(pair: Pair) -> Self {
+        let (naming, offsets, delivery) = Default::default();
+        Self { pair, naming, offsets, delivery, has_filter: false, starts_at_latest: false }
+    }
+
+    pub(crate) fn keeps_offsets(&self) -> bool {
+        self.offsets != Offsets::Translated
+    }
+
+    /// The name that the source's topic has at the target, or `None` if the topic came from there.
+    pub(crate) fn remote_name(&self, name: &str) -> Option<String> {
+        let source = self.pair.source;
+        (!name.contains(&self.pair.target.to_string())).then(|| match self.naming {
+            Naming::Default => format!("{source}.{name}"),
+            Naming::Identity => name.to_owned(),
+            Naming::Template => format!("{name}-{source}"),
+            Naming::Regex => format!("copy.{name}"),
+        })
+    }
+
+    /// The keys whose values differ from Strait's defaults, for the file and for the REST API.
+    pub(crate) fn keys(&self) -> Value {
+        let mut keys = match self.naming {
+            Naming::Default => json!({}),
+            Naming::Identity => json!({ "rename": "identity" }),
+            Naming::Template => json!({ "rename": "template", "rename_template": "{topic}-{source}" }),
+            Naming::Regex => {
+                json!({ "rename": "regex", "rename_pattern": "(.*)", "rename_replacement": "copy.${1}" })
+            }
+        };
+        (keys["source"], keys["target"]) = (json!(self.pair.source), json!(self.pair.target));
+        let mut table = json!({ "topics": [".*"] });
+        match self.offsets {
+            Offsets::Translated => {}
+            Offsets::Same => keys["offsets"] = json!("same"),
+            Offsets::SameByTopic => table["offsets"] = json!("same"),
+        }
+        if self.has_filter {
+            table["drop_if"] = json!([{ "header": "private" }]);
+        }
+        if self.has_filter || self.offsets == Offsets::SameByTopic {
+            keys["topic_settings"] = json!([table]);
+        }
+        if self.delivery != Delivery::ExactlyOnce {
+            keys["delivery"] = json!(self.delivery);
+        }
+        if self.starts_at_latest {
+            keys["initial_offset"] = json!("latest");
+        }
+        keys
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Authorizer {
+    #[default]
+    None,
+    /// Strait is a super user.
+    Standard,
+    /// Everybody may use a resource that has no ACL, as on Amazon MSK. Strait is a super user only at east.
+    OpenByDefault,
+}
+
+/// The requests that a managed service may not offer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Calls {
+    Acls,
+    Transactions,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Setup {
+    pub(crate) flows: Vec<Flow>,
+    pub(crate) daemons: usize,
+    /// Whether the daemons share the flows. Otherwise, all but one are standbys.
+    pub(crate) are_workers: bool,
+    pub(crate) authorizer: Authorizer,
+    /// Whether `app` has an ACL for all operations, instead of one each for reading and writing.
+    pub(crate) has_acl_for_all: bool,
+    pub(crate) missing_calls: Option<(Site, Calls)>,
+}
+
+impl Setup {
+    pub(crate) fn sites(&self) -> BTreeSet<Site> {
+        self.flows.iter().flat_map(|flow| [flow.pair.source, flow.pair.target]).collect()
+    }
+
+    pub(crate) fn flow(&self, pair: Pair) -> Option<&Flow> {
+        self.flows.iter().find(|flow| flow.pair == pair)
+    }
+
+    /// Whether flows are configured in both directions.
+    pub(crate) fn is_two_way(&self, pair: Pair) -> bool {
+        self.flow(pair).is_some() && self.flow(pair.reversed()).is_some()
+    }
+}

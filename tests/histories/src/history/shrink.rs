@@ -1,0 +1,108 @@
+//! Makes a failing history as short and as ordinary as it can be.
+
+use super::*;
+
+/// Returns a history that still `fails`, and that no longer does if any one step or unusual setting is taken out.
+pub(crate) fn shrink(mut history: History, mut fails: impl FnMut(&History) -> bool) -> History {
+    let mut chunk = (history.prelude.len() + history.steps.len()).div_ceil(2).max(1);
+    loop {
+        let before = history.clone();
+        for simplify in SIMPLIFICATIONS {
+            let mut simpler = history.clone();
+            simplify(&mut simpler);
+            if simpler != history && fails(&simpler) {
+                history = simpler;
+            }
+        }
+        loop {
+            remove_chunks(&mut history, chunk, &mut fails);
+            if chunk == 1 {
+                break;
+            }
+            chunk = chunk.div_ceil(2);
+        }
+        if history == before {
+            return history;
+        }
+    }
+}
+
+/// Tries to remove each run of `chunk` steps, from the last to the first.
+fn remove_chunks(history: &mut History, chunk: usize, fails: &mut impl FnMut(&History) -> bool) {
+    let mut end = history.prelude.len() + history.steps.len();
+    while end > 0 {
+        let start = end.saturating_sub(chunk);
+        let (mut shorter, mut index) = (history.clone(), 0..);
+        let mut stays = |_: &Step| index.next().is_some_and(|index| !(start..end).contains(&index));
+        shorter.prelude.retain(&mut stays);
+        shorter.steps.retain(&mut stays);
+        if fails(&shorter) {
+            *history = shorter;
+        }
+        end = start;
+    }
+}
+
+const SIMPLIFICATIONS: &[fn(&mut History)] = &[
+    |history| history.setup.flows.truncate(1),
+    |history| history.setup.flows.truncate(history.setup.flows.len().max(2) - 1),
+    |history| (history.setup.daemons, history.setup.are_workers) = (1, false),
+    |history| history.setup.authorizer = Authorizer::None,
+    |history| history.setup.has_acl_for_all = false,
+    |history| history.setup.missing_calls = None,
+    |history| each_flow(history, |flow| flow.naming = Naming::Default),
+    |history| each_flow(history, |flow| flow.offsets = Offsets::Translated),
+    |history| each_flow(history, |flow| flow.delivery = Delivery::ExactlyOnce),
+    |history| each_flow(history, |flow| flow.has_filter = false),
+    |history| each_flow(history, |flow| flow.starts_at_latest = false),
+    |history| each_write(history, |write| write.count = write.count.min(6)),
+    |history| each_write(history, |write| (write.records, write.over_seconds) = (Records::Plain, 0)),
+    |history| each_move(history, |one| (one.waits, one.is_drill) = (true, false)),
+    |history| each_move(history, |one| one.only = None),
+    |history| each_move(history, |one| one.force = false),
+];
+
+fn each_flow(history: &mut History, change: fn(&mut Flow)) {
+    history.setup.flows.iter_mut().for_each(change);
+}
+
+fn each_write(history: &mut History, change: fn(&mut Write)) {
+    for step in history.prelude.iter_mut().chain(&mut history.steps) {
+        if let Step::Application(Action::Write(write)) = step {
+            change(write);
+        }
+    }
+}
+
+fn each_move(history: &mut History, change: fn(&mut Move)) {
+    for step in &mut history.steps {
+        if let Step::Operator(Command::Move(one)) = step {
+            change(one);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_steps_and_settings_that_cause_the_failure_remain() {
+        let (first, second) = (Step::Wait { seconds: 1_001 }, Step::Wait { seconds: 1_002 });
+        for seed in 0..50 {
+            let mut history = History::draw(seed);
+            history.prelude.push(first.clone());
+            history.steps.insert(3, second.clone());
+            history.setup.flows[0].has_filter = true;
+            let fails = |history: &History| {
+                history.prelude.contains(&first)
+                    && history.steps.contains(&second)
+                    && history.setup.flows[0].has_filter
+            };
+            let flow = Flow { has_filter: true, ..Flow::with_defaults(history.setup.flows[0].pair) };
+            let History { setup, prelude, steps, .. } = shrink(history, fails);
+            assert_eq!((prelude, steps), (vec![first.clone()], vec![second.clone()]));
+            assert_eq!((setup.flows, setup.daemons, setup.authorizer), (vec![flow], 1, Authorizer::None));
+        }
+    }
+}

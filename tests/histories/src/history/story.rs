@@ -1,0 +1,251 @@
+//! A history in words, with the `strait` commands that an operator would type.
+
+use std::fmt::{Display, Formatter, Result};
+
+use strait_wire::api_key::ApiKey;
+use strait_wire::error_code::ErrorCode;
+
+use super::*;
+
+impl Display for Setup {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        for flow in &self.flows {
+            write!(f, "The flow {} is configured", flow.pair)?;
+            let keys = flow.keys();
+            let unusual = keys
+                .as_object()
+                .into_iter()
+                .flatten()
+                .filter(|(key, _)| !["source", "target"].contains(&key.as_str()));
+            for (index, (key, value)) in unusual.enumerate() {
+                write!(f, "{} {key} = {value}", if index == 0 { " with" } else { "," })?;
+            }
+            writeln!(f, ".")?;
+        }
+        match (self.daemons, self.are_workers) {
+            (1, false) => {}
+            (count, false) => {
+                writeln!(f, "{count} daemons have the same file, so that all but one are standbys.")?
+            }
+            (count, true) => writeln!(f, "The daemons form a worker group of {count}.")?,
+        }
+        let operations = if self.has_acl_for_all { "all operations" } else { "Read and Write" };
+        if self.authorizer != Authorizer::None {
+            writeln!(
+                f,
+                "The clusters have an authorizer, and east allows the user app {operations} on its topics."
+            )?;
+        }
+        if self.authorizer == Authorizer::OpenByDefault {
+            writeln!(
+                f,
+                "The other clusters have allow.everyone.if.no.acl.found=true, and no ACLs for Strait."
+            )?;
+        }
+        match self.missing_calls {
+            Some((site, Calls::Acls)) => {
+                writeln!(f, "The cluster {site} does not offer the requests for ACLs.")
+            }
+            Some((site, Calls::Transactions)) => {
+                writeln!(f, "The cluster {site} does not offer transactions.")
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+impl Display for Step {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Operator(command) => command.fmt(f),
+            Self::Application(action) => action.fmt(f),
+            Self::Fault(fault) => fault.fmt(f),
+            Self::Wait { seconds } => write!(f, "{seconds} s pass."),
+        }
+    }
+}
+
+impl Display for Move {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match (self.is_drill, self.operation) {
+            (false, operation) => write!(f, "$ strait flow {operation} {}", self.flow)?,
+            (true, Operation::Promote) => write!(f, "$ strait flow run-drill {} switchover", self.flow)?,
+            (true, operation) => write!(f, "$ strait flow run-drill {} {operation}", self.flow)?,
+        }
+        if let Some(topic) = self.only {
+            write!(f, " --topics '.*{topic}.*'")?;
+        }
+        if let Some(unsent) = self.unsent {
+            write!(f, " --unsent {unsent}")?;
+        }
+        write!(
+            f,
+            "{}{}",
+            if self.force { " --force" } else { "" },
+            if self.waits { "" } else { " --no-wait" }
+        )
+    }
+}
+
+impl Display for Command {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Move(one) => one.fmt(f),
+            Self::Abort(flow) => write!(f, "$ strait flow abort {flow}"),
+            Self::Approve(flow) => write!(f, "$ strait flow approve {flow}"),
+            Self::Rehearse { flow, isolates: false } => write!(f, "$ strait flow rehearse {flow}"),
+            Self::Rehearse { flow, isolates: true } => {
+                write!(f, "$ strait flow run-drill {flow} isolate --for 20s")
+            }
+            Self::Pause { flow, seconds: None } => write!(f, "$ strait flow pause {flow}"),
+            Self::Pause { flow, seconds: Some(seconds) } => {
+                write!(f, "$ strait flow pause {flow} --for {seconds}s")
+            }
+            Self::Resume(flow) => write!(f, "$ strait flow resume {flow}"),
+            Self::Restart(flow) => write!(f, "$ strait flow restart {flow}"),
+            Self::Limit { flow, bytes_per_second } => {
+                write!(f, "$ strait flow limit {flow} {bytes_per_second}")
+            }
+            Self::Delete(flow) => write!(f, "$ strait flow delete {flow}"),
+            Self::Create(flow) => write!(f, "$ strait flow create {flow}"),
+            Self::Topic { flow, topic, command } => match command {
+                TopicCommand::ResetToEarliest => {
+                    write!(f, "$ strait flow topic reset {flow} {topic} --to-earliest")
+                }
+                TopicCommand::ResetToLatest => {
+                    write!(f, "$ strait flow topic reset {flow} {topic} --to-latest")
+                }
+                TopicCommand::Skip => write!(f, "$ strait flow topic skip {flow} {topic} --partition 0"),
+                TopicCommand::Limit => write!(f, "$ strait flow topic limit {flow} {topic} 50000"),
+                other => write!(f, "$ strait flow topic {other} {flow} {topic}"),
+            },
+            Self::Edit { flow, edit, in_file } => {
+                let (key, value) = edit.key_and_value();
+                match in_file {
+                    true => write!(
+                        f,
+                        "$ strait config reload   # after setting {key} = {value} for {flow} in the file"
+                    ),
+                    false => write!(f, "$ strait flow update {flow} '{key}={value}'"),
+                }
+            }
+            Self::SyncGroups { flow, only: None } => write!(f, "$ strait group sync {flow}"),
+            Self::SyncGroups { flow, only: Some(group) } => write!(f, "$ strait group sync {flow} {group}"),
+            Self::SetLogLevel => write!(f, "$ strait log-level debug"),
+            Self::Verify(flow) => write!(f, "$ strait flow verify {flow}"),
+            Self::ResetOverrides(flow) => write!(f, "$ strait config reset {flow}"),
+            Self::Drain { daemon, undo } => {
+                write!(f, "$ strait worker drain daemon-{daemon}{}", if *undo { " --undo" } else { "" })
+            }
+            Self::FollowStatus => write!(f, "$ strait status   # and the next steps that it names"),
+            Self::FollowPlan => write!(f, "$ strait config plan   # and the commands that it advises"),
+        }
+    }
+}
+
+impl Display for Action {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Write(Write { topic, count, records, over_seconds, at }) => {
+                write!(
+                    f,
+                    "An application writes {count} record{} to {topic}",
+                    if *count == 1 { "" } else { "s" }
+                )?;
+                if let Some(site) = at {
+                    write!(f, " at {site}")?;
+                }
+                f.write_str(match records {
+                    Records::Plain => "",
+                    Records::Old => " with timestamps from two days ago",
+                    Records::Committed => " in a transaction that it commits",
+                    Records::Aborted => " in a transaction that it aborts",
+                    Records::Oversized => ", of which the last is oversized",
+                })?;
+                if *over_seconds > 0 {
+                    write!(f, ", during the next {over_seconds} s.")
+                } else {
+                    f.write_str(".")
+                }
+            }
+            Self::Read { group, topic, count, stays_seconds } => {
+                write!(f, "The group {group} reads up to {count} records of {topic}")?;
+                if *stays_seconds > 0 {
+                    write!(f, ", and stays for {stays_seconds} s.")
+                } else {
+                    f.write_str(".")
+                }
+            }
+            Self::AddPartition(topic) => write!(f, "An application adds a partition to {topic}."),
+            Self::DeleteTopic(topic) => write!(f, "An application deletes {topic}."),
+            Self::Configure(topic, config) => {
+                let (key, value) = config.key_and_value();
+                write!(f, "An application sets {key}={value} on {topic}.")
+            }
+            Self::Grant(user, topic) => write!(f, "The user {user} is allowed to read and write {topic}."),
+            Self::Revoke(user, topic) => write!(f, "The ACLs of the user {user} on {topic} are deleted."),
+        }
+    }
+}
+
+impl Display for Process {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Broker(site) => site.fmt(f),
+            Self::Daemon(number) => write!(f, "daemon-{number}"),
+        }
+    }
+}
+
+impl Display for Fault {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        match self {
+            Self::Stop(process, Signal::Terminate) => write!(f, "The process {process} is stopped."),
+            Self::Stop(process, Signal::Kill) => write!(f, "The process {process} is killed."),
+            Self::Stop(process, Signal::Freeze) => write!(f, "The process {process} is frozen."),
+            Self::Start(process, disk) => {
+                write!(f, "The process {process} returns")?;
+                match disk {
+                    Disk::Whole => write!(f, "."),
+                    Disk::Shorter => write!(f, " without some of the bytes that it had not flushed."),
+                    Disk::Snapshot => write!(f, " from its last snapshot."),
+                    Disk::Without(topic) => write!(f, " without the records of {topic}."),
+                    Disk::Empty => write!(f, " empty, with its cluster id."),
+                    Disk::Rebuilt => write!(f, " empty, with a new cluster id."),
+                }
+            }
+            Self::Snapshot(site) => write!(f, "A snapshot of {site} is taken."),
+            Self::Cut { site, daemon: None } => write!(f, "The daemons are cut off from {site}."),
+            Self::Cut { site, daemon: Some(daemon) } => {
+                write!(f, "The line from daemon-{daemon} to {site} is cut.")
+            }
+            Self::Slow { site, round_trip_ms } => {
+                write!(f, "A round trip to {site} takes {round_trip_ms} ms.")
+            }
+            Self::Stall { site, seconds } => {
+                write!(f, "The open connections to {site} stall for {seconds} s.")
+            }
+            Self::Mend(site) => write!(f, "The lines to {site} are mended."),
+            Self::Refuse(site, Refusal { api_key, error_code, takes_effect, topic, seconds }) => {
+                write!(
+                    f,
+                    "The cluster {site} answers {} with {}",
+                    ApiKey(*api_key).name(),
+                    ErrorCode(*error_code).name()
+                )?;
+                if let Some(topic) = topic {
+                    write!(f, " for {topic}")?;
+                }
+                if *takes_effect {
+                    write!(f, ", although it carries the request out,")?;
+                }
+                match seconds {
+                    Some(seconds) => write!(f, " during the next {seconds} s."),
+                    None => write!(f, " once."),
+                }
+            }
+            Self::Expire(site, topic) => write!(f, "Retention deletes all records of {topic} at {site}."),
+            Self::PassDays(days) => write!(f, "{days} days pass."),
+        }
+    }
+}

@@ -1,0 +1,223 @@
+//! Strait's daemon and broker in one process, through random histories. README.md explains how to use and extend it.
+
+// Many seeds, and one history.
+mod run;
+mod search;
+// Operators, applications and faults at work.
+mod play;
+// What must hold.
+mod check;
+// Processes and lines.
+mod world;
+// Histories as data.
+mod errors;
+mod history;
+
+use std::io::Write;
+use std::num::NonZero;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result, bail};
+use clap::Parser;
+
+use crate::check::{Failure, Symptom};
+use crate::history::History;
+use crate::play::Outcome;
+use crate::world::Addresses;
+
+/// Plays random histories of operators, applications and faults on the whole product, and checks the result.
+#[derive(Parser)]
+#[command(name = "tests/histories/run")]
+enum Command {
+    /// Simulate the histories of many seeds. Exits with 1 if a failure is not in known-failures.txt.
+    Search {
+        #[command(flatten)]
+        seeds: Seeds,
+        /// The number of histories that run at once. The default is the number of cores.
+        #[arg(long)]
+        jobs: Option<NonZero<u8>>,
+        /// Simulate each history twice, and fail if the daemons' requests differ.
+        #[arg(long)]
+        twice: bool,
+    },
+    /// Print histories as JSON, one on each line, without playing them. Use it to find the seeds that have certain steps.
+    Draw(Seeds),
+    /// Simulate one history and print its story. Exits with 1 if it has any failure.
+    Play {
+        /// A seed, or a file that `shrink --save` has written.
+        history: String,
+        /// Also print the log of the processes, with a filter such as `info` or `strait_replicator_flow=debug`.
+        #[arg(long, value_name = "FILTER")]
+        log: Option<String>,
+    },
+    /// Remove steps and settings for as long as the failure stays, and print the story of the rest.
+    Shrink {
+        /// A seed, or a file that `shrink --save` has written.
+        history: String,
+        /// The symptom to keep. The default is that of the first failure.
+        #[arg(long)]
+        symptom: Option<Symptom>,
+        /// Keep only a failure whose description contains this text.
+        #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+        containing: String,
+        /// Write the shrunk history to this file.
+        #[arg(long, value_name = "FILE")]
+        save: Option<PathBuf>,
+    },
+    /// Play one history on Apache Kafka and real daemons. Exits with 1 if its symptoms differ from those in the simulation.
+    Replay {
+        /// A seed, or a file that `shrink --save` has written.
+        history: String,
+        /// The executable `strait`.
+        #[arg(long, value_name = "FILE", env = "STRAIT_BIN")]
+        strait: PathBuf,
+        /// The first of the 40 loopback ports to use.
+        #[arg(long, value_name = "PORT", default_value_t = 27_000, value_parser = clap::value_parser!(u16).range(1_024..=i64::from(u16::MAX - Addresses::PORTS)))]
+        port: u16,
+        /// Also print the log of the daemons.
+        #[arg(long)]
+        log: bool,
+    },
+    /// Simulate the history on standard input, and print the outcome as JSON.
+    #[command(hide = true)]
+    Child,
+}
+
+#[derive(clap::Args)]
+struct Seeds {
+    /// These seeds, instead of a range.
+    #[arg(conflicts_with_all = ["first", "count"])]
+    seeds: Vec<u64>,
+    /// The first seed of the range.
+    #[arg(long, default_value_t = 1)]
+    first: u32,
+    /// The number of seeds in the range.
+    #[arg(long, default_value = "100")]
+    count: NonZero<u32>,
+}
+
+impl Seeds {
+    fn into_seeds(self) -> impl Iterator<Item = u64> + Send {
+        let count = if self.seeds.is_empty() { self.count.get() } else { 0 };
+        self.seeds.into_iter().chain(u64::from(self.first)..u64::from(self.first) + u64::from(count))
+    }
+}
+
+fn main() -> ExitCode {
+    match execute(Command::parse()) {
+        Ok(true) => ExitCode::SUCCESS,
+        Ok(false) => ExitCode::FAILURE,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::from(2)
+        }
+    }
+}
+
+fn execute(command: Command) -> Result<bool> {
+    match command {
+        Command::Search { seeds, jobs, twice } => {
+            let jobs = jobs.map(NonZero::from).map_or_else(std::thread::available_parallelism, Ok)?;
+            search::search(seeds.into_seeds(), jobs.get(), twice)
+        }
+        Command::Draw(seeds) => {
+            let mut output = std::io::stdout().lock();
+            for seed in seeds.into_seeds() {
+                writeln!(output, "{}", serde_json::to_string(&History::draw(seed))?)?;
+            }
+            Ok(true)
+        }
+        Command::Play { history, log } => {
+            let history = load(&history)?;
+            log.as_deref().map(run::show_log).transpose()?;
+            print!("{}", history.setup);
+            let outcome = run::simulate(history, true)?;
+            print_verdict(&outcome);
+            Ok(outcome.failures.is_empty())
+        }
+        Command::Shrink { history, symptom, containing, save } => {
+            shrink(load(&history)?, symptom, &containing, save).map(|()| true)
+        }
+        Command::Replay { history, strait, port, log } => replay(&load(&history)?, strait, port, log),
+        Command::Child => {
+            let outcome = run::simulate(serde_json::from_reader(std::io::stdin())?, false)?;
+            println!("{}", serde_json::to_string(&outcome)?);
+            Ok(true)
+        }
+    }
+}
+
+fn load(seed_or_file: &str) -> Result<History> {
+    if let Ok(seed) = seed_or_file.parse() {
+        return Ok(History::draw(seed));
+    }
+    let text = std::fs::read_to_string(seed_or_file)
+        .with_context(|| format!("{seed_or_file} is neither a seed nor a readable file"))?;
+    serde_json::from_str(&text).with_context(|| format!("{seed_or_file} is not a history"))
+}
+
+fn symptoms(outcome: &Outcome) -> String {
+    let mut names = Vec::from_iter(outcome.failures.iter().map(|failure| failure.symptom.to_string()));
+    names.sort();
+    if names.is_empty() { "no failure".to_owned() } else { names.join(", ") }
+}
+
+fn print_verdict(outcome: &Outcome) {
+    for failure in outcome
+        .failures
+        .iter()
+        .filter(|failure| !outcome.story.iter().any(|line| line.ends_with(&failure.detail)))
+    {
+        println!("FAILURE {}: {}", failure.symptom, failure.detail);
+    }
+    let circumstances = Vec::from_iter(outcome.circumstances.iter().map(ToString::to_string)).join(" ");
+    println!(
+        "\nResult: {} [{circumstances}]; {} requests with the trace {:016x}",
+        symptoms(outcome),
+        outcome.requests,
+        outcome.trace
+    );
+}
+
+fn shrink(history: History, symptom: Option<Symptom>, containing: &str, save: Option<PathBuf>) -> Result<()> {
+    let mut outcome = run::simulate_apart(&history)?;
+    let is_wanted = |failure: &Failure, symptom: Option<Symptom>| {
+        symptom.is_none_or(|one| one == failure.symptom) && failure.detail.contains(containing)
+    };
+    let Some(symptom) =
+        outcome.failures.iter().find(|failure| is_wanted(failure, symptom)).map(|failure| failure.symptom)
+    else {
+        bail!("the history has no such failure; its result is: {}", symptoms(&outcome));
+    };
+    let (steps, mut runs) = (history.prelude.len() + history.steps.len(), 0);
+    let shrunk = history::shrink(history, |candidate| {
+        runs += 1;
+        let failing = run::simulate_apart(candidate)
+            .ok()
+            .filter(|tried| tried.failures.iter().any(|failure| is_wanted(failure, Some(symptom))));
+        failing.map(|failing| outcome = failing).is_some()
+    });
+    println!(
+        "{} of {steps} steps still cause {symptom}, after {runs} runs.\n",
+        shrunk.prelude.len() + shrunk.steps.len()
+    );
+    println!("{}{}", shrunk.setup, outcome.story.join("\n"));
+    print_verdict(&outcome);
+    if let Some(file) = save {
+        std::fs::write(&file, serde_json::to_string_pretty(&shrunk)? + "\n")
+            .with_context(|| format!("failed to write {}", file.display()))?;
+    }
+    Ok(())
+}
+
+fn replay(history: &History, strait: PathBuf, port: u16, shows_logs: bool) -> Result<bool> {
+    if let Some(step) = history.prelude.iter().chain(&history.steps).find(|step| !step.can_be_real()) {
+        bail!("only the simulation can play this step: {step}");
+    }
+    let simulated = symptoms(&run::simulate_apart(history)?);
+    print!("{}", history.setup);
+    let real = symptoms(&run::play_on_kafka(history, strait, port, shows_logs)?);
+    println!("\nIn the simulation: {simulated}\nOn Apache Kafka:   {real}");
+    Ok(simulated == real)
+}

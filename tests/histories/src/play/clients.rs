@@ -1,0 +1,188 @@
+//! One producer's or consumer's session, which notes everything that the client is told.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, Result};
+use bytes::Bytes;
+use strait_client::{
+    ClientConfig, Consumer, ConsumerConfig, Header, Producer, ProducerConfig, ProducerRecord, TopicPartition,
+};
+use tokio::time::{Instant, sleep};
+
+use super::member::Member;
+use crate::check::{Facts, Fate, LogId, RecordId, Written};
+use crate::history::{Group, Records, Site, Topic, Write};
+use crate::world::LARGEST_BATCH_BYTES;
+
+const ID_HEADER: &str = "id";
+/// The age of `Records::Old`.
+pub(super) const OLD: Duration = Duration::from_secs(2 * 86_400);
+/// Few keys, so that each is written often.
+const KEYS: usize = 3;
+
+pub(super) fn record_id(headers: &[Header]) -> Option<RecordId> {
+    let header = headers.iter().find(|header| header.key == ID_HEADER)?;
+    std::str::from_utf8(header.value.as_ref()?).ok()?.parse().ok()
+}
+
+pub(super) struct Writing {
+    pub(super) write: Write,
+    pub(super) site: Site,
+    pub(super) name: String,
+    pub(super) partitions: usize,
+    pub(super) client: ClientConfig,
+    pub(super) facts: Rc<RefCell<Facts>>,
+    pub(super) began: Instant,
+    /// Whether the cluster is one that clients should have left.
+    pub(super) is_stray: bool,
+}
+
+impl Writing {
+    /// Returns the error that ended the session early, which the brokers may well have caused.
+    pub(super) async fn run(self) -> Result<()> {
+        let Write { count, records, over_seconds, .. } = self.write;
+        let (stay, first_id) = (self.facts.borrow().stay, self.facts.borrow().records.len());
+        let is_transaction = matches!(records, Records::Committed | Records::Aborted);
+        let mut config = ProducerConfig::from_properties([
+            ("max.block.ms", "4000"),
+            ("request.timeout.ms", "4000"),
+            ("delivery.timeout.ms", "6000"),
+        ])?;
+        if is_transaction {
+            config
+                .set("transactional.id", &format!("app-{first_id}-{}", self.began.elapsed().as_millis()))?;
+        }
+        let producer = Producer::new(self.client.clone(), config)?;
+        if is_transaction {
+            producer.init_transactions().await?;
+            producer.begin_transaction()?;
+        }
+        let time = Duration::from_secs(over_seconds);
+        let rounds = if is_transaction { 1 } else { count.min(1 + 4 * over_seconds as usize) };
+        let mut delivered = Vec::new();
+        for round in 0..rounds {
+            let mut deliveries = Vec::new();
+            for index in count * round / rounds..count * (round + 1) / rounds {
+                let (id, record) = self.next_record(stay, index + 1 == count);
+                deliveries.push((id, producer.send(record).await?));
+            }
+            for (id, delivery) in deliveries {
+                let offset = delivery.await?.offset.context("an acknowledgement without an offset")?;
+                self.facts.borrow_mut().decide(
+                    id,
+                    offset,
+                    if is_transaction { Fate::Unknown } else { Fate::Acknowledged },
+                );
+                delivered.push((id, offset));
+            }
+            sleep(time / rounds as u32).await;
+        }
+        let settle = |fate| {
+            delivered.iter().for_each(|&(id, offset)| self.facts.borrow_mut().decide(id, offset, fate))
+        };
+        match records {
+            Records::Committed => producer.commit_transaction().await.map(|()| settle(Fate::Acknowledged))?,
+            Records::Aborted => producer.abort_transaction().await.map(|()| settle(Fate::Aborted))?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn next_record(&self, stay: u32, is_last: bool) -> (RecordId, ProducerRecord) {
+        let (mut facts, Write { topic, records, .. }) = (self.facts.borrow_mut(), self.write);
+        let id = facts.records.len();
+        let (key, partition) = ((id % KEYS) as u8, (id % self.partitions) as i32);
+        let log = LogId { site: self.site, name: self.name.clone(), partition };
+        let mut written =
+            Written { key, is_private: id % 5 == 4, ..Written::new(topic, log, stay, self.began.elapsed()) };
+        let is_oversized = is_last && records == Records::Oversized;
+        written.is_tombstone = topic.is_compacted() && id % 7 == 6 && !is_oversized;
+        // A producer that outlasts a move is as stray as one that begins at the old side.
+        written.is_optional = self.is_stray || facts.stay != stay;
+        let mut value = format!("the value of record {id}").into_bytes();
+        if is_oversized {
+            value.extend(std::iter::repeat_with(|| fastrand::u8(..)).take(LARGEST_BATCH_BYTES + 50_000));
+        }
+        let mut record =
+            ProducerRecord::new(&self.name, value).with_partition(partition).with_key(format!("key-{key}"));
+        record = record.with_header(ID_HEADER, id.to_string());
+        if written.is_private {
+            record = record.with_header("private", Bytes::new());
+        }
+        record.value.take_if(|_| written.is_tombstone);
+        if records == Records::Old {
+            record.timestamp_ms = (SystemTime::now() - OLD)
+                .duration_since(UNIX_EPOCH)
+                .ok()
+                .map(|since| since.as_millis() as i64);
+        }
+        facts.records.push(written);
+        (id, record)
+    }
+}
+
+pub(super) struct Reading {
+    pub(super) group: Group,
+    pub(super) topic: Topic,
+    pub(super) site: Site,
+    pub(super) partitions: Vec<TopicPartition>,
+    pub(super) count: usize,
+    pub(super) stays: Duration,
+    pub(super) client: ClientConfig,
+    pub(super) facts: Rc<RefCell<Facts>>,
+    pub(super) began: Instant,
+}
+
+impl Reading {
+    const POLL: Duration = Duration::from_millis(700);
+    const JOIN_LIMIT: Duration = Duration::from_secs(15);
+
+    pub(super) async fn run(self) -> Result<()> {
+        let mut consumer = Consumer::new(
+            self.client.clone(),
+            ConsumerConfig::from_properties([
+                ("group.id", self.group.to_string().as_str()),
+                ("auto.offset.reset", "earliest"),
+                ("isolation.level", "read_committed"),
+                ("enable.auto.commit", "false"),
+                ("allow.auto.create.topics", "false"),
+                ("default.api.timeout.ms", "5000"),
+                ("max.poll.records", &self.count.min(500).to_string()),
+            ])?,
+        )?;
+        match self.group {
+            Group::Billing => {
+                consumer.subscribe(&Vec::from_iter(self.partitions.iter().map(|(name, _)| name.as_str())))?
+            }
+            Group::Search | Group::Archive => consumer.assign(&self.partitions)?,
+        }
+        let (began, mut left) = (Instant::now(), self.count);
+        while left > 0 && began.elapsed() < Self::JOIN_LIMIT {
+            let is_placed = self.partitions.iter().all(|partition| consumer.position(partition).is_some());
+            let records = consumer.poll(Self::POLL).await?;
+            if records.is_empty() && is_placed {
+                break;
+            }
+            left = left.saturating_sub(records.len());
+            let readers = &mut self.facts.borrow_mut().readers;
+            readers
+                .entry((self.group, self.topic))
+                .or_default()
+                .read
+                .extend(records.iter().filter_map(|record| record_id(&record.headers)));
+        }
+        let member = match self.group {
+            Group::Search => Some(Member::join_and_commit(&consumer, self.group).await?),
+            Group::Billing | Group::Archive => consumer.commit().await.map(|()| None)?,
+        };
+        self.facts.borrow_mut().readers.entry((self.group, self.topic)).or_default().committed =
+            Some((self.began.elapsed(), self.site));
+        sleep(self.stays).await;
+        if let Some(member) = member {
+            member.leave().await?;
+        }
+        Ok(consumer.close(Duration::from_secs(5)).await?)
+    }
+}

@@ -1,0 +1,140 @@
+//! Injects faults, and notes what each of them excuses.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use strait_client::TopicPartition;
+use strum::VariantArray;
+
+use super::applications::allow_transactions;
+use super::clients::OLD;
+use super::observer::read_cluster;
+use super::stage::Stage;
+use crate::check::{Circumstance, Facts};
+use crate::history::{Disk, Fault, Process, Site, Topic};
+
+const DAY: Duration = Duration::from_secs(86_400);
+/// Kafka's default for records and for the offsets of groups.
+const RETENTION: Duration = DAY.saturating_mul(7);
+/// Makes DeleteRecords delete up to the high watermark.
+const ALL_RECORDS: i64 = -1;
+/// A flow lists the source's partitions every 2 s.
+const DISCOVERY_TIME: Duration = Duration::from_millis(2_900);
+
+pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
+    let lines = &stage.world.lines;
+    match *fault {
+        Fault::Snapshot(site) => return stage.world.snapshot(site),
+        Fault::Refuse(site, refusal) => {
+            lines.refuse(site, refusal);
+            stage.note(Circumstance::Refusal);
+            stage.facts().troubled_topics.extend(refusal.topic);
+            // The next look finds out whether this disturbs all topics.
+            return Ok(());
+        }
+        Fault::Stop(process, signal) => stage.world.stop(process, signal).await?,
+        Fault::Start(process, disk) => start(stage, process, disk).await?,
+        Fault::Cut { site, daemon } => lines.cut(site, daemon),
+        Fault::Slow { site, round_trip_ms } => lines.slow(site, Duration::from_millis(round_trip_ms)),
+        Fault::Stall { site, seconds } => lines.stall(site, Duration::from_secs(seconds)),
+        Fault::Mend(site) => lines.mend(site),
+        Fault::Expire(site, topic) => expire(stage, site, topic).await?,
+        Fault::PassDays(days) => {
+            stage.world.skip_time(DAY * days)?;
+            note_days(&mut stage.facts(), stage.now());
+            // Every periodic task of the brokers is due now.
+            stage.pause(Duration::from_secs(2)).await?;
+        }
+    }
+    stage.facts().disturb();
+    Ok(())
+}
+
+async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
+    let is_started_anew = stage.world.run(process, disk).await?;
+    let (Process::Broker(site), true) = (process, is_started_anew && disk != Disk::Whole) else {
+        return Ok(());
+    };
+
+    note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
+    allow_transactions(stage, site).await
+}
+
+fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
+    facts.circumstances.insert(Circumstance::Damage);
+    facts.stay += 1;
+    // A flow that has lost its positions begins at `latest` again.
+    let is_latest = facts.has(Circumstance::Latest);
+    for &topic in Topic::VARIANTS.iter().filter(|topic| only.is_none_or(|only| only == **topic)) {
+        let state = facts.topic(topic);
+        let (has_producers, has_consumers) = (state.producers_at == site, state.consumers_at == site);
+        state.is_closed = false;
+        state.rights.clear();
+        facts.each_record(Some(topic), |record| {
+            record.may_vanish = true;
+            record.is_optional |= is_latest;
+            record.not_expected_at.extend(has_producers.then_some(site));
+        });
+        for (_, reader) in facts.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
+            reader.may_skip |= has_consumers;
+        }
+    }
+}
+
+/// Strait cannot name records that were deleted before it had a position for their partition.
+fn is_unknown_to_strait(facts: &Facts, topic: Topic) -> bool {
+    let state = &facts.topics[&topic];
+    let is_known = state
+        .changed_at
+        .zip(state.copied_at)
+        .is_some_and(|(changed, copied)| copied > changed + DISCOVERY_TIME);
+    !is_known
+        || [
+            Circumstance::Edit,
+            Circumstance::Recopy,
+            Circumstance::Damage,
+            Circumstance::Graph,
+            Circumstance::TwoWay,
+        ]
+        .into_iter()
+        .any(|one| facts.has(one))
+}
+
+fn note_days(facts: &mut Facts, now: Duration) {
+    facts.circumstances.insert(Circumstance::Days);
+    let may_vanish = is_unknown_to_strait(facts, Topic::Events);
+    facts.each_record(Some(Topic::Events), |record| {
+        if now + OLD >= record.at + RETENTION {
+            record.may_vanish |= may_vanish;
+            record.not_expected_at.extend(Site::VARIANTS);
+        }
+    });
+    // An offset that was synced earlier, and has not changed since, expires first.
+    if now >= RETENTION {
+        facts.readers.values_mut().for_each(|reader| reader.committed = None);
+    }
+}
+
+async fn expire(stage: &mut Stage, site: Site, topic: Topic) -> Result<()> {
+    let Some(admin) = stage.world.admin(site).filter(|_| !topic.is_compacted()) else {
+        stage.tell_result("(not possible now)");
+        return Ok(());
+    };
+    let logs: Vec<TopicPartition> = stage
+        .facts()
+        .logs
+        .keys()
+        .filter(|log| log.site == site && log.is_of(topic))
+        .map(|log| (log.name.clone(), log.partition))
+        .collect();
+    admin.delete_records(&Vec::from_iter(logs.into_iter().map(|log| (log, ALL_RECORDS)))).await?;
+    read_cluster(&stage.world, &stage.shared_facts, site).await?;
+    let facts = &mut *stage.facts();
+    facts.circumstances.insert(Circumstance::Expiry);
+    let may_vanish = is_unknown_to_strait(facts, topic);
+    facts.each_record(Some(topic), |record| {
+        record.may_vanish |= may_vanish;
+        record.not_expected_at.insert(site);
+    });
+    Ok(())
+}

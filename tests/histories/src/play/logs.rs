@@ -1,0 +1,127 @@
+//! Reads whole logs with plain Fetch requests, and decides by the markers which records are committed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, TopicPartition};
+use strait_wire::batch::{self, ClosedBatch, Compression, ControlKind, DecompressionLimit};
+use strait_wire::error_code::ErrorCode;
+use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic};
+
+use super::clients::record_id;
+use crate::check::{Entry, Log, LogId};
+use crate::history::{Site, Topic};
+
+/// The last version that names topics.
+const FETCH_VERSION: i16 = 12;
+const FETCH_BYTES: i32 = 8 << 20;
+/// Applications write far fewer records, so the beginning of a longer log already shows what is wrong.
+const MOST_RECORDS: usize = 200_000;
+/// Topics may be created, deleted and cleaned during a read.
+const ATTEMPTS: u32 = 100;
+
+pub(super) async fn read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Log>> {
+    let mut attempt = 1;
+    loop {
+        match try_read_logs(admin, site).await {
+            Err(_) if attempt < ATTEMPTS => tokio::time::sleep(Duration::from_millis(100)).await,
+            result => return result.with_context(|| format!("failed to read the logs of {site}")),
+        }
+        attempt += 1;
+    }
+}
+
+async fn try_read_logs(admin: &Cluster, site: Site) -> Result<BTreeMap<LogId, Log>> {
+    let metadata = admin.refresh(None).await?;
+    let topics = metadata.topics.values().filter(|topic| Topic::named(&topic.name).is_some());
+    let partitions: Vec<TopicPartition> =
+        topics.flat_map(|topic| topic.partitions.keys().map(|index| (topic.name.clone(), *index))).collect();
+    let mut logs = BTreeMap::new();
+    for ((name, partition), start) in
+        admin.list_offsets(&partitions, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await?
+    {
+        let id = LogId { site, name, partition };
+        let log = read_log(admin, &id, start?.offset).await?;
+        logs.insert(id, log);
+    }
+    Ok(logs)
+}
+
+async fn read_log(admin: &Cluster, id: &LogId, start: i64) -> Result<Log> {
+    let (connection, mut reading, mut next, mut end) =
+        (admin.controller().await?, Reading::default(), start, None);
+    while end.is_none_or(|end| next < end) && reading.log.entries.len() < MOST_RECORDS {
+        let partition = FetchPartition {
+            partition: id.partition,
+            fetch_offset: next,
+            partition_max_bytes: FETCH_BYTES,
+            ..Default::default()
+        };
+        let topics =
+            vec![FetchTopic { topic: id.name.clone(), partitions: vec![partition], ..Default::default() }];
+        let request = FetchRequest { max_bytes: FETCH_BYTES, topics, ..Default::default() };
+        let response = connection.call_at(&request, FETCH_VERSION).await?;
+        let data = response
+            .responses
+            .into_iter()
+            .flat_map(|topic| topic.partitions)
+            .next()
+            .context("no partition")?;
+        ensure!(data.error_code == 0, "{id}: {}", ErrorCode(data.error_code).name());
+        end.get_or_insert(data.high_watermark);
+        let before = next;
+        for entry in batch::closed_batches(data.records.unwrap_or_default().into_bytes()) {
+            let batch::Entry::Closed(batch) = entry? else { bail!("{id} has messages of an old format") };
+            reading.add(&batch, next)?;
+            next = batch.header().next_offset();
+        }
+        if next == before {
+            break;
+        }
+    }
+    Ok(reading.finish())
+}
+
+#[derive(Default)]
+struct Reading {
+    log: Log,
+    /// The records of open transactions, by producer id.
+    open: BTreeMap<i64, Vec<Entry>>,
+}
+
+impl Reading {
+    fn add(&mut self, batch: &ClosedBatch, from: i64) -> Result<()> {
+        let header = batch.header();
+        if header.records_count == 0 {
+            return Ok(());
+        }
+        if header.attributes.is_control() {
+            if let Some(ended) = self.open.remove(&header.producer_id) {
+                let is_commit = batch::control_record(batch)?.kind == ControlKind::Commit;
+                if is_commit { &mut self.log.entries } else { &mut self.log.uncommitted }.extend(ended);
+            }
+            return Ok(());
+        }
+        let records = batch::open(batch, DecompressionLimit(1 << 30))?;
+        let entries = records
+            .iter()
+            .filter(|record| record.offset >= from)
+            .map(|record| Entry { offset: record.offset, record: record_id(&record.headers) });
+        let entries: Vec<Entry> = entries.collect();
+        let is_compressed = header.attributes.compression()? != Compression::None;
+        self.log.has_compressed_records |=
+            is_compressed && entries.iter().any(|entry| entry.record.is_some());
+        match header.attributes.is_transactional() {
+            true => self.open.entry(header.producer_id).or_default().extend(entries),
+            false => self.log.entries.extend(entries),
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Log {
+        self.log.uncommitted.extend(self.open.into_values().flatten());
+        self.log.entries.sort_by_key(|entry| entry.offset);
+        self.log
+    }
+}

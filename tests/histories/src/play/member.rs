@@ -1,0 +1,82 @@
+//! A member of a group with the consumer protocol (KIP-848), which Strait's own consumer does not speak.
+
+use anyhow::{Result, ensure};
+use strait_client::{Connection, Consumer, ErrorCode};
+use strait_wire::message::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
+use strait_wire::message::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+
+use crate::history::Group;
+
+/// The first version with member epochs, and the last that names topics.
+const COMMIT_VERSION: i16 = 9;
+const LEAVING_EPOCH: i32 = -1;
+
+pub(super) struct Member {
+    /// To the cluster's only broker, which is the coordinator of every group.
+    connection: Connection,
+    heartbeat: ConsumerGroupHeartbeatRequest,
+}
+
+impl Member {
+    /// Joins the group, and commits the positions of a consumer that has read its partitions by assignment.
+    pub(super) async fn join_and_commit(consumer: &Consumer, group: Group) -> Result<Self> {
+        let mut topics: Vec<OffsetCommitRequestTopic> = Vec::new();
+        for partition in consumer.assignment() {
+            let Some(committed_offset) = consumer.position(&partition) else { continue };
+            if topics.last().is_none_or(|topic| topic.name != partition.0) {
+                topics.push(OffsetCommitRequestTopic { name: partition.0, ..Default::default() });
+            }
+            let offset = OffsetCommitRequestPartition {
+                partition_index: partition.1,
+                committed_offset,
+                ..Default::default()
+            };
+            topics.last_mut().expect("it was just added").partitions.push(offset);
+        }
+        let (group_id, member_id) = (group.to_string(), format!("member-{}", fastrand::u32(..)));
+        let heartbeat = ConsumerGroupHeartbeatRequest {
+            group_id: group_id.clone(),
+            member_id: member_id.clone(),
+            ..Default::default()
+        };
+        let join = ConsumerGroupHeartbeatRequest {
+            rebalance_timeout_ms: 60_000,
+            subscribed_topic_names: Some(topics.iter().map(|topic| topic.name.clone()).collect()),
+            topic_partitions: Some(Vec::new()),
+            ..heartbeat.clone()
+        };
+        let connection = consumer.cluster().controller().await?;
+        let joined = connection.call(&join).await?;
+        ensure!(joined.error_code == 0, "failed to join {group}: {}", ErrorCode(joined.error_code).name());
+        let commit = OffsetCommitRequest {
+            group_id,
+            member_id,
+            generation_id_or_member_epoch: joined.member_epoch,
+            topics,
+            ..Default::default()
+        };
+        for partition in connection
+            .call_at(&commit, COMMIT_VERSION)
+            .await?
+            .topics
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+        {
+            ensure!(
+                partition.error_code == 0,
+                "failed to commit for {group}: {}",
+                ErrorCode(partition.error_code).name()
+            );
+        }
+        Ok(Self { connection, heartbeat })
+    }
+
+    pub(super) async fn leave(self) -> Result<()> {
+        self.connection
+            .call(&ConsumerGroupHeartbeatRequest { member_epoch: LEAVING_EPOCH, ..self.heartbeat })
+            .await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,100 @@
+//! Plays a history in a world, and then lets the faults end and the system settle.
+
+mod applications;
+mod clients;
+mod faults;
+mod logs;
+mod member;
+mod observer;
+mod operations;
+mod operator;
+mod remedies;
+mod rest;
+mod settle;
+mod stage;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use self::applications::Applications;
+use self::operator::Operator;
+use self::stage::Stage;
+use crate::check::{Circumstance, Failure, Symptom};
+use crate::history::{Disk, History, Process, Step};
+use crate::world::{Addresses, Machines, World};
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Outcome {
+    /// The steps, and what came of each.
+    pub(crate) story: Vec<String>,
+    /// The first failure of each symptom.
+    pub(crate) failures: Vec<Failure>,
+    pub(crate) circumstances: BTreeSet<Circumstance>,
+    pub(crate) duration: Duration,
+    pub(crate) requests: u64,
+    /// A hash of all requests of the daemons.
+    pub(crate) trace: u64,
+}
+
+impl Outcome {
+    pub(crate) fn of_failure(symptom: Symptom, detail: String) -> Self {
+        Self { failures: vec![Failure::new(symptom, detail)], ..Self::default() }
+    }
+}
+
+/// Needs a `LocalSet`. With `tells`, it prints the story as it goes.
+pub(crate) async fn play(
+    history: &History,
+    addresses: Addresses,
+    machines: Box<dyn Machines>,
+    tells: bool,
+) -> Outcome {
+    let mut stage = match World::start(&history.setup, addresses, machines).await {
+        Ok(world) => Stage::new(&history.setup, world, tells),
+        Err(error) => return Outcome::of_failure(Symptom::Unplayable, format!("{error:#}")),
+    };
+    let mut cast = Cast { operator: Operator::new(&history.setup), applications: Applications::default() };
+    if let Err(error) = cast.perform(&mut stage, history).await
+        && !stage.has_ended()
+    {
+        stage.fail([Failure::new(Symptom::Unplayable, format!("{error:#}"))]).ok();
+    }
+    stage.into_outcome()
+}
+
+struct Cast {
+    operator: Operator,
+    applications: Applications,
+}
+
+impl Cast {
+    async fn perform(&mut self, stage: &mut Stage, history: &History) -> Result<()> {
+        self.operator.write_files(stage)?;
+        applications::create_topics(stage).await?;
+        self.take_steps(stage, &history.prelude).await?;
+        self.applications.finish().await?;
+        stage.tell("$ strait replicate --config strait.toml");
+        for number in 0..history.setup.daemons {
+            stage.world.run(Process::Daemon(number), Disk::Whole).await?;
+        }
+        self.take_steps(stage, &history.steps).await?;
+        settle::settle(stage, &mut self.operator, &mut self.applications).await
+    }
+
+    async fn take_steps(&mut self, stage: &mut Stage, steps: &[Step]) -> Result<()> {
+        for step in steps {
+            stage.tell(step);
+            match step {
+                Step::Operator(command) => self.operator.run(stage, &mut self.applications, command).await?,
+                Step::Application(action) => self.applications.act(stage, action).await?,
+                Step::Fault(fault) => faults::inject(stage, fault).await?,
+                Step::Wait { seconds } => stage.wait(Duration::from_secs(*seconds)).await?,
+            }
+            stage.look().await?;
+        }
+        Ok(())
+    }
+}

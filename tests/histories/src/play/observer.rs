@@ -1,0 +1,263 @@
+//! Gathers the facts: it reads the clusters directly, asks the daemons, and points applications to the side that Strait names.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+use serde_json::Value;
+use strum::VariantArray;
+
+use super::logs::read_logs;
+use super::rest::Rest;
+use crate::check::{
+    ActiveSide, Circumstance, Facts, Failure, FlowStatus, LogId, Loss, Named, PartitionStatus, Readiness,
+    Report, Symptom, written_name,
+};
+use crate::history::{
+    Authorizer, Delivery, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic,
+};
+use crate::world::World;
+
+/// An operation whose report has not been seen yet.
+struct RunningMove {
+    asked: Move,
+    id: String,
+    /// The cluster outside the operation's pair at which clients were working when it began.
+    third_cluster: Option<Site>,
+}
+
+pub(super) struct Observer {
+    running: Option<RunningMove>,
+    last_report: Option<Report>,
+    /// The flows that have failed over, and whose source has not been brought back by another operation.
+    awaiting_reverse: BTreeSet<Pair>,
+    /// The flows that start at `latest`, and have not been seen copying yet.
+    not_begun: BTreeSet<Pair>,
+}
+
+impl Observer {
+    pub(super) fn new(setup: &Setup) -> Self {
+        let not_begun =
+            setup.flows.iter().filter(|flow| flow.starts_at_latest).map(|flow| flow.pair).collect();
+        Self { running: None, last_report: None, awaiting_reverse: BTreeSet::new(), not_begun }
+    }
+
+    pub(super) fn running_move(&self) -> Option<Move> {
+        self.running.as_ref().map(|running| running.asked)
+    }
+
+    /// The report of the last operation, once that has ended.
+    pub(super) fn last_report(&self) -> Option<&Report> {
+        self.last_report.as_ref()
+    }
+
+    pub(super) fn awaiting_reverse(&self) -> Option<Pair> {
+        self.awaiting_reverse.first().copied()
+    }
+
+    pub(super) fn watch_move(&mut self, facts: &mut Facts, asked: Move, id: String) {
+        let moved = facts.topics.iter().filter(|(topic, _)| asked.only.is_none_or(|only| only == **topic));
+        let third_cluster = moved.map(|(_, topic)| topic.producers_at).find(|site| !asked.flow.has(*site));
+        self.running = Some(RunningMove {
+            asked,
+            id,
+            third_cluster: third_cluster.filter(|_| asked.operation != Operation::Reverse),
+        });
+        self.last_report = None;
+        facts.moved.extend(
+            [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),
+        );
+        facts.circumstances.insert(Circumstance::Move);
+        facts
+            .circumstances
+            .extend((asked.operation == Operation::Failover).then_some(Circumstance::Failover));
+    }
+
+    pub(super) fn forget_move(&mut self) {
+        self.running = None;
+    }
+
+    pub(super) async fn look(&mut self, world: &World, facts: &RefCell<Facts>) -> Result<Vec<Failure>> {
+        let failures = Vec::from_iter(self.look_at_move(world, facts).await?);
+        for &site in world.admins().keys() {
+            read_cluster(world, facts, site).await?;
+        }
+        let daemons = Rest::of_running_daemons(world);
+        facts.borrow_mut().status = Default::default();
+        for rest in &daemons {
+            ask_daemon(rest, facts).await?;
+        }
+        let facts = &mut *facts.borrow_mut();
+        if !self.not_begun.is_empty() {
+            facts.each_record(None, |record| record.is_optional = true);
+        }
+        self.not_begun.retain(|pair| {
+            !facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0)
+        });
+        Ok(failures)
+    }
+
+    /// Follows the running operation, if there is one.
+    pub(super) async fn look_at_move(
+        &mut self,
+        world: &World,
+        facts: &RefCell<Facts>,
+    ) -> Result<Option<Failure>> {
+        let (Some(running), Some(rest)) = (&self.running, Rest::of_running_daemons(world).into_iter().next())
+        else {
+            return Ok(None);
+        };
+        let flow = running.asked.flow;
+        let report: Option<Report> = rest.get(&format!("flows/{flow}/reports/{}", running.id), "").await?;
+        let report = report.filter(|report| ["done", "aborted"].contains(&report.operation.state.as_str()));
+        let is_answered = follow_active_side(&rest, facts, running.asked).await?;
+        let (Some(report), true) = (report, is_answered) else { return Ok(None) };
+        let is_done = report.operation.state == "done";
+        let facts = &mut *facts.borrow_mut();
+        facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+        if is_done
+            && report.operation.options.unsent.as_deref() == Some("replay")
+            && running.asked.only.is_none()
+        {
+            facts.named.retain(|named| named.flow != flow || named.reason.is_some());
+        }
+        if is_done {
+            self.awaiting_reverse.retain(|other| ![flow, flow.reversed()].contains(other));
+            self.awaiting_reverse.extend((running.asked.operation == Operation::Failover).then_some(flow));
+        }
+        let failure = running.third_cluster.filter(|_| is_done).map(|site| {
+            Failure::new(
+                Symptom::TwoSidesActive,
+                format!("the {} of {flow} is done, while clients work at {site}", running.asked.operation),
+            )
+        });
+        (self.running, self.last_report) = (None, Some(report));
+        Ok(failure)
+    }
+}
+
+fn named(flow: Pair, loss: &Loss) -> Named {
+    let log = LogId { site: flow.source, name: loss.topic.clone(), partition: loss.partition };
+    // A range that ends before it begins has an end that Strait does not know.
+    let last_offset = if loss.last_offset < 0 { i64::MAX } else { loss.last_offset };
+    Named { flow, log, first_offset: loss.first_offset, last_offset, reason: loss.reason.clone() }
+}
+
+pub(super) async fn read_cluster(world: &World, facts: &RefCell<Facts>, site: Site) -> Result<()> {
+    let Some(admin) = world.admin(site) else { return Ok(()) };
+    let logs = read_logs(admin, site).await?;
+    facts.borrow_mut().set_logs(site, logs);
+    if facts.borrow().setup.authorizer != Authorizer::None {
+        let acls = admin.describe_topic_acls().await?;
+        facts.borrow_mut().acls.insert(site, acls);
+    }
+    let groups: BTreeSet<Group> = facts.borrow().readers.keys().map(|(group, _)| *group).collect();
+    for group in groups {
+        for (_, offsets) in admin.committed_offsets(&[group.to_string()]).await? {
+            let committed = &mut facts.borrow_mut().committed;
+            committed.retain(|(of, log), _| (*of, log.site) != (group, site));
+            for (name, partitions) in offsets? {
+                let offsets = partitions.into_iter().filter(|(_, committed)| committed.offset >= 0);
+                committed.extend(offsets.map(|(partition, one)| {
+                    ((group, LogId { site, name: name.clone(), partition }), one.offset)
+                }));
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn ask_daemon(rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
+    for flow in rest.get::<Vec<FlowStatus>>("flows", "/flows").await?.into_iter().flatten() {
+        let pair = flow.pair();
+        let ledger: Option<Vec<Loss>> = rest.get(&format!("flows/{pair}/ledger"), "/ledger").await?;
+        let partitions: Option<Vec<PartitionStatus>> =
+            rest.get(&format!("flows/{pair}/partitions"), "/partitions").await?;
+        let active: Option<ActiveSide> =
+            if flow.is_failed_over() { rest.get(&format!("flows/{pair}/active"), "").await? } else { None };
+        if facts.borrow().has(Circumstance::Edit) {
+            follow_settings(rest, facts, pair).await?;
+        }
+        let facts = &mut *facts.borrow_mut();
+        facts.named.extend(ledger.iter().flatten().map(|loss| named(pair, loss)));
+        facts.status.partitions.extend(partitions.into_iter().flatten().map(|partition| (pair, partition)));
+        facts.has_warned_of_split_brain |=
+            active.as_ref().is_some_and(|active| active.split_brain_at_ms.is_some());
+        facts.status.active.extend(active.map(|active| (pair, active)));
+        facts.may_repeat_at.extend((flow.repeated_records_total > 0).then_some(pair.target));
+        facts.status.flows.push((rest.daemon, flow));
+    }
+    Ok(())
+}
+
+/// Asks which of the operator's edits are in force, since overrides hide the file and can be lost with their cluster.
+async fn follow_settings(rest: &Rest, facts: &RefCell<Facts>, pair: Pair) -> Result<()> {
+    let Some(settings) = rest.get::<Vec<Value>>(&format!("flows/{pair}/config"), "/values").await? else {
+        return Ok(());
+    };
+    let value = |key: &str| {
+        settings
+            .iter()
+            .find(|setting| setting["key"] == key)
+            .map_or(Value::Null, |setting| setting["value"].clone())
+    };
+    let facts = &mut *facts.borrow_mut();
+    let Some(flow) = facts.setup.flows.iter_mut().find(|flow| flow.pair == pair) else { return Ok(()) };
+    flow.naming = serde_json::from_value::<Naming>(value("rename"))?;
+    flow.delivery = serde_json::from_value::<Delivery>(value("delivery"))?;
+    if flow.offsets != Offsets::SameByTopic {
+        flow.offsets = serde_json::from_value(value("offsets"))?;
+    }
+    facts.circumstances.extend(flow.keeps_offsets().then_some(Circumstance::SameOffsets));
+    facts.mistyped.retain(|mistyped| {
+        *mistyped != pair || value("topics").to_string().contains(crate::history::MISTYPED_PATTERN)
+    });
+    Ok(())
+}
+
+/// Moves the applications that work at one of the flow's clusters. Returns whether Strait has named a side for each of them.
+async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) -> Result<bool> {
+    let flow = asked.flow;
+    for &topic in Topic::VARIANTS {
+        if !flow.has(facts.borrow().topics[&topic].producers_at) {
+            continue;
+        }
+        let name = written_name(&facts.borrow(), flow.source, topic);
+        let Some(active) = rest.get::<ActiveSide>(&format!("flows/{flow}/active?topic={name}"), "").await?
+        else {
+            return Ok(false);
+        };
+        let facts = &mut *facts.borrow_mut();
+        let state = facts.topic(topic);
+        state.is_closed = active.cluster.is_none();
+        state.consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
+        if let Some(site) = active.cluster.filter(|site| *site != state.producers_at) {
+            state.producers_at = site;
+            facts.stay += 1;
+            if asked.operation == Operation::Failover {
+                facts.forget_unsynced(topic);
+            }
+            if site == flow.target && site != Site::East && facts.setup.flow(flow).is_some() {
+                facts.arrived_by.entry(site).or_insert(flow);
+            }
+        }
+    }
+    Ok(true)
+}
+
+/// Adds fresh readiness to the status of the last look.
+pub(super) async fn evaluate_readiness(world: &World, facts: &RefCell<Facts>) -> Result<()> {
+    for rest in Rest::of_running_daemons(world) {
+        let flows = facts.borrow().status.flows.clone();
+        for (_, flow) in flows.iter().filter(|(daemon, flow)| *daemon == rest.daemon && !flow.is_resting()) {
+            if let Ok(answer) =
+                rest.post(&format!("flows/{}/readiness:evaluate", flow.pair()), Value::Null).await
+                && answer.get("checks").is_some()
+            {
+                let readiness: Readiness = serde_json::from_value(answer)?;
+                facts.borrow_mut().status.readiness.push((rest.daemon, flow.pair(), readiness));
+            }
+        }
+    }
+    Ok(())
+}

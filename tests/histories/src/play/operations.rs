@@ -1,0 +1,112 @@
+//! An operator's promotes, failovers, reverses and failbacks.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use serde_json::{Value, json};
+use ureq::http::Method;
+
+use super::applications::Applications;
+use super::stage::Stage;
+use crate::check::{BeforeMove, Circumstance, Failure, Symptom};
+use crate::history::{Authorizer, Command, Move, Operation};
+
+/// Twice the time that an operation needs if each of its steps runs into its timeout.
+const OPERATION_LIMIT: Duration = Duration::from_secs(1_800);
+
+pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications, asked: Move) -> Result<()> {
+    if !stage.facts().setup.sites().is_superset(&[asked.flow.source, asked.flow.target].into()) {
+        stage.tell_result("(not possible now)");
+        return Ok(());
+    }
+    // "If it prints `you must stop the producers yourself` ..."
+    if asked.operation != Operation::Failover && stage.facts().setup.authorizer != Authorizer::Standard {
+        applications.finish_writing().await?;
+        stage.look().await?;
+    }
+    let flow = asked.flow;
+    let is_missing = stage.facts().status.of(flow).next().is_none()
+        && stage.facts().status.of(flow.reversed()).any(|other| other.is_failed_over());
+    if !is_missing || asked.operation != Operation::Failover {
+        return operate(stage, applications, asked).await;
+    }
+    stage.tell(format_args!(
+        "$ strait flow create {flow} paused=true   # first, as the runbook for a lost target says"
+    ));
+    drop(stage.post("flows", json!({ "source": flow.source, "target": flow.target, "paused": true })).await);
+    operate(stage, applications, Move { waits: true, ..asked }).await?;
+    stage.tell(Command::Delete(flow));
+    drop(stage.call(Method::DELETE, &format!("flows/{flow}"), Value::Null).await);
+    Ok(())
+}
+
+/// Starts an operation, and checks its report if nothing else happens meanwhile.
+async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) -> Result<()> {
+    let Move { operation, flow, only, unsent, force, is_drill, waits } = asked;
+    let is_alone =
+        waits && !is_drill && !applications.are_at_work() && stage.observer.running_move().is_none();
+    let before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
+    // Apache Kafka cannot send clients away, and the broker is to be a model of it.
+    let mut options = json!({ "force": force, "send_clients_away": "never" });
+    if let Some(unsent) = unsent {
+        options["unsent"] = json!(unsent);
+    }
+    if let Some(topic) = only {
+        options["topics"] = json!([format!(".*{topic}.*")]);
+    }
+    let mode = if operation == Operation::Promote { json!("switchover") } else { json!(operation) };
+    let answer = match is_drill {
+        true => {
+            stage.post(&format!("flows/{flow}/drills"), json!({ "mode": mode, "options": options })).await
+        }
+        false => stage.post(&format!("flows/{flow}/{operation}"), options).await,
+    };
+    match answer {
+        Ok(started) => {
+            let id = started["id"].as_str().unwrap_or_default().to_owned();
+            stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
+        }
+        Err(problem) => return stage.fail(before.and_then(|before| before.check_refusal(&problem))),
+    }
+    if !waits {
+        // Long enough for some of the steps, and seldom for all.
+        return stage.pause(Duration::from_millis(fastrand::u64(..1_500))).await;
+    }
+    await_operation(stage).await?;
+    let Some(report) = stage.observer.last_report().cloned() else { return Ok(()) };
+    stage.tell_result(report.summary());
+    let failures = before.map(|before| before.check_report(&stage.facts(), &report));
+    stage.fail(failures.into_iter().flatten())
+}
+
+/// Waits until the running operation has ended. While something is down or disturbed, the operator gives up after a while.
+pub(super) async fn await_operation(stage: &mut Stage) -> Result<()> {
+    let is_disturbed = !stage.world.stopped().is_empty()
+        || stage.world.lines.are_disturbed()
+        || !stage.world.lines.refusals().is_empty();
+    // A damaged cluster may have lost the operation, which then never gets a report.
+    let may_be_lost = stage.facts().has(Circumstance::Damage);
+    let limit = match (is_disturbed, may_be_lost) {
+        (true, _) => Duration::from_secs(40),
+        (false, true) => Duration::from_secs(200),
+        (false, false) => OPERATION_LIMIT,
+    };
+    let began = stage.now();
+    while let Some(running) = stage.observer.running_move() {
+        let waited = stage.now() - began;
+        if waited > limit && is_disturbed {
+            stage.tell_result("The operation is still running.");
+            break;
+        } else if waited > limit {
+            stage.observer.forget_move();
+            let detail =
+                format!("the {} of {} has no report after {limit:?}", running.operation, running.flow);
+            return stage.fail((!may_be_lost).then(|| Failure::new(Symptom::EndlessOperation, detail)));
+        }
+        stage.pause(Duration::from_millis(500) + waited / 8).await?;
+        let failure = stage.observer.look_at_move(&stage.world, &stage.shared_facts).await?;
+        stage.fail(failure)?;
+    }
+    stage.facts().disturb();
+    stage.look().await
+}

@@ -1,0 +1,173 @@
+//! What operators, applications and faults share: the world, the facts, the story and the failures.
+
+use std::cell::{RefCell, RefMut};
+use std::fmt::Display;
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+use ureq::http::Method;
+
+use super::Outcome;
+use super::observer::Observer;
+use super::rest::{Answer, Rest};
+use crate::check::{self, Circumstance, Facts, Failure, Symptom};
+use crate::history::{Setup, Topic};
+use crate::world::World;
+
+/// The longest time between two looks at the clusters.
+const LOOK_INTERVAL: Duration = Duration::from_secs(12);
+
+pub(super) struct Stage {
+    pub(super) world: World,
+    pub(super) observer: Observer,
+    /// Whether the operator has paused, limited or removed something, and not yet undone that.
+    pub(super) is_held_by_operator: bool,
+    pub(super) shared_facts: Rc<RefCell<Facts>>,
+    pub(super) began: Instant,
+    story: Vec<String>,
+    tells: bool,
+    failures: Vec<Failure>,
+}
+
+impl Stage {
+    pub(super) fn new(setup: &Setup, world: World, tells: bool) -> Self {
+        Self {
+            world,
+            observer: Observer::new(setup),
+            is_held_by_operator: false,
+            shared_facts: Rc::new(RefCell::new(Facts::new(setup))),
+            began: Instant::now(),
+            story: Vec::new(),
+            tells,
+            failures: Vec::new(),
+        }
+    }
+
+    pub(super) fn facts(&self) -> RefMut<'_, Facts> {
+        self.shared_facts.borrow_mut()
+    }
+
+    pub(super) fn now(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    /// The REST API of the first daemon that is running.
+    pub(super) fn rest(&self) -> Option<Rest> {
+        Rest::of_running_daemons(&self.world).into_iter().next()
+    }
+
+    /// Calls the REST API as an operator does, and tells of an error.
+    pub(super) async fn call(&mut self, method: Method, path: &str, body: Value) -> Answer {
+        let mut answer = Err("no daemon is running".to_owned());
+        for rest in Rest::of_running_daemons(&self.world) {
+            answer = rest.call(method.clone(), path, body.clone()).await;
+            if !answer.as_ref().is_err_and(|problem| problem.contains("not running on this instance")) {
+                break;
+            }
+        }
+        answer.inspect_err(|problem| self.tell_result(format_args!("error: {problem}")))
+    }
+
+    pub(super) async fn post(&mut self, path: &str, body: Value) -> Answer {
+        self.call(Method::POST, path, body).await
+    }
+
+    pub(super) fn note(&self, circumstance: Circumstance) {
+        self.facts().circumstances.insert(circumstance);
+    }
+
+    pub(super) fn tell(&mut self, line: impl Display) {
+        let line = format!("{:>9.1}  {line}", self.now().as_secs_f64());
+        if self.tells {
+            println!("{line}");
+        }
+        self.story.push(line);
+    }
+
+    /// Tells what came of the last step.
+    pub(super) fn tell_result(&mut self, line: impl Display) {
+        self.tell(format_args!("    {line}"));
+    }
+
+    /// Returns an error if the history cannot usefully go on.
+    pub(super) fn fail(&mut self, failures: impl IntoIterator<Item = Failure>) -> Result<()> {
+        for failure in failures {
+            if self.failures.iter().all(|earlier| earlier.symptom != failure.symptom) {
+                self.tell(format_args!("FAILURE {}: {}", failure.symptom, failure.detail));
+                self.failures.push(failure);
+            }
+        }
+        ensure!(!self.has_ended(), "the history has ended");
+        Ok(())
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.failures.iter().any(|failure| failure.symptom.ends_history())
+    }
+
+    /// Lets time pass without a look at the clusters.
+    pub(super) async fn pause(&mut self, time: Duration) -> Result<()> {
+        let end = Instant::now() + time;
+        while Instant::now() < end {
+            sleep((end - Instant::now()).min(Duration::from_secs(1))).await;
+            self.fail(self.world.lines.storm().map(|storm| Failure::new(Symptom::RequestStorm, storm)))?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn wait(&mut self, mut time: Duration) -> Result<()> {
+        while time > LOOK_INTERVAL {
+            self.pause(LOOK_INTERVAL).await?;
+            self.look().await?;
+            time -= LOOK_INTERVAL;
+        }
+        self.pause(time).await
+    }
+
+    /// Brings the facts up to date, and checks what must hold at all times.
+    pub(super) async fn look(&mut self) -> Result<()> {
+        let crashed = self.world.crashed()?;
+        self.fail(
+            crashed.map(|process| Failure::new(Symptom::Crash, format!("{process} has ended by itself"))),
+        )?;
+        let mut failures = self.observer.look(&self.world, &self.shared_facts).await?;
+        self.note_calm();
+        failures.extend(check::check_always(&self.facts()));
+        self.fail(failures)
+    }
+
+    fn note_calm(&self) {
+        let (now, refusals, mut facts) = (self.now(), self.world.lines.refusals(), self.facts());
+        let is_disturbed = self.is_held_by_operator
+            || self.observer.running_move().is_some()
+            || !self.world.stopped().is_empty()
+            || self.world.lines.are_disturbed()
+            || refusals.iter().any(|refusal| refusal.topic.is_none());
+        let is_copying = |flow: &check::FlowStatus| {
+            ["running", "standby"].contains(&flow.state.as_str()) || flow.is_resting()
+        };
+        let is_calm = !is_disturbed
+            && refusals.is_empty()
+            && facts.status.flows.iter().all(|(_, flow)| is_copying(flow));
+        facts.now = now;
+        let running = facts
+            .status
+            .partitions
+            .iter()
+            .filter(|(_, partition)| partition.state == "running" && !is_disturbed);
+        for topic in Vec::from_iter(running.filter_map(|(_, partition)| Topic::named(&partition.topic))) {
+            facts.topic(topic).copied_at = Some(now);
+        }
+        facts.calm.note(is_calm, now);
+        facts.calm_elsewhere.note(!is_disturbed, now);
+    }
+
+    pub(super) fn into_outcome(self) -> Outcome {
+        let ((requests, trace), duration) = (self.world.lines.trace(), self.now());
+        let circumstances = self.facts().circumstances.clone();
+        Outcome { story: self.story, failures: self.failures, circumstances, duration, requests, trace }
+    }
+}

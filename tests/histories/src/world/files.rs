@@ -1,0 +1,131 @@
+//! The addresses and configuration files of brokers and daemons, which are the same in every world.
+
+use anyhow::Result;
+use serde_json::{Map, Value, json};
+use strait_replicator::current::configuration::Configuration;
+use strum::VariantArray;
+
+use crate::history::{Authorizer, Setup, Site};
+
+/// `message.max.bytes` of every cluster but east.
+pub(crate) const LARGEST_BATCH_BYTES: usize = 200_000;
+
+/// The loopback ports of one history, which begin at `first_port`.
+#[derive(Clone, Copy)]
+pub(crate) struct Addresses {
+    pub(crate) first_port: u16,
+}
+
+impl Addresses {
+    pub(crate) const PORTS: u16 = 40;
+
+    fn address(self, offset: usize) -> String {
+        format!("127.0.0.1:{}", usize::from(self.first_port) + offset)
+    }
+
+    /// Apache Kafka also uses the next port, for its controller.
+    pub(super) fn broker_port(self, site: Site) -> u16 {
+        self.first_port + 2 * site as u16
+    }
+
+    pub(crate) fn broker(self, site: Site) -> String {
+        format!("127.0.0.1:{}", self.broker_port(site))
+    }
+
+    pub(crate) fn http(self, daemon: usize) -> String {
+        self.address(10 + daemon)
+    }
+
+    /// Where the daemon's line to the cluster begins.
+    pub(super) fn line(self, daemon: usize, site: Site) -> String {
+        self.address(20 + daemon * Site::VARIANTS.len() + site as usize)
+    }
+}
+
+/// The properties of a broker. Every time limit has Kafka's default.
+pub(super) fn broker_properties(
+    setup: &Setup,
+    addresses: Addresses,
+    site: Site,
+) -> Vec<(&'static str, String)> {
+    let mut properties = vec![
+        ("auto.create.topics.enable", "false".to_owned()),
+        ("group.initial.rebalance.delay.ms", "0".to_owned()),
+        ("offsets.topic.num.partitions", "2".to_owned()),
+        ("transaction.state.log.num.partitions", "2".to_owned()),
+    ];
+    if site != Site::East {
+        properties.push(("message.max.bytes", LARGEST_BATCH_BYTES.to_string()));
+    }
+    if setup.authorizer == Authorizer::None {
+        return properties;
+    }
+    let is_open = setup.authorizer == Authorizer::OpenByDefault && site != Site::East;
+    let users = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin" user_admin="admin" user_strait="strait" user_app="app";"#;
+    let listener = format!("SASL://{}", addresses.broker(site));
+    // Apache Kafka's controller listener has no logins.
+    let super_users = format!("User:admin;User:ANONYMOUS{}", if is_open { "" } else { ";User:strait" });
+    properties.extend([
+        ("listeners", listener.clone()),
+        ("advertised.listeners", listener),
+        ("inter.broker.listener.name", "SASL".to_owned()),
+        ("listener.security.protocol.map", "SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned()),
+        ("sasl.enabled.mechanisms", "PLAIN".to_owned()),
+        ("sasl.mechanism.inter.broker.protocol", "PLAIN".to_owned()),
+        ("listener.name.sasl.plain.sasl.jaas.config", users.to_owned()),
+        ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer".to_owned()),
+        ("allow.everyone.if.no.acl.found", is_open.to_string()),
+        ("super.users", super_users),
+    ]);
+    properties
+}
+
+pub(super) fn daemon_file(
+    setup: &Setup,
+    addresses: Addresses,
+    daemon: usize,
+    flows: &[Value],
+) -> Result<String> {
+    let cluster = |site: Site| {
+        let broker = addresses.broker(site);
+        let mut cluster =
+            json!({ "bootstrap": [&broker], "address_map": { &broker: addresses.line(daemon, site) } });
+        if setup.authorizer != Authorizer::None {
+            cluster["sasl"] = json!({ "mechanism": "PLAIN", "username": "strait", "password": "strait" });
+        }
+        (site.to_string(), cluster)
+    };
+    Ok(toml::to_string(&json!({
+        "instance_id": format!("daemon-{daemon}"),
+        "worker_group": if setup.are_workers { "strait" } else { "" },
+        "http": { "listen": addresses.http(daemon) },
+        "clusters": setup.sites().into_iter().map(cluster).collect::<Map<_, _>>(),
+        "flows": flows,
+    }))?)
+}
+
+pub(super) fn parse_daemon_file(text: &str) -> Result<Configuration, String> {
+    let configuration: Configuration = toml::from_str(text).map_err(|error| error.to_string())?;
+    match configuration.validate().first() {
+        None => Ok(configuration),
+        Some(problem) => Err(format!("{} = {} is not allowed", problem.key, problem.value)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::History;
+
+    #[test]
+    fn the_daemon_accepts_every_setup_that_is_drawn() {
+        let mut tried = std::collections::BTreeSet::new();
+        for History { seed, setup, .. } in (0..400).map(History::draw) {
+            let flows = Vec::from_iter(setup.flows.iter().map(|flow| flow.keys()));
+            if tried.insert(json!(flows).to_string()) {
+                let text = daemon_file(&setup, Addresses { first_port: 9_000 }, 0, &flows).expect("TOML");
+                assert_eq!(parse_daemon_file(&text).err(), None, "seed {seed}");
+            }
+        }
+    }
+}

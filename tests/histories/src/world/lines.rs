@@ -1,0 +1,219 @@
+//! The lines between daemons and clusters. Each is a relay that understands Kafka's frames, so that it can delay them, hold
+//! them, and turn answers into errors.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::Result;
+use bytes::{Buf, Bytes, BytesMut};
+use strait_wire::api_key::ApiKey;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
+use tokio::task::spawn_local;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::files::Addresses;
+use super::refusal::{Patch, Refusals};
+use super::traffic::Traffic;
+use crate::history::{Refusal, Setup, Site};
+
+/// The least time that a request travels, so that requests are in flight when a fault comes.
+const SHORTEST_TRIP: Duration = Duration::from_millis(1);
+
+#[derive(Clone, Copy, Default)]
+struct Condition {
+    is_cut: bool,
+    one_way: Duration,
+    /// Connections that were opened before the first time carry nothing until the second.
+    stall: Option<(Instant, Instant)>,
+}
+
+pub(crate) struct Lines {
+    conditions: RefCell<BTreeMap<(usize, Site), Condition>>,
+    changed: Notify,
+    refusals: BTreeMap<Site, Refusals>,
+    traffic: RefCell<Traffic>,
+}
+
+impl Lines {
+    pub(super) async fn open(setup: &Setup, addresses: Addresses) -> Result<Rc<Self>> {
+        let missing_at = |site| setup.missing_calls.filter(|(at, _)| *at == site).map(|(_, calls)| calls);
+        let lines = Rc::new(Self {
+            conditions: RefCell::default(),
+            changed: Notify::new(),
+            refusals: setup.sites().into_iter().map(|site| (site, Refusals::new(missing_at(site)))).collect(),
+            traffic: RefCell::new(Traffic::new()),
+        });
+        for (daemon, site) in
+            (0..setup.daemons).flat_map(|daemon| setup.sites().into_iter().map(move |site| (daemon, site)))
+        {
+            lines.conditions.borrow_mut().insert((daemon, site), Condition::default());
+            let (listener, lines) =
+                (TcpListener::bind(addresses.line(daemon, site)).await?, Rc::clone(&lines));
+            spawn_local(async move {
+                while let Ok((client, _)) = listener.accept().await {
+                    let (lines, opened_at) = (Rc::clone(&lines), Instant::now());
+                    let connection =
+                        Connection { lines, daemon, site, opened_at, patches: RefCell::default() };
+                    spawn_local(connection.relay(client, addresses.broker(site)));
+                }
+            });
+        }
+        Ok(lines)
+    }
+
+    fn change(&self, site: Site, daemon: Option<usize>, change: impl Fn(&mut Condition)) {
+        for (&(from, to), condition) in self.conditions.borrow_mut().iter_mut() {
+            if to == site && daemon.is_none_or(|daemon| daemon == from) {
+                change(condition);
+            }
+        }
+        self.changed.notify_waiters();
+    }
+
+    pub(crate) fn cut(&self, site: Site, daemon: Option<usize>) {
+        self.change(site, daemon, |condition| condition.is_cut = true);
+    }
+
+    pub(crate) fn slow(&self, site: Site, round_trip: Duration) {
+        self.change(site, None, |condition| condition.one_way = round_trip / 2);
+    }
+
+    pub(crate) fn stall(&self, site: Site, time: Duration) {
+        let now = Instant::now();
+        self.change(site, None, |condition| condition.stall = Some((now, now + time)));
+    }
+
+    pub(crate) fn mend(&self, site: Site) {
+        self.change(site, None, |condition| *condition = Condition::default());
+    }
+
+    pub(crate) fn refuse(&self, site: Site, refusal: Refusal) {
+        if let Some(refusals) = self.refusals.get(&site) {
+            refusals.add(refusal);
+        }
+    }
+
+    pub(crate) fn end_faults(&self) {
+        for (&site, refusals) in &self.refusals {
+            self.mend(site);
+            refusals.clear();
+        }
+    }
+
+    pub(crate) fn refusals(&self) -> Vec<Refusal> {
+        self.refusals.values().flat_map(Refusals::in_force).collect()
+    }
+
+    /// Whether a line is cut, slow or stalled.
+    pub(crate) fn are_disturbed(&self) -> bool {
+        let is_stalled =
+            |condition: &Condition| condition.stall.is_some_and(|(_, until)| Instant::now() < until);
+        self.conditions
+            .borrow()
+            .values()
+            .any(|condition| condition.is_cut || !condition.one_way.is_zero() || is_stalled(condition))
+    }
+
+    pub(crate) fn trace(&self) -> (u64, u64) {
+        self.traffic.borrow().trace()
+    }
+
+    /// Describes the first flood of requests, if there was one.
+    pub(crate) fn storm(&self) -> Option<String> {
+        self.traffic.borrow().storm()
+    }
+}
+
+struct Connection {
+    lines: Rc<Lines>,
+    daemon: usize,
+    site: Site,
+    opened_at: Instant,
+    /// By correlation id.
+    patches: RefCell<BTreeMap<i32, Patch>>,
+}
+
+impl Connection {
+    async fn relay(self, client: TcpStream, broker: String) -> Result<()> {
+        self.travel(Duration::ZERO).await;
+        let broker = TcpStream::connect(broker).await?;
+        client.set_nodelay(true).and(broker.set_nodelay(true))?;
+        let ((from_client, to_client), (from_broker, to_broker)) = (client.into_split(), broker.into_split());
+        // Neither direction ends the other: a request still arrives when its sender has given up.
+        let (requests, responses) = tokio::join!(
+            self.carry(from_client, to_broker, SHORTEST_TRIP, Self::on_request),
+            self.carry(from_broker, to_client, Duration::ZERO, Self::on_response),
+        );
+        requests.and(responses)
+    }
+
+    /// Waits for as long as bytes take on this line.
+    async fn travel(&self, at_least: Duration) {
+        let condition = || self.lines.conditions.borrow()[&(self.daemon, self.site)];
+        let delay = condition().one_way.max(at_least);
+        if !delay.is_zero() {
+            sleep(delay).await;
+        }
+        loop {
+            match condition() {
+                Condition { is_cut: true, .. } => self.lines.changed.notified().await,
+                Condition { stall: Some((since, until)), .. }
+                    if self.opened_at <= since && Instant::now() < until =>
+                {
+                    drop(timeout_at(until, self.lines.changed.notified()).await);
+                }
+                _ => return,
+            }
+        }
+    }
+
+    async fn carry(
+        &self,
+        mut from: OwnedReadHalf,
+        mut to: OwnedWriteHalf,
+        at_least: Duration,
+        pass: fn(&Self, Bytes) -> Result<Bytes>,
+    ) -> Result<()> {
+        let mut received = BytesMut::new();
+        loop {
+            received.reserve(4_096);
+            let is_open = from.read_buf(&mut received).await.is_ok_and(|count| count > 0);
+            self.travel(at_least).await;
+            while let Some(length) =
+                received.first_chunk().map(|length| 4 + u32::from_be_bytes(*length) as usize)
+                && received.len() >= length
+            {
+                let frame =
+                    pass(self, received.split_to(length).freeze()).expect("a frame that the line can read");
+                to.write_all(&frame).await?;
+            }
+            if !is_open {
+                return Ok(());
+            }
+        }
+    }
+
+    fn on_request(&self, frame: Bytes) -> Result<Bytes> {
+        let mut header = frame.slice(4..);
+        let (api, version, correlation_id) =
+            (ApiKey(header.try_get_i16()?), header.try_get_i16()?, header.try_get_i32()?);
+        self.lines.traffic.borrow_mut().count(self.daemon, self.site, api, &frame);
+        let (frame, patch) =
+            self.lines.refusals[&self.site].intercept(api, version, correlation_id, frame)?;
+        self.patches.borrow_mut().extend(patch.map(|patch| (correlation_id, patch)));
+        Ok(frame)
+    }
+
+    fn on_response(&self, frame: Bytes) -> Result<Bytes> {
+        let patch = self.patches.borrow_mut().remove(&frame.slice(4..).try_get_i32()?);
+        match patch {
+            Some(patch) => patch(frame),
+            None => Ok(frame),
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! The simulation of the whole product. `STRAIT_HISTORIES` is the number of seeds, 100 by default.
+
+use std::process::Command;
+
+fn search(arguments: &[&str]) {
+    let output = Command::new(env!("CARGO_BIN_EXE_strait-histories")).arg("search").args(arguments).output();
+    let output = output.expect("the simulation starts");
+    let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{printed}");
+    println!("{printed}");
+}
+
+#[test]
+fn random_histories_have_only_known_failures() {
+    search(&["--count", &std::env::var("STRAIT_HISTORIES").unwrap_or_else(|_| "100".to_owned())]);
+}
+
+#[test]
+fn a_history_repeats_exactly() {
+    search(&["--count", "3", "--twice", "--jobs", "1"]);
+}
