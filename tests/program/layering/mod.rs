@@ -78,7 +78,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "strait-wire",
         ],
     ),
-    ("strait-sim", &["strait-broker-core", "strait-replicator-core", "strait-failover", "strait-wire"]),
+    ("strait-sim", &["strait-broker-core", "strait-replicator-core", "strait-wire"]),
 ];
 
 /// Packages of others that only some of our crates may use.
