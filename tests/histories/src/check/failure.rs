@@ -57,7 +57,7 @@ pub(crate) enum Symptom {
     VerificationMissed,
     VerificationFalseAlarm,
     RequestStorm,
-    /// A process panicked, ended by itself, or computed without end.
+    /// A process panicked, exited unexpectedly, or computed without end.
     Crash,
     /// The history could not be played to its end, which is a fault of the broker or of this crate.
     Unplayable,

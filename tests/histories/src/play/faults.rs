@@ -51,8 +51,8 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
 }
 
 async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
-    let is_started_anew = stage.world.run(process, disk).await?;
-    let (Process::Broker(site), true) = (process, is_started_anew && disk != Disk::Whole) else {
+    let is_restarted = stage.world.run(process, disk).await?;
+    let (Process::Broker(site), true) = (process, is_restarted && disk != Disk::Whole) else {
         return Ok(());
     };
 

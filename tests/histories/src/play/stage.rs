@@ -92,7 +92,7 @@ impl Stage {
         self.tell(format_args!("    {line}"));
     }
 
-    /// Returns an error if the history cannot usefully go on.
+    /// Returns an error if the history cannot usefully continue.
     pub(super) fn fail(&mut self, failures: impl IntoIterator<Item = Failure>) -> Result<()> {
         for failure in failures {
             if self.failures.iter().all(|earlier| earlier.symptom != failure.symptom) {
@@ -131,7 +131,7 @@ impl Stage {
     pub(super) async fn look(&mut self) -> Result<()> {
         let crashed = self.world.crashed()?;
         self.fail(
-            crashed.map(|process| Failure::new(Symptom::Crash, format!("{process} has ended by itself"))),
+            crashed.map(|process| Failure::new(Symptom::Crash, format!("{process} exited unexpectedly"))),
         )?;
         let mut failures = self.observer.look(&self.world, &self.shared_facts).await?;
         self.note_calm();

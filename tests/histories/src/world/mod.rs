@@ -145,7 +145,7 @@ impl World {
         Ok(())
     }
 
-    /// Starts or thaws a process, and waits until it answers. Returns whether it was started anew.
+    /// Starts or thaws a process, and waits until it answers. Returns whether it was started, and not thawed.
     pub(crate) async fn run(&mut self, process: Process, disk: Disk) -> Result<bool> {
         let before = self.states.get(&process).copied();
         match (before, process) {
