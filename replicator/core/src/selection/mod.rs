@@ -1,6 +1,8 @@
 //! Which topics take part in a flow, and why the others do not: MirrorMaker 2's rule with reasons.
 //! Patterns match whole names; exclude beats include; an empty include list selects nothing.
 
+// Patterns that were compiled before.
+mod compiled;
 // What a pattern costs to compile.
 mod cost;
 // Patterns that match nothing.
@@ -188,6 +190,10 @@ fn is_reserved(topic: &str) -> bool {
 /// A regular expression that matches whole texts only. Java's look-around, possessive quantifiers, `\Q..\E` and classes
 /// such as `\p{Alnum}` work. As in Java, `\w`, `\d` and `\s` match only ASCII.
 pub fn full_match(pattern: &str) -> Result<Regex, PatternError> {
+    compiled::remembered(pattern, compile)
+}
+
+fn compile(pattern: &str) -> Result<Regex, PatternError> {
     let failure =
         |error: fancy_regex::Error| PatternError { pattern: pattern.to_owned(), reason: error.to_string() };
     cost::check(pattern)?;
