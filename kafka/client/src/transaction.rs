@@ -166,6 +166,30 @@ impl TransactionCoordinator {
         identity: ProducerIdentity,
         partitions: &[TopicPartition],
     ) -> Result<(), ClientError> {
+        let request = self.add_request(identity, partitions);
+        self.coordinator.call(&request, ADD_PARTITIONS_VERSION, added).await.map(drop)
+    }
+
+    /// Like [`Self::add_partitions`], but returns at once the partitions that are unknown or not authorized, each with its error. If
+    /// there are any, no partition was added.
+    pub async fn try_add_partitions(
+        &self,
+        identity: ProducerIdentity,
+        partitions: &[TopicPartition],
+    ) -> Result<Vec<(TopicPartition, ErrorCode)>, ClientError> {
+        let request = self.add_request(identity, partitions);
+        let check = |response: &AddPartitionsToTxnResponse| match refused_partitions(response).is_empty() {
+            true => added(response),
+            false => Ok(()),
+        };
+        Ok(refused_partitions(&self.coordinator.call(&request, ADD_PARTITIONS_VERSION, check).await?))
+    }
+
+    fn add_request(
+        &self,
+        identity: ProducerIdentity,
+        partitions: &[TopicPartition],
+    ) -> AddPartitionsToTxnRequest {
         let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
         for (topic, partition) in partitions {
             topics.entry(topic).or_default().push(*partition);
@@ -174,14 +198,13 @@ impl TransactionCoordinator {
             let name = name.to_owned();
             AddPartitionsToTxnTopic { name, partitions }
         });
-        let request = AddPartitionsToTxnRequest {
+        AddPartitionsToTxnRequest {
             v3_and_below_transactional_id: self.transactional_id.clone(),
             v3_and_below_producer_id: identity.producer_id,
             v3_and_below_producer_epoch: identity.producer_epoch,
             v3_and_below_topics: topics.collect(),
             ..AddPartitionsToTxnRequest::default()
-        };
-        self.coordinator.call(&request, ADD_PARTITIONS_VERSION, added).await.map(drop)
+        }
     }
 
     /// Adds the offsets of a group to the transaction, and begins one if none is open.
@@ -244,6 +267,17 @@ impl TransactionCoordinator {
             partitions: partitions.collect(),
         })
     }
+}
+
+fn refused_partitions(response: &AddPartitionsToTxnResponse) -> Vec<(TopicPartition, ErrorCode)> {
+    let of_partition = [ErrorCode::TOPIC_AUTHORIZATION_FAILED, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION];
+    let refused = response.results_by_topic_v3_and_below.iter().flat_map(|topic| {
+        topic.results_by_partition.iter().filter_map(|partition| {
+            let code = ErrorCode(partition.partition_error_code);
+            of_partition.contains(&code).then(|| ((topic.name.clone(), partition.partition_index), code))
+        })
+    });
+    refused.collect()
 }
 
 /// The error that caused the failure: the other partitions have OPERATION_NOT_ATTEMPTED.

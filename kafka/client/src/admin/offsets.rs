@@ -57,9 +57,20 @@ impl Cluster {
         at: ListOffsetsAt,
         isolation: IsolationLevel,
     ) -> Result<PartitionOffsets, ClientError> {
+        self.list_offsets_within(self.config().operation_timeout, partitions, at, isolation).await
+    }
+
+    /// The same, but a partition that its leader keeps refusing is retried only for this long, and then has its last error.
+    pub async fn list_offsets_within(
+        &self,
+        patience: std::time::Duration,
+        partitions: &[TopicPartition],
+        at: ListOffsetsAt,
+        isolation: IsolationLevel,
+    ) -> Result<PartitionOffsets, ClientError> {
         let partitions = partitions.iter().map(|partition| (partition.clone(), ())).collect();
-        self.call_leaders(partitions, |partitions| list_request(partitions, at, isolation), read_response)
-            .await
+        let build = |partitions: &ByTopic<()>| list_request(partitions, at, isolation);
+        self.call_leaders_within(patience, partitions, build, read_response).await
     }
 
     /// The end of a leader epoch in each partition's log.

@@ -28,7 +28,22 @@ impl Cluster {
         Q: Clone,
         R: Call,
     {
-        let mut attempts = Attempts::within(self.config().operation_timeout);
+        self.call_leaders_within(self.config().operation_timeout, partitions, build, read).await
+    }
+
+    /// The same, with retries for this long.
+    pub(crate) async fn call_leaders_within<Q, R, T>(
+        &self,
+        patience: std::time::Duration,
+        partitions: BTreeMap<TopicPartition, Q>,
+        build: impl Fn(&ByTopic<Q>) -> R,
+        read: impl Fn(R::Response) -> PartitionResults<T>,
+    ) -> Result<PartitionResults<T>, ClientError>
+    where
+        Q: Clone,
+        R: Call,
+    {
+        let mut attempts = Attempts::within(patience);
         let (mut open, mut results) = (partitions, PartitionResults::new());
         loop {
             let mut failure = None;
