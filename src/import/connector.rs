@@ -240,6 +240,12 @@ fn add_cluster(
     plan: &mut Plan,
 ) -> String {
     let own = of_cluster(side, settings);
+    // A connector for the opposite direction has the same clusters, each on the other side.
+    let mut others =
+        plan.clusters.iter().filter(|(name, _)| alias.is_empty() && other_side != Some(name.as_str()));
+    if let Some((name, _)) = others.find(|(_, known)| !differs(known, &own)) {
+        return name.clone();
+    }
     let name = if alias.is_empty() { side } else { alias };
     let numbered = (2..).map(|number| format!("{name}-{number}"));
     let is_free = |name: &String| {
