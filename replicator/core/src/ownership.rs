@@ -52,6 +52,18 @@ pub fn living_owner(
     living.map(|(_, owner)| owner.instance)
 }
 
+/// Whether every instance that last wrote for the shard's partitions has [stopped cleanly](Owner::clean_stop_record). That is also true
+/// of a new shard. Call this with the state on which a claim is based.
+pub fn follows_clean_stop(state: &State, shard: &Shard) -> bool {
+    let own = state.owner(&shard.to_string());
+    let since = own.as_ref().map_or(0, |owner| owner.generation);
+    let owners = own.map(|owner| (shard.clone(), owner)).into_iter().chain(state.rivals(shard));
+    owners.filter(|(_, owner)| owner.generation >= since).all(|(shard, owner)| {
+        let (key, value) = owner.clean_stop_record(&shard);
+        owner.is_released() && state.get(&key) == Some(&value)
+    })
+}
+
 /// Notices an owner that woke up and renewed its lease between the read that found it abandoned and the claim that displaces it.
 /// That lease is valid, so the new owner must wait until it has expired.
 #[derive(Clone, Copy, Debug)]
@@ -83,6 +95,12 @@ impl Owner {
     /// What replaces this owner's record to let another instance take over at once.
     pub fn released(&self) -> Self {
         Self { instance: String::new(), generation: self.generation + 1 }
+    }
+
+    /// The record that a [released](Self::released) owner adds if none of its requests can still reach the target. It names the
+    /// generation, so any later claim invalidates it.
+    pub fn clean_stop_record(&self, shard: &Shard) -> (Key, Value) {
+        (Key::CleanStop { flow: shard.to_string() }, Value::CleanStop { generation: self.generation })
     }
 
     pub fn is_released(&self) -> bool {
@@ -157,6 +175,23 @@ mod tests {
         write(&mut state, &shard, &one);
         write(&mut state, &shard, &one.released());
         assert_eq!(awaited(&mut OwnerLeases::default(), &state, &shard, 0), None);
+    }
+
+    #[test]
+    fn a_clean_stop_counts_until_the_next_claim() {
+        let (shard, mut state) = (Shard::whole("a--b"), State::default());
+        assert!(follows_clean_stop(&state, &shard), "nobody has written before the first owner");
+        let one = Owner::claim(&state, &shard, "one");
+        write(&mut state, &shard, &one);
+        assert!(!follows_clean_stop(&state, &shard));
+        let (key, value) = one.released().clean_stop_record(&shard);
+        state.apply(key, Some(value));
+        write(&mut state, &shard, &one.released());
+        assert!(follows_clean_stop(&state, &shard));
+        let two = Owner::claim(&state, &shard, "two");
+        write(&mut state, &shard, &two);
+        write(&mut state, &shard, &two.released());
+        assert!(!follows_clean_stop(&state, &shard), "the record is that of the earlier owner");
     }
 
     #[test]

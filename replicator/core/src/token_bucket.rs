@@ -46,6 +46,11 @@ impl TokenBucket {
         !self.is_limited() || self.tokens >= bytes as f64
     }
 
+    /// How much of `bytes` one request should ask for. A larger response would hold every partition up until its debt is repaid.
+    pub fn request_bytes(&self, bytes: usize) -> usize {
+        if self.is_limited() { bytes.min((self.bytes_per_second as usize).max(1)) } else { bytes }
+    }
+
     /// Whether more was read than the rate allows so far.
     pub fn is_in_debt(&self) -> bool {
         !self.covers(0)

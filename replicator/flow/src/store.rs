@@ -10,6 +10,8 @@ use strait_wire::ids::Uuid;
 
 /// Where a copy ends in the topic.
 const PROGRESS: &[u8] = b"progress";
+/// When it was read up to there. Earlier versions accept no longer value under `PROGRESS`, so this has its own key.
+const READ_AT: &[u8] = b"read-at";
 /// Before the key of each record.
 const RECORD: u8 = b'/';
 /// The tree with the changes by REST that each cluster had when it was last read.
@@ -45,6 +47,8 @@ pub struct Progress {
     pub leader_epoch: i32,
     /// Records at the topic's beginning were gone before they could be copied.
     pub(crate) has_gap: bool,
+    /// When `next_offset` was the topic's end, in milliseconds since 1970. Earlier versions did not store it.
+    pub(crate) read_at_ms: Option<i64>,
 }
 
 /// The database in the data folder.
@@ -90,6 +94,10 @@ impl Store {
             batch.insert([&[RECORD], &key.encode()[..]].concat(), &value.encode()[..]);
         }
         batch.insert(PROGRESS, encoded(progress));
+        match progress.read_at_ms {
+            Some(at_ms) => batch.insert(READ_AT, &at_ms.to_be_bytes()),
+            None => batch.remove(READ_AT),
+        }
         tree.apply_batch(batch)?;
         tree.flush()?;
         // A cluster has one at a time.
@@ -187,7 +195,7 @@ fn name_of(topic: &TopicIdentity) -> String {
 }
 
 fn encoded(progress: Progress) -> IVec {
-    let Progress { next_offset, leader_epoch, has_gap } = progress;
+    let Progress { next_offset, leader_epoch, has_gap, .. } = progress;
     let numbers = [&next_offset.to_be_bytes()[..], &leader_epoch.to_be_bytes()[..]].concat();
     IVec::from([&numbers[..], &[u8::from(has_gap)]].concat())
 }
@@ -204,7 +212,8 @@ fn progress_of(tree: &Tree) -> Result<Option<Progress>, StoreError> {
         return Err(StoreError::Progress { found: bytes.len() });
     };
     let (next_offset, leader_epoch) = (i64::from_be_bytes(*offset), i32::from_be_bytes(*epoch));
-    Ok(Some(Progress { next_offset, leader_epoch, has_gap }))
+    let read_at_ms = tree.get(READ_AT)?.and_then(|bytes| Some(i64::from_be_bytes(*bytes.first_chunk()?)));
+    Ok(Some(Progress { next_offset, leader_epoch, has_gap, read_at_ms }))
 }
 
 #[cfg(test)]

@@ -1,11 +1,16 @@
 //! What a position records about a partition that is copied with `offsets = "same"`.
 
+use std::collections::BTreeMap;
 use std::fmt;
+
+use crate::state_record::{Key, State, Value};
+use crate::topic_partition::TopicPartition;
 
 /// Older ranges are merged beyond this number, so that a position stays small.
 const MOST_LATE_RANGES: usize = 8;
 const SAME: &str = "#same";
 const PADDING: &str = "#padding";
+const PADDED: &str = "#padded:";
 const LATE: &str = "#late:";
 const LAST_COPY: &str = "#copy:";
 const LEFT_POSITION: &str = "#left:";
@@ -15,6 +20,9 @@ const LEFT_POSITION: &str = "#left:";
 pub struct Alignment {
     /// The remote partition ends below the position, and is being filled up to it. Nothing that lies between is a record.
     pub is_padding: bool,
+    /// The first offset of the newest padding, and the one behind it. A flow that copies the remote partition further has lost nothing
+    /// when these are deleted.
+    pub padded: Option<(i64, i64)>,
     /// The records that have another offset at the target, oldest first.
     pub late: Vec<LateRange>,
     /// The last offset that holds a copy of a later record, until the target's log cleaner has removed that copy.
@@ -37,12 +45,19 @@ pub struct LateRange {
     pub first_offset: i64,
     pub last_offset: i64,
     /// The largest difference. It is negative if the target lost acknowledged markers, so that the records came early.
+    /// It is 0 if nothing is known about the records' offsets.
     pub shift: i64,
 }
 
 impl fmt::Display for LateRange {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { first_offset, last_offset, shift } = self;
+        if *shift == 0 {
+            return write!(
+                formatter,
+                "it is unknown whether the records at offsets {first_offset} to {last_offset} have their source offsets at the target"
+            );
+        }
         let direction = if *shift < 0 { "lower" } else { "higher" };
         write!(
             formatter,
@@ -76,7 +91,12 @@ impl Alignment {
         let flags = [SAME].into_iter().chain(self.is_padding.then_some(PADDING)).map(str::to_owned);
         let left =
             self.left_position.map(|left| format!("{LEFT_POSITION}{}:{}", left.source_offset, left.sequence));
-        flags.chain(late).chain(self.last_copy.map(|offset| format!("{LAST_COPY}{offset}"))).chain(left)
+        let padded = self.padded.map(|(from, to)| format!("{PADDED}{from}:{to}"));
+        flags
+            .chain(padded)
+            .chain(late)
+            .chain(self.last_copy.map(|offset| format!("{LAST_COPY}{offset}")))
+            .chain(left)
     }
 
     /// `None` if the position was stored without `offsets = "same"`.
@@ -91,6 +111,10 @@ impl Alignment {
         });
         names.clone().any(|name| name == SAME).then(|| Self {
             is_padding: names.clone().any(|name| name == PADDING),
+            padded: names.clone().find_map(|name| {
+                let (from, to) = name.strip_prefix(PADDED)?.split_once(':')?;
+                Some((from.parse().ok()?, to.parse().ok()?))
+            }),
             late: late.collect(),
             last_copy: names.clone().find_map(|name| name.strip_prefix(LAST_COPY)?.parse().ok()),
             left_position: names.clone().find_map(|name| {
@@ -102,6 +126,16 @@ impl Alignment {
             }),
         })
     }
+}
+
+/// The [`Alignment::padded`] range of each partition of the cluster whose state this is.
+pub fn padded_ranges(state: &State) -> BTreeMap<TopicPartition, (i64, i64)> {
+    let ranges = state.iter().filter_map(|record| {
+        let (Key::Position { partition, .. }, Value::Position(position)) = record else { return None };
+        let padded = position.alignment()?.padded?;
+        Some((TopicPartition::new(position.remote_topic()?, *partition), padded))
+    });
+    ranges.collect()
 }
 
 fn hull(one: LateRange, other: LateRange) -> LateRange {
@@ -123,8 +157,13 @@ mod tests {
     #[test]
     fn ranges_are_bounded_and_survive_storing() {
         let left_position = Some(LeftPosition { source_offset: 1 << 41, sequence: 7 });
-        let mut alignment =
-            Alignment { is_padding: true, last_copy: Some(1 << 40), left_position, late: Vec::new() };
+        let mut alignment = Alignment {
+            is_padding: true,
+            last_copy: Some(1 << 40),
+            left_position,
+            late: Vec::new(),
+            padded: Some((5, 900)),
+        };
         for first_offset in (0..100).step_by(10) {
             alignment.add_late(
                 LateRange { first_offset, last_offset: first_offset + 2, shift: 1 + first_offset },

@@ -4,9 +4,10 @@ use strait_wire::batch::{BatchError, BatchIter, Entry, closed_batches};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
 
+use super::feeds::Admissions;
 use super::identity::Origin;
 use super::losses::EpochEnd;
-use super::partition::PartitionReplicator;
+use super::partition::{PartitionReplicator, is_filler_batch};
 use super::provenance::{BatchProducer, Verdict, Verdicts};
 use crate::rewrite::{AbortedTransactions, Poison, Prepared, RewriteRules, Rewriter};
 
@@ -82,6 +83,12 @@ pub enum IntakeError {
          that came from the target"
     )]
     UnknownProducers,
+    /// Another flow brings the next records to the remote topic. This has the [conflict](super::Feed::conflict).
+    #[error("{0}")]
+    SecondPath(String),
+    /// The flow that writes to the source deletes these when it has finished padding.
+    #[error("the source has fillers from offset {offset} on")]
+    Fillers { offset: i64 },
 }
 
 /// Takes the batches of a response through provenance and the rewriter to a partition's machine. Everything before a batch that cannot
@@ -89,6 +96,8 @@ pub enum IntakeError {
 #[derive(Clone, Copy, Debug)]
 pub struct Intake<'a> {
     pub verdicts: &'a Verdicts,
+    /// Those of the remote topic.
+    pub admissions: &'a Admissions,
     /// See [`PartitionReplicator::set_old_before`].
     pub old_before_ms: i64,
     /// See [`SourceLog::end`].
@@ -115,6 +124,10 @@ impl Intake<'_> {
                 Ok(entry) if is_data_below(&entry, fetch_offset) => {}
                 Ok(entry) => {
                     let verdict = self.verdict_on(&entry).ok_or(IntakeError::UnknownProducers)?;
+                    if let Some(obstacle) = self.obstacle(&entry, verdict, rewriter.rules()) {
+                        read = Err(obstacle);
+                        break;
+                    }
                     entries.push((entry, verdict));
                 }
                 Err(error) => read = Err(error.into()),
@@ -146,7 +159,7 @@ impl Intake<'_> {
         read
     }
 
-    /// The producers in these responses that have no verdict, each once.
+    /// The producers in these responses that have no verdict, or whose origin has no admission yet, each once.
     pub fn unknown_producers<'d>(
         self,
         responses: impl IntoIterator<Item = &'d PartitionData>,
@@ -166,7 +179,21 @@ impl Intake<'_> {
             Entry::Closed(batch) if batch.header().next_offset() <= self.refills_until => {
                 Some(Verdict::Copy(Origin::SOURCE))
             }
-            _ => self.verdicts.of(producer_of(entry)),
+            _ => self.verdicts.of(producer_of(entry)).filter(|verdict| match verdict {
+                Verdict::Copy(origin) => self.admissions.of(*origin).is_some(),
+                Verdict::Return => true,
+            }),
+        }
+    }
+
+    fn obstacle(&self, entry: &Entry, verdict: Verdict, rules: &RewriteRules) -> Option<IntakeError> {
+        let Verdict::Copy(origin) = verdict else { return None };
+        match (self.admissions.of(origin), entry) {
+            (Some(Err(conflict)), _) => Some(IntakeError::SecondPath(conflict.clone())),
+            (_, Entry::Closed(batch)) if is_filler_batch(batch, rules.decompression_limit) => {
+                Some(IntakeError::Fillers { offset: batch.header().base_offset })
+            }
+            _ => None,
         }
     }
 }

@@ -33,6 +33,11 @@ impl Identity {
         producer_id >> MARKER_BIT == 1
     }
 
+    /// Whether a producer id is one that a flow has [set apart](Self::set_apart).
+    pub fn is_set_apart(producer_id: i64) -> bool {
+        producer_id >> ALLOCATED_BITS > 0
+    }
+
     /// See [`Identities::of_markers`].
     pub fn for_markers(self) -> Self {
         Self { producer_id: self.producer_id | (1 << MARKER_BIT), ..self }

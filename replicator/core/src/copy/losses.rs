@@ -128,7 +128,7 @@ impl LossRules<'_> {
             }
             Some(end) if log_end > end.end_offset => (end.end_offset, end.epoch, TruncationKind::Replaced),
             Some(end) => (end.end_offset, end.epoch, TruncationKind::Shortened),
-            None if log_start > fetch_offset => return self.on_retention_gap(log_start),
+            None if log_start > fetch_offset => return self.jump_to_log_start(log_start, true),
             None if log_end < fetch_offset => (log_end, -1, TruncationKind::Shortened),
             // The source was restored from an older state and has grown since. It rejects an epoch that it does not know.
             None if (0..fetched_epoch).contains(&leader_epoch) => {
@@ -140,8 +140,13 @@ impl LossRules<'_> {
         Vec::new()
     }
 
+    /// The source rejected a fetch, and had only another flow's padding from the fetch offset to `log_start`. Nothing is lost.
+    pub fn on_padding_deleted(&mut self, log_start: i64) -> Vec<LossAction> {
+        self.jump_to_log_start(log_start, false)
+    }
+
     /// A partition that still holds batches does nothing here: it writes them, and its next fetch is rejected again.
-    fn on_retention_gap(&mut self, log_start: i64) -> Vec<LossAction> {
+    fn jump_to_log_start(&mut self, log_start: i64, had_records: bool) -> Vec<LossAction> {
         const CAUSE: &str = "retention deleted records at the source before they were copied";
         if self.replicator.next_offset().is_none() {
             return Vec::new();
@@ -151,7 +156,7 @@ impl LossRules<'_> {
             return self.report_if_stopped(CAUSE);
         };
         let mut actions = self.repeats_since(repeated_before);
-        if first_lost <= last_lost {
+        if first_lost <= last_lost && had_records {
             actions.push(LossAction::Record(Loss::new(StateName::RetentionGap, (first_lost, last_lost))));
             if self.policies.on_retention_gap == LossPolicy::Stop {
                 self.replicator.stop(PartitionState::RetentionGap { first_lost, last_lost });
@@ -241,7 +246,9 @@ impl LossRules<'_> {
 
     /// Records of the source can't be read, or can't be rewritten for the target.
     pub fn on_poison(&mut self, poison: &Poison) -> Vec<LossAction> {
-        self.replicator.on_poison(poison);
+        if !self.replicator.on_poison(poison) {
+            return Vec::new();
+        }
         self.set_aside(
             poison.range(),
             poison.to_string(),

@@ -42,6 +42,10 @@ mod start;
 mod beginning;
 // Whose batch this is.
 mod provenance;
+// Which flow may bring whose records to a topic.
+mod feeds;
+// When records that the source has deleted are deleted at the target.
+mod deletions;
 // What a fetch response means, and the way of its batches to a partition.
 mod fetch_response;
 // What the target holds beyond a position.
@@ -50,9 +54,11 @@ mod end_search;
 mod testing;
 
 pub use acknowledgement_pace::{AcknowledgementPace, RequestLoad};
-pub use alignment::{Alignment, LateRange, LeftPosition};
+pub use alignment::{Alignment, LateRange, LeftPosition, padded_ranges};
 pub use beginning::Beginning;
+pub use deletions::{PendingDeletions, deletion_obstacle};
 pub use end_search::{EndQuestion, EndSearch};
+pub use feeds::{Admissions, CopiedTopic, Feed, feeds_of};
 pub use fetch_response::{FetchAnswer, Intake, IntakeError, SourceLog};
 pub use fetch_session::{FetchPosition, FetchSession};
 pub use identity::{Identities, Identity, Origin};
@@ -64,10 +70,13 @@ pub use partition::{
 };
 pub use partition::{
     BatchOutcome, DEFAULT_PRODUCER_EXPIRATION_MS, Delivery, EndEffect, Outgoing, PartitionReplicator,
-    Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, Wants, WriteRules, old_after_ms,
+    Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, UnansweredRequests, Wants, WriteRules,
+    old_after_ms,
 };
 pub use position::{Beyond, LogExtent, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
-pub use provenance::{BatchProducer, FlowProducers, OtherWriters, UnpublishedOrigin, Verdict, Verdicts};
+pub use provenance::{
+    BatchProducer, FlowProducers, OtherWriters, UnpublishedOrigin, Verdict, Verdicts, copying_producers,
+};
 pub use publishing::{AfterWrite, PositionPublisher, PositionToStore, Publication, WriteResult};
 pub use request_limit::RequestLimit;
 pub use route::Route;
@@ -76,5 +85,6 @@ pub use start::{ProducerIdLost, Restored, StartStep, StartUp};
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;
 pub use transaction::{
-    TransactionConditions, TransactionCycle, TransactionEffect, TransactionEvent, TransactionRequest,
+    BlockedIds, TransactionConditions, TransactionCycle, TransactionEffect, TransactionEvent,
+    TransactionPacing, TransactionRequest, TransactionalId,
 };

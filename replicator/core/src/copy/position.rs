@@ -3,6 +3,8 @@
 // The form in which the state topic keeps a position.
 mod stored;
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use strait_wire::ids::Uuid;
 
@@ -88,6 +90,8 @@ impl FromIterator<(Origin, Sequence)> for Sequences {
 pub struct Position {
     /// Zero where the source has no topic ids.
     pub source_topic_id: Uuid,
+    /// The topic that the target offsets refer to. Earlier versions and operations do not store it.
+    pub remote_topic: Option<Arc<str>>,
     /// Leader epoch of the last batch before `source_offset`, -1 when it is not known.
     pub leader_epoch: i32,
     /// Next source offset to copy.
@@ -115,6 +119,7 @@ impl Position {
     pub fn beginning_at(source_topic_id: Uuid, offset: i64) -> Self {
         Self {
             source_topic_id,
+            remote_topic: None,
             leader_epoch: -1,
             source_offset: offset,
             sequences: Sequences::beginning_at(0),
@@ -133,6 +138,11 @@ impl Position {
     pub fn resuming_at(source_topic_id: Uuid, source_offset: i64, target_offset: i64) -> Self {
         let sequences = Sequences::beginning_at(source_offset);
         Self { source_offset, sequences, target_offset, ..Self::beginning_at(source_topic_id, 0) }
+    }
+
+    /// Whether the position says nothing about this remote topic, because the flow copied to another one then.
+    pub fn is_of_other_topic(&self, remote_topic: &str) -> bool {
+        self.remote_topic.as_deref().is_some_and(|stored| stored != remote_topic)
     }
 
     /// No record was ever left out or written under another producer id, so sequences count source offsets.

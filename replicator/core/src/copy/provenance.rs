@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use super::feeds::claims;
 use super::identity::{Identities, Identity, Origin};
 use super::partition::Delivery;
 use super::route::Route;
@@ -18,7 +19,7 @@ const MOST_ORIGINS: usize = 1 << u16::BITS;
 pub enum Verdict {
     /// They are copied, under the producer id of this origin.
     Copy(Origin),
-    /// They came from the target, and are dropped.
+    /// They were first produced to the target, or came to the source from there, and are dropped.
     Return,
 }
 
@@ -58,7 +59,8 @@ impl Verdicts {
         if self.0.len() + verdicts.len() > KNOWN_PRODUCERS {
             self.0.clear();
         }
-        self.0.extend(verdicts.into_iter().map(|(producer, verdict)| (producer.key(), verdict)));
+        let with_ids = verdicts.into_iter().filter(|(producer, _)| producer.producer_id >= 0);
+        self.0.extend(with_ids.map(|(producer, verdict)| (producer.key(), verdict)));
     }
 }
 
@@ -136,8 +138,10 @@ impl FlowProducers {
         source: &State,
         producers: &[BatchProducer],
     ) -> Result<Vec<(BatchProducer, Verdict)>, UnpublishedOrigin> {
+        let is_returning = returning(&self.route, source);
         let flows = published_at(source, &self.route.source_cluster_id).map(|published| {
             let Published { identity, is_transactional, origin, .. } = published;
+            let origin = if is_returning(&published) { &self.route.target_cluster_id } else { origin };
             (BatchProducer { producer_id: identity.producer_id, is_transactional }, origin)
         });
         let flows: BTreeMap<BatchProducer, &str> = flows.collect();
@@ -179,8 +183,7 @@ pub struct OtherWriters {
 impl OtherWriters {
     /// According to the state topics of both clusters.
     pub fn of(route: &Route, source: &State, target: &State) -> Self {
-        let returning = published_at(source, &route.source_cluster_id)
-            .filter(|published| published.origin == route.target_cluster_id);
+        let returning = published_at(source, &route.source_cluster_id).filter(returning(route, source));
         let is_own = |flow: &str| flow.parse::<Shard>().is_ok_and(|shard| shard.flow == route.flow);
         let others = published_at(target, &route.target_cluster_id)
             .filter(|published| !is_own(published.flow) && published.origin != route.source_cluster_id);
@@ -191,6 +194,33 @@ impl OtherWriters {
             at_target: others.map(id).collect(),
             own: own.map(id).collect(),
         }
+    }
+}
+
+/// The producer ids under which the flow has written records of its present source to the target.
+pub fn copying_producers(route: &Route, target: &State) -> BTreeSet<i64> {
+    let (claims, source) = (claims(target), route.source_cluster_id.as_str());
+    let own = published_at(target, &route.target_cluster_id).filter(|published| {
+        published.flow.parse::<Shard>().is_ok_and(|shard| shard.flow == route.flow)
+            && (published.origin == source || claims.contains(&(&route.flow, source, published.origin)))
+    });
+    own.map(|published| published.identity.producer_id).collect()
+}
+
+/// Tells whether the target already has the records of a producer at the source. Between a hub and its spokes, these need not have been
+/// produced to the target first.
+fn returning<'a>(route: &'a Route, source: &'a State) -> impl Fn(&Published<'_>) -> bool + 'a {
+    let (claims, target) = (claims(source), route.target_cluster_id.as_str());
+    move |published| {
+        // Earlier versions claimed no feeds, but their positions name their source too.
+        let (flow, source_cluster_id) = (published.flow.to_owned(), target.to_owned());
+        let first = Key::Position { flow, source_cluster_id, topic: String::new(), partition: i32::MIN };
+        let has_position = source.iter_from(first).next().is_some_and(|(key, _)| {
+            matches!(key, Key::Position { flow, source_cluster_id, .. } if flow == published.flow && source_cluster_id == target)
+        });
+        published.origin == target
+            || has_position
+            || claims.contains(&(published.flow, target, published.origin))
     }
 }
 
@@ -206,12 +236,14 @@ struct Published<'a> {
 }
 
 fn published(state: &State) -> impl Iterator<Item = Published<'_>> {
-    state.iter().filter_map(|entry| match entry {
+    // These keys come first.
+    let producers = state.iter().take_while(|(key, _)| matches!(key, Key::Producer { .. }));
+    producers.filter_map(|entry| match entry {
         (
-            Key::Producer { flow, origin_cluster_id, transactional },
+            key @ Key::Producer { origin_cluster_id, transactional, .. },
             Value::Producer { producer_id, producer_epoch, target_cluster_id },
         ) => Some(Published {
-            flow,
+            flow: key.flow(),
             origin: origin_cluster_id,
             is_transactional: *transactional,
             identity: Identity { producer_id: *producer_id, producer_epoch: *producer_epoch },
@@ -229,6 +261,7 @@ fn published_at<'a>(state: &'a State, cluster_id: &str) -> impl Iterator<Item = 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::copy::TransactionalId;
     use crate::copy::testing::{identity, route};
 
     const OWN: Verdict = Verdict::Copy(Origin::SOURCE);
@@ -261,18 +294,53 @@ mod tests {
     }
 
     #[test]
+    fn a_spoke_sends_nothing_back_to_its_hub() {
+        let from_hub = route("west", "north");
+        let of = crate::copy::CopiedTopic {
+            topic: "orders".to_owned(),
+            remote_topic: "orders".to_owned(),
+            remote_topic_id: Default::default(),
+        };
+        let claim = crate::copy::Feed { of, origin_cluster_id: "east".to_owned() }
+            .claim(&from_hub, &State::default());
+        let north = State::restored(vec![from_hub.producer_record("east", identity(4)), claim]);
+        let asked = [BatchProducer { producer_id: 4, is_transactional: false }];
+        let classify =
+            |target| FlowProducers::new(route("north", target), Delivery::Once).classify(&north, &asked);
+        assert_eq!(classify("west"), Ok(vec![(asked[0], Verdict::Return)]));
+        assert_eq!(classify("south"), Err(UnpublishedOrigin("east".to_owned())));
+    }
+
+    #[test]
     fn a_flow_without_producer_ids_still_drops_what_came_from_the_target() {
         let producers = FlowProducers::new(route("east", "west"), Delivery::AtLeastOnce);
         assert_eq!(classify(&producers, &[1, 2]), Ok(vec![Verdict::Return, OWN]));
     }
 
+    fn transactions_back(producer_id: i64) -> Vec<(Key, Value)> {
+        let id = TransactionalId::first_of(&Shard::whole("west--east"));
+        route("west", "east").transactional_producer_records(&id, identity(producer_id))
+    }
+
+    #[test]
+    fn records_under_an_expired_transactional_id_do_not_return() {
+        let mut source = State::default();
+        for (key, value) in [transactions_back(5), transactions_back(6)].concat() {
+            source.apply(key, Some(value));
+        }
+        let asked = [5, 6, 7].map(|producer_id| BatchProducer { producer_id, is_transactional: true });
+        let verdicts = FlowProducers::new(route("east", "west"), Delivery::Once).classify(&source, &asked);
+        let verdicts =
+            Vec::from_iter(verdicts.expect("no third origin").into_iter().map(|(_, verdict)| verdict));
+        assert_eq!(verdicts, [Verdict::Return, Verdict::Return, OWN]);
+    }
+
     #[test]
     fn an_idempotent_producer_with_the_id_of_a_flows_transactions_is_copied() {
-        let back =
-            route("west", "east").transactional_producer_record(&Shard::whole("west--east"), identity(0));
+        let back = transactions_back(0);
         let [application, flow] =
             [false, true].map(|is_transactional| BatchProducer { producer_id: 0, is_transactional });
-        let (source, mut verdicts) = (State::restored(vec![back]), Verdicts::default());
+        let (source, mut verdicts) = (State::restored(back), Verdicts::default());
         let producers = FlowProducers::new(route("east", "west"), Delivery::Once);
         verdicts.learn(producers.classify(&source, &[application]).expect("no third origin"));
         assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), None));

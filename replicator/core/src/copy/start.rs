@@ -7,6 +7,7 @@ use super::partition::Delivery;
 use super::position::Position;
 use super::provenance::FlowProducers;
 use super::route::Route;
+use super::transaction::TransactionalId;
 use crate::shares::Shard;
 use crate::state_record::{Isolation, Key, State, StoredPosition, Value};
 use crate::topic_partition::TopicPartition;
@@ -16,8 +17,9 @@ use crate::topic_partition::TopicPartition;
 pub enum StartStep {
     /// Read the target's state topic from its beginning into a new state.
     Read(Isolation),
-    /// Initialize the transactional id of each of these shards, which ends a transaction that it left open.
-    EndTransactions(Vec<Shard>),
+    /// Initialize each of these ids, which ends a transaction that it left open. If that fails, the start may continue, because the
+    /// next read waits for every transaction that has positions. The shard must then use no transaction before it has succeeded.
+    EndTransactions(Vec<TransactionalId>),
     /// Get a producer id from the target, write its [`Route::producer_record`] for the source, and read on with [`Isolation::Committed`].
     PublishProducerId,
     /// Write these records to the state topic.
@@ -45,6 +47,7 @@ pub struct Restored {
 enum Phase {
     New,
     ReadOutsideTransactions,
+    KeptProducerIds,
     EndedTransactions,
     ReadCommitted,
     PublishedProducerId,
@@ -75,8 +78,15 @@ impl StartUp {
         }
         let (phase, step) = match self.phase {
             Phase::New => (Phase::ReadOutsideTransactions, StartStep::Read(Isolation::OutsideTransactions)),
-            Phase::ReadOutsideTransactions => {
-                (Phase::EndedTransactions, StartStep::EndTransactions(self.shards_with_transactions(state)))
+            Phase::ReadOutsideTransactions if !self.unkept_producer_ids(state).is_empty() => {
+                (Phase::KeptProducerIds, StartStep::Write(self.unkept_producer_ids(state)))
+            }
+            Phase::ReadOutsideTransactions | Phase::KeptProducerIds => {
+                let mut ids = Vec::new();
+                for (id, _) in self.transactional_ids(state) {
+                    ids.extend((!ids.contains(&id)).then_some(id));
+                }
+                (Phase::EndedTransactions, StartStep::EndTransactions(ids))
             }
             Phase::EndedTransactions => (Phase::ReadCommitted, StartStep::Read(Isolation::Committed)),
             Phase::ReadCommitted if self.producers.lacks_own_id() => {
@@ -94,17 +104,34 @@ impl StartUp {
         Ok(step)
     }
 
-    /// This shard if it has ever used transactions. The first shard also ends those of shards that the flow no longer has.
-    fn shards_with_transactions(&self, state: &State) -> Vec<Shard> {
-        let shards = state.iter().filter_map(|(key, _)| match key {
-            Key::Producer { flow: shard, origin_cluster_id, transactional: true }
+    /// The ids that this shard has ever used, with their records. The first shard also ends those of shards that the flow no longer has.
+    fn transactional_ids<'a>(
+        &'a self,
+        state: &'a State,
+    ) -> impl Iterator<Item = (TransactionalId, &'a Value)> {
+        let ids = state.iter().filter_map(|(key, value)| match key {
+            Key::Producer { flow: name, origin_cluster_id, transactional: true }
                 if self.is_source(origin_cluster_id) =>
             {
-                shard.parse::<Shard>().ok()
+                Some((TransactionalId::from_stored_name(name)?, value))
             }
             _ => None,
         });
-        shards.filter(|of| *of == self.shard || self.shard.is_first() && self.shard.excludes(of)).collect()
+        ids.filter(|(id, _)| {
+            id.shard == self.shard || self.shard.is_first() && self.shard.excludes(&id.shard)
+        })
+    }
+
+    /// Earlier versions stored only a shard's newest producer id, under a key that the next one replaces.
+    fn unkept_producer_ids(&self, state: &State) -> Vec<(Key, Value)> {
+        let records = self.transactional_ids(state).filter_map(|(id, value)| {
+            let Value::Producer { producer_id, .. } = value else { return None };
+            let origin_cluster_id = self.producers.route().source_cluster_id.clone();
+            let key =
+                Key::Producer { flow: id.stored_name(*producer_id), origin_cluster_id, transactional: true };
+            state.get(&key).is_none().then(|| (key, value.clone()))
+        });
+        records.collect()
     }
 
     /// The positions under this owner's generation. Whatever an earlier owner of a partition still writes is then older, even if that
@@ -166,8 +193,8 @@ mod tests {
         loop {
             match start.next_step(&state) {
                 Ok(StartStep::Read(isolation)) => steps.push(format!("{isolation:?}")),
-                Ok(StartStep::EndTransactions(shards)) => {
-                    steps.extend(shards.iter().map(|of| format!("end {of}")))
+                Ok(StartStep::EndTransactions(ids)) => {
+                    steps.extend(ids.iter().map(|id| format!("end {}", id.name(&route("east", "west")))))
                 }
                 Ok(StartStep::PublishProducerId) => steps.push("publish".to_owned()),
                 Ok(StartStep::Write(records)) => steps.push(format!("write {}", records.len())),
@@ -192,12 +219,36 @@ mod tests {
         let (route, position) = (route("east", "west"), Position::beginning_at(Uuid::ZERO, 0));
         let of =
             |partition| route.position_record(&TopicPartition::new("orders", partition), &position, &[], 1);
-        let earlier = route.transactional_producer_record(&Shard::whole("east--west"), identity(2));
-        let records = vec![route.producer_record("east", identity(1)), earlier, of(0), of(1)];
+        let earlier = TransactionalId::first_of(&Shard::whole("east--west"));
+        let mut records = vec![route.producer_record("east", identity(1)), of(0), of(1)];
+        records.extend(route.transactional_producer_records(&earlier, identity(2)));
         let all: Vec<_> = Shard::shares("east--west", 2)
             .map(|shard| steps(&shard, Delivery::Once, records.clone()))
             .collect();
-        assert_eq!(all[0], ["OutsideTransactions", "end east--west", "Committed", "write 1"]);
+        assert_eq!(all[0], ["OutsideTransactions", "end strait-east--west-east", "Committed", "write 1"]);
         assert_eq!(all[1], ["OutsideTransactions", "Committed", "write 1"]);
+    }
+
+    #[test]
+    fn the_producer_id_of_an_earlier_version_is_kept_before_any_transactional_id_is_initialized() {
+        let (route, whole) = (route("east", "west"), Shard::whole("east--west"));
+        let of = |spare, producer_id| {
+            route.transactional_producer_records(
+                &TransactionalId { shard: whole.clone(), spare },
+                identity(producer_id),
+            )
+        };
+        let records =
+            [vec![route.producer_record("east", identity(1))], of(0, 2).split_off(1), of(1, 3), of(1, 4)];
+        assert_eq!(
+            steps(&whole, Delivery::Once, records.concat()),
+            [
+                "OutsideTransactions",
+                "write 1",
+                "end strait-east--west-east",
+                "end strait-east--west-east-spare-1",
+                "Committed"
+            ]
+        );
     }
 }

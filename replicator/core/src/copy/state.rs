@@ -78,6 +78,20 @@ impl fmt::Display for Side {
 }
 
 impl PartitionState {
+    /// What a partition shows while the target keeps refusing it with this error.
+    pub fn after_refusal(code: ErrorCode) -> Self {
+        if code.is_authorization() {
+            return Self::Unauthorized { code };
+        }
+        let cause = match code {
+            ErrorCode::NOT_ENOUGH_REPLICAS => {
+                ", which usually means that the remote partition has fewer in-sync replicas than its `min.insync.replicas`"
+            }
+            _ => "",
+        };
+        Self::Unreachable { detail: format!("the target rejected the produce request with {code}{cause}") }
+    }
+
     pub fn name(&self) -> StateName {
         match self {
             Self::Waiting => StateName::Waiting,

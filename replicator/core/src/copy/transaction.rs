@@ -4,9 +4,12 @@
 //! of a compacted source can't be counted a second time. A transaction solves both: its coordinator fences what an earlier instance left
 //! behind, and a position that is committed together with the records needs no counting.
 
-use std::collections::{BTreeMap, BTreeSet};
+// A shard's transactional ids, and which of them are blocked.
+mod ids;
+// How fast a broker gets transactional batches.
+mod pacing;
 
-use strait_wire::error_code::ErrorCode;
+use std::collections::BTreeSet;
 
 use super::identity::Identity;
 use super::partition::{PartitionReplicator, Progress, Wants};
@@ -14,6 +17,8 @@ use super::position::Sequence;
 use super::publishing::{PositionPublisher, PositionToStore};
 use super::slot::PartitionSlot;
 use super::state::PartitionState;
+pub use ids::{BlockedIds, TransactionalId};
+pub use pacing::TransactionPacing;
 
 /// How long a transaction takes batches before it is committed. It bounds the delay for readers of committed records.
 const OPEN_MS: u64 = 200;
@@ -50,16 +55,20 @@ pub enum TransactionRequest {
 }
 
 /// The answer to a [`TransactionRequest`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionEvent {
     Initialized(Identity),
-    InitializationFailed,
-    /// The target does not authorize the transactional id. `is_required` says whether the flow's `delivery` insists on transactions.
-    InitializationForbidden {
-        is_required: bool,
-    },
+    /// The partitions that want a transaction show this, and ask again after their backoff.
+    InitializationFailed(PartitionState),
+    /// The target does not authorize the transactional id, and the flow's `delivery` does not insist on transactions.
+    InitializationForbidden,
+    /// An earlier owner of the shard could not be fenced at the start, and has been now. It may have committed in between.
+    PredecessorFenced,
     PartitionsAdded,
-    PartitionsNotAdded,
+    /// No partition was added, because these cannot be written.
+    PartitionsRefused(Vec<(usize, PartitionState)>),
+    /// The request failed as a whole, and may have taken effect.
+    PartitionsNotAdded(PartitionState),
     PositionsWritten,
     Committed,
     /// The request to write the positions or to commit failed.
@@ -70,8 +79,8 @@ pub enum TransactionEvent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TransactionEffect {
     Nothing,
-    /// These partitions may now send batches in the transaction.
-    Joined(Vec<usize>),
+    /// These partitions have joined the transaction, or were refused and may have been reset.
+    Changed(Vec<usize>),
     /// These partitions have moved their positions.
     Committed(Vec<(usize, Progress)>),
     /// Any partition may have been reset, or may want a transaction again.
@@ -85,6 +94,7 @@ pub enum TransactionEffect {
 pub struct TransactionConditions {
     pub now_ms: u64,
     pub target_round_trip_ms: u64,
+    /// The open transaction is to end now, and no other is to begin.
     pub is_stopping: bool,
     /// See [`WriteResult`](super::WriteResult).
     pub has_unanswered_position: bool,
@@ -116,20 +126,26 @@ enum Phase {
 ///
 /// ```text
 /// Idle ─▶ Open ─▶ Draining ─▶ WritingPositions ─▶ Committing ─▶ Idle
-///  ▲                 │ a batch failed, or a member was reset
+///  ▲                 │ a member spoiled it
 ///  └─ Initializing ◀─┘
 /// ```
 ///
 /// A transaction is aborted by asking for a new producer epoch, which also refuses batches that are still on their way. Its members go
 /// back to their committed positions. When the result of a commit is unknown, the cycle asks for a reload and never guesses.
+///
+/// A partition that has spoiled a transaction is a *suspect* until the target accepts its batches again. Suspects get short *trial*
+/// transactions of their own, in turn with the ordinary ones, so that lasting trouble aborts no healthy partition's records.
 #[derive(Debug, Default)]
 pub struct TransactionCycle {
     phase: Phase,
     identity: Option<Identity>,
-    /// The partitions in the transaction, each with the generation in which it joined.
-    members: BTreeMap<usize, u64>,
-    joining: BTreeMap<usize, u64>,
+    members: BTreeSet<usize>,
+    joining: BTreeSet<usize>,
     wanting: BTreeSet<usize>,
+    /// These want a transaction of the other kind than the open one.
+    deferred: BTreeSet<usize>,
+    /// The open transaction, or else the last one, is for suspects.
+    is_trial: bool,
     has_failed: bool,
     /// A partition was removed in this producer epoch. See [`Self::on_removed`].
     needs_new_epoch: bool,
@@ -144,7 +160,7 @@ impl TransactionCycle {
 
     /// Whether a transaction is under way, or a partition wants one.
     pub fn is_needed(&self) -> bool {
-        !self.is_idle() || !self.wanting.is_empty()
+        !self.is_idle() || !self.wanting.is_empty() || !self.deferred.is_empty()
     }
 
     /// Whether the target has refused transactions for good.
@@ -153,10 +169,8 @@ impl TransactionCycle {
     }
 
     /// Whether a partition may send batches in the transaction now.
-    pub fn takes(&self, index: usize, generation: u64) -> bool {
-        matches!(self.phase, Phase::Open { .. })
-            && !self.has_failed
-            && self.members.get(&index) == Some(&generation)
+    pub fn takes(&self, index: usize) -> bool {
+        matches!(self.phase, Phase::Open { .. }) && !self.has_failed && self.members.contains(&index)
     }
 
     /// A partition has batches for a transaction.
@@ -164,16 +178,18 @@ impl TransactionCycle {
         self.wanting.insert(index);
     }
 
-    /// A batch of a partition failed, or the partition is gone. If it is a member, nothing of the transaction may be committed.
-    pub fn on_failure(&mut self, index: usize) {
-        self.wanting.remove(&index);
-        self.has_failed |= self.members.contains_key(&index) || self.joining.contains_key(&index);
+    /// A partition [has spoiled](PartitionReplicator::has_spoiled_transaction) the transaction, which can therefore end at once.
+    pub fn on_spoiled(&mut self) {
+        self.has_failed |= !self.members.is_empty();
     }
 
-    /// A partition is gone. If it returns, its transactional sequence begins at 0 again, and in the same producer epoch the target could
-    /// acknowledge its batch as a duplicate of an earlier one without writing it. So no partition joins before the next epoch.
-    pub fn on_removed(&mut self, index: usize) {
-        self.on_failure(index);
+    /// A partition is about to be removed. If it returns, its transactional sequence begins at 0 again, and in the same producer epoch
+    /// the target could acknowledge its batch as a duplicate of an earlier one without writing it. So no partition joins before the next
+    /// epoch.
+    pub fn on_removed(&mut self, removed: &PartitionReplicator) {
+        if removed.is_in_transaction() || removed.has_spoiled_transaction() {
+            self.on_spoiled();
+        }
         self.needs_new_epoch = true;
     }
 
@@ -185,9 +201,13 @@ impl TransactionCycle {
         conditions: TransactionConditions,
     ) -> Option<TransactionRequest> {
         match self.phase {
-            Phase::Idle if self.wanting.is_empty() => return None,
+            Phase::Idle if !self.deferred.is_empty() => self.wanting.append(&mut self.deferred),
+            Phase::Idle if self.wanting.is_empty() || conditions.is_stopping => return None,
             Phase::Idle if self.identity.is_none() || self.needs_new_epoch => return Some(self.initialize()),
             Phase::Idle => {
+                let mut suspects = self.wanting.iter().map(|index| is_suspect(&partitions[*index]));
+                self.is_trial =
+                    if self.is_trial { suspects.all(|is_one| is_one) } else { suspects.any(|is_one| is_one) };
                 self.phase = Phase::Open { since_ms: None };
                 return self.join(partitions);
             }
@@ -199,7 +219,7 @@ impl TransactionCycle {
             }
             Phase::Open { .. } => return self.join(partitions),
             Phase::Draining if !self.is_drained(partitions) => return None,
-            Phase::Draining if self.has_failed || !self.are_members_unchanged(partitions) => {
+            Phase::Draining if self.is_spoiled(partitions) => {
                 return Some(self.abort(partitions, conditions.now_ms));
             }
             // The partitions that wanted it were removed before they joined.
@@ -236,23 +256,21 @@ impl TransactionCycle {
         conditions: TransactionConditions,
     ) -> bool {
         let longest_ms = (conditions.target_round_trip_ms * BUSY_ROUND_TRIPS).min(LONGEST_OPEN_MS);
-        let is_busy = || self.members.keys().any(|index| has_more_for_transaction(&partitions[*index]));
+        let is_busy = || self.members.iter().any(|index| has_more_for_transaction(&partitions[*index]));
         let open_ms = since_ms.map_or(0, |since_ms| conditions.now_ms.saturating_sub(since_ms));
         conditions.is_stopping
             || self.has_failed
-            || open_ms >= OPEN_MS && (open_ms >= longest_ms || !is_busy())
+            || open_ms >= OPEN_MS && (self.is_trial || open_ms >= longest_ms || !is_busy())
     }
 
     fn is_drained(&self, partitions: &[impl PartitionSlot]) -> bool {
-        let mut members = self.members.keys().filter_map(|index| partitions[*index].replicator());
+        let mut members = self.members.iter().filter_map(|index| partitions[*index].replicator());
         self.joining.is_empty() && !members.any(PartitionReplicator::has_transactional_in_flight)
     }
 
-    /// No member was reset or removed since it joined.
-    fn are_members_unchanged(&self, partitions: &[impl PartitionSlot]) -> bool {
-        self.members.iter().all(|(index, generation)| {
-            partitions[*index].replicator().is_some_and(|member| member.generation() == *generation)
-        })
+    fn is_spoiled(&self, partitions: &[impl PartitionSlot]) -> bool {
+        let mut members = self.members.iter().filter_map(|index| partitions[*index].replicator());
+        self.has_failed || members.any(PartitionReplicator::has_spoiled_transaction)
     }
 
     fn initialize(&mut self) -> TransactionRequest {
@@ -266,14 +284,14 @@ impl TransactionCycle {
         }
         for index in std::mem::take(&mut self.wanting) {
             // The last commit may have taken its batches out of transactions since it asked.
-            let wanting = partitions[index].replicator().filter(|wanting| !wanting.avoids_transaction());
-            let Some(generation) = wanting.map(PartitionReplicator::generation) else { continue };
-            // A member that was reset writes its records again, and those from before the reset would be committed too.
-            self.has_failed |= self.members.get(&index).is_some_and(|before| *before != generation);
-            self.joining.insert(index, generation);
+            let is_wanted = partitions[index].replicator().is_some_and(|one| !one.avoids_transaction());
+            if is_wanted && !self.members.contains(&index) {
+                let fits = is_suspect(&partitions[index]) == self.is_trial;
+                (if fits { &mut self.joining } else { &mut self.deferred }).insert(index);
+            }
         }
         let identity = self.identity.filter(|_| !self.joining.is_empty())?;
-        let partitions = self.joining.keys().copied().collect();
+        let partitions = self.joining.iter().copied().collect();
         Some(TransactionRequest::AddPartitions {
             identity,
             partitions,
@@ -282,7 +300,7 @@ impl TransactionCycle {
     }
 
     fn abort(&mut self, partitions: &mut [impl PartitionSlot], now_ms: u64) -> TransactionRequest {
-        for index in std::mem::take(&mut self.members).into_keys() {
+        for index in std::mem::take(&mut self.members) {
             if let Some(member) = partitions[index].replicator_mut() {
                 member.on_aborted(now_ms);
             }
@@ -293,7 +311,7 @@ impl TransactionCycle {
 
     fn write_positions(&mut self, partitions: &mut [impl PartitionSlot]) -> Option<TransactionRequest> {
         let identity = self.identity?;
-        let uncommitted = self.members.keys().filter_map(|index| {
+        let uncommitted = self.members.iter().filter_map(|index| {
             let (position, chunks) = partitions[*index].replicator_mut()?.uncommitted_position()?;
             Some(PositionToStore { index: *index, position, chunks })
         });
@@ -318,25 +336,41 @@ impl TransactionCycle {
                 (self.identity, self.state_records, self.phase) = (Some(identity), 0, Phase::Idle);
                 return TransactionEffect::AllChanged;
             }
-            TransactionEvent::InitializationFailed => self.phase = Phase::Idle,
-            TransactionEvent::InitializationForbidden { is_required: true } => {
-                self.await_permission(partitions, now_ms);
-                return TransactionEffect::AllChanged;
+            TransactionEvent::InitializationFailed(cause) => {
+                self.phase = Phase::Idle;
+                let refused =
+                    std::mem::take(&mut self.wanting).into_iter().map(|index| (index, cause.clone()));
+                return postpone(refused, true, partitions, now_ms);
             }
-            TransactionEvent::InitializationForbidden { is_required: false } => {
+            TransactionEvent::InitializationForbidden => {
                 self.phase = Phase::Unavailable;
                 self.wanting.clear();
+                self.deferred.clear();
                 replicators(partitions).for_each(|replicator| replicator.reset(now_ms));
                 return TransactionEffect::Unavailable;
             }
-            TransactionEvent::PartitionsAdded => {
-                let joined = self.joining.keys().copied().collect();
-                self.members.append(&mut self.joining);
-                return TransactionEffect::Joined(joined);
+            TransactionEvent::PredecessorFenced => {
+                self.phase = Phase::MustReload("the flow's previous owner could only now be fenced");
             }
-            TransactionEvent::PartitionsNotAdded => {
+            TransactionEvent::PartitionsAdded => {
+                let joined = self.joining.iter().copied().collect();
+                self.members.append(&mut self.joining);
+                return TransactionEffect::Changed(joined);
+            }
+            TransactionEvent::PartitionsRefused(refused) => {
+                self.wanting.append(&mut self.joining);
+                refused.iter().for_each(|(index, _)| _ = self.wanting.remove(index));
+                if self.members.is_empty() {
+                    self.phase = Phase::Idle;
+                }
+                return postpone(refused, false, partitions, now_ms);
+            }
+            TransactionEvent::PartitionsNotAdded(cause) => {
+                let refused = Vec::from_iter(self.joining.iter().map(|index| (*index, cause.clone())));
+                self.wanting.retain(|index| !self.joining.contains(index));
                 self.members.append(&mut self.joining);
                 self.has_failed = true;
+                return postpone(refused, false, partitions, now_ms);
             }
             TransactionEvent::PositionsWritten => self.phase = Phase::ReadyToCommit { is_retry: false },
             TransactionEvent::Committed => return self.on_committed(partitions, publisher),
@@ -350,23 +384,12 @@ impl TransactionCycle {
         TransactionEffect::Nothing
     }
 
-    /// The partitions that want a transaction show why they wait, and ask again after their backoff.
-    fn await_permission(&mut self, partitions: &mut [impl PartitionSlot], now_ms: u64) {
-        self.phase = Phase::Idle;
-        let code = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-        for index in std::mem::take(&mut self.wanting) {
-            if let Some(replicator) = partitions[index].replicator_mut() {
-                replicator.on_target_end_failed(now_ms, PartitionState::Unauthorized { code });
-            }
-        }
-    }
-
     fn on_committed(
         &mut self,
         partitions: &mut [impl PartitionSlot],
         publisher: &mut PositionPublisher,
     ) -> TransactionEffect {
-        if !self.are_members_unchanged(partitions) {
+        if self.is_spoiled(partitions) {
             // That member has forgotten the committed position, and would copy its records again.
             self.phase = Phase::MustReload("a partition was reset while its transaction was being committed");
             return TransactionEffect::Nothing;
@@ -377,11 +400,29 @@ impl TransactionCycle {
         }
         self.phase = Phase::Idle;
         publisher.end_commit();
-        let members = std::mem::take(&mut self.members).into_keys();
+        let members = std::mem::take(&mut self.members).into_iter();
         let progress =
             members.filter_map(|index| Some((index, partitions[index].replicator_mut()?.on_committed())));
         TransactionEffect::Committed(progress.collect())
     }
+}
+
+/// Each of these partitions shows its cause, and asks again after its backoff.
+fn postpone(
+    refused: impl IntoIterator<Item = (usize, PartitionState)>,
+    is_lasting: bool,
+    partitions: &mut [impl PartitionSlot],
+    now_ms: u64,
+) -> TransactionEffect {
+    let changed = refused.into_iter().filter_map(|(index, cause)| {
+        partitions[index].replicator_mut()?.on_transaction_refused(cause, is_lasting, now_ms);
+        Some(index)
+    });
+    TransactionEffect::Changed(changed.collect())
+}
+
+fn is_suspect(partition: &impl PartitionSlot) -> bool {
+    partition.replicator().is_some_and(PartitionReplicator::is_suspect)
 }
 
 /// A member whose next batch is not transactional is waiting for the commit, so its backlog must not keep the transaction open.

@@ -37,8 +37,8 @@ impl Predecessors {
             }
         }
         for record in state.iter() {
-            if let (Key::Producer { flow, .. }, Value::Producer { producer_id, .. }) = record
-                && flow.parse::<Shard>().is_ok_and(|shard| found.flows.contains(&shard.flow))
+            if let (key, Value::Producer { producer_id, .. }) = record
+                && key.flow().parse::<Shard>().is_ok_and(|shard| found.flows.contains(&shard.flow))
             {
                 found.producer_ids.insert(*producer_id);
             }

@@ -251,6 +251,12 @@ impl OffsetMap {
         self.end
     }
 
+    /// Whether every record in the map has its source offset at the target. Of a chunk, only the ends are looked at.
+    pub fn has_equal_offsets(&self) -> bool {
+        self.open.iter().all(|run| run.source_base == run.target_base)
+            && self.sealed.iter().all(|place| place.to.source == place.to.target)
+    }
+
     /// Whether the last settled offset is a copied record, and not one that was passed by.
     pub fn ends_with_record(&self) -> bool {
         self.open.target_of(self.end.source - 1).is_some()

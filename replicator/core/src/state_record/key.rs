@@ -4,13 +4,16 @@ use bytes::Bytes;
 
 use super::codec::{Reader, Writer};
 use super::{
-    KIND_ACL, KIND_LOSS, KIND_MAP_CHUNK, KIND_OWNER, KIND_POSITION, KIND_PRODUCER, KIND_QUOTA,
-    KIND_REMOTE_TOPIC, KIND_SETTING, KIND_TRANSACTIONAL_PRODUCER, KIND_USER, KIND_WORKER, OPTIONAL_VERSION,
-    StateRecordError, VERSION, acl, principal,
+    KIND_ACL, KIND_CLEAN_STOP, KIND_FEED, KIND_LOSS, KIND_MAP_CHUNK, KIND_OWNER, KIND_POSITION,
+    KIND_PRODUCER, KIND_QUOTA, KIND_REMOTE_TOPIC, KIND_SETTING, KIND_TRANSACTIONAL_PRODUCER, KIND_USER,
+    KIND_WORKER, OPTIONAL_KINDS, OPTIONAL_VERSION, StateRecordError, VERSION, acl, principal,
 };
 use crate::acl_plan::TopicAcl;
 use crate::principal_plan::Principal;
 use crate::shares::Shard;
+
+/// In the key of a transactional producer, this follows the shard, and precedes what tells its producer ids apart.
+pub(crate) const PRODUCER_SEPARATOR: char = '~';
 
 /// What a record is about. The newest value of a key counts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -35,21 +38,29 @@ pub enum Key {
     Worker { group: String, instance: String },
     /// A setting of a flow that somebody changed while it was running.
     Setting { flow: String, name: String },
+    /// An owner of this shard stopped without leaving a request in flight.
+    CleanStop { flow: String },
+    /// The flow brings records that were first produced to a cluster into a remote topic. No other flow may.
+    Feed { remote_topic: String, origin_cluster_id: String, flow: String, source_cluster_id: String },
 }
 
 impl Key {
     /// The flow that the record belongs to, of an owner or a transactional producer id the part; nothing for a worker.
     pub fn flow(&self) -> &str {
         match self {
-            Self::Producer { flow, .. }
-            | Self::Position { flow, .. }
+            Self::Producer { flow, .. } => {
+                flow.split_once(PRODUCER_SEPARATOR).map_or(flow, |(shard, _)| shard)
+            }
+            Self::Position { flow, .. }
             | Self::Owner { flow }
             | Self::Loss { flow, .. }
             | Self::MapChunk { flow, .. }
             | Self::Acl { flow, .. }
             | Self::Principal { flow, .. }
             | Self::RemoteTopic { flow, .. }
-            | Self::Setting { flow, .. } => flow,
+            | Self::Setting { flow, .. }
+            | Self::CleanStop { flow }
+            | Self::Feed { flow, .. } => flow,
             Self::Worker { .. } => "",
         }
     }
@@ -57,10 +68,12 @@ impl Key {
     /// Whether the owner of a part keeps the record.
     pub fn is_of(&self, shard: &Shard) -> bool {
         match self {
-            Self::Owner { flow } | Self::Producer { flow, transactional: true, .. } => {
-                *flow == shard.to_string()
+            Self::Owner { .. } | Self::CleanStop { .. } | Self::Producer { transactional: true, .. } => {
+                self.flow() == shard.to_string()
             }
-            Self::Producer { flow, transactional: false, .. } => *flow == shard.flow,
+            Self::Producer { flow, transactional: false, .. } | Self::Feed { flow, .. } => {
+                *flow == shard.flow
+            }
             Self::Position { flow, topic, partition, .. }
             | Self::Loss { flow, topic, partition, .. }
             | Self::MapChunk { flow, topic, partition, .. } => {
@@ -76,7 +89,10 @@ impl Key {
 
     /// The bytes of the key, the same for equal keys.
     pub fn encode(&self) -> Bytes {
-        let is_optional = matches!(self, Self::RemoteTopic { .. } | Self::Setting { .. });
+        let is_optional = matches!(
+            self,
+            Self::RemoteTopic { .. } | Self::Setting { .. } | Self::CleanStop { .. } | Self::Feed { .. }
+        );
         let mut out = Writer::new(if is_optional { OPTIONAL_VERSION } else { VERSION });
         match self {
             Self::Producer { flow, origin_cluster_id, transactional } => {
@@ -137,6 +153,16 @@ impl Key {
                 out.string(flow);
                 out.string(name);
             }
+            Self::CleanStop { flow } => {
+                out.u8(KIND_CLEAN_STOP);
+                out.string(flow);
+            }
+            Self::Feed { remote_topic, origin_cluster_id, flow, source_cluster_id } => {
+                out.u8(KIND_FEED);
+                [remote_topic, origin_cluster_id, flow, source_cluster_id]
+                    .iter()
+                    .for_each(|text| out.string(text));
+            }
         }
         out.finish()
     }
@@ -145,7 +171,7 @@ impl Key {
     pub fn decode(bytes: impl AsRef<[u8]>) -> Result<Self, StateRecordError> {
         let mut input = Reader::new(bytes.as_ref())?;
         let kind = input.u8()?;
-        let is_optional = [KIND_REMOTE_TOPIC, KIND_SETTING].contains(&kind);
+        let is_optional = OPTIONAL_KINDS.contains(&kind);
         input.only(if is_optional { OPTIONAL_VERSION } else { VERSION })?;
         let key = match kind {
             kind @ (KIND_PRODUCER | KIND_TRANSACTIONAL_PRODUCER) => Self::Producer {
@@ -194,6 +220,13 @@ impl Key {
             },
             KIND_WORKER => Self::Worker { group: input.string()?, instance: input.string()? },
             KIND_SETTING => Self::Setting { flow: input.string()?, name: input.string()? },
+            KIND_CLEAN_STOP => Self::CleanStop { flow: input.string()? },
+            KIND_FEED => Self::Feed {
+                remote_topic: input.string()?,
+                origin_cluster_id: input.string()?,
+                flow: input.string()?,
+                source_cluster_id: input.string()?,
+            },
             kind => return Err(StateRecordError::UnknownKind { kind, version: input.version }),
         };
         input.finish()?;

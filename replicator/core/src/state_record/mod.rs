@@ -4,6 +4,7 @@
 
 mod acl;
 pub(crate) mod codec;
+mod feed;
 mod isolation;
 mod key;
 mod principal;
@@ -12,8 +13,10 @@ mod setting;
 mod state;
 mod value;
 
+pub use feed::StoredFeed;
 pub use isolation::Isolation;
 pub use key::Key;
+pub(crate) use key::PRODUCER_SEPARATOR;
 pub use remote_topic::RemoteTopic;
 pub use setting::Setting;
 pub use state::{Owner, State};
@@ -39,6 +42,10 @@ const KIND_QUOTA: u8 = 9;
 const KIND_USER: u8 = 10;
 const KIND_REMOTE_TOPIC: u8 = 11;
 const KIND_SETTING: u8 = 12;
+const KIND_CLEAN_STOP: u8 = 13;
+const KIND_FEED: u8 = 14;
+/// The kinds that have [`OPTIONAL_VERSION`].
+const OPTIONAL_KINDS: [u8; 4] = [KIND_REMOTE_TOPIC, KIND_SETTING, KIND_CLEAN_STOP, KIND_FEED];
 
 /// Why the bytes are no record of ours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -16,6 +16,11 @@ pub struct RemoteTopic {
 }
 
 impl RemoteTopic {
+    /// The name of the topic at the flow's source, unless the copy has the same one.
+    pub fn source_topic(&self, source_cluster_id: &str) -> Option<&String> {
+        self.origins.iter().find(|origin| origin.cluster_id == source_cluster_id).map(|origin| &origin.topic)
+    }
+
     pub(super) fn write(&self, out: &mut Writer) {
         out.i32(count(self.origins.len()));
         for ClusterTopic { cluster_id, topic } in &self.origins {

@@ -130,6 +130,11 @@ impl State {
         self.entries.iter()
     }
 
+    /// The records from this key on, in the order of their keys.
+    pub fn iter_from(&self, first: Key) -> impl Iterator<Item = (&Key, &Value)> {
+        self.entries.range(first..)
+    }
+
     pub fn owner(&self, flow: &str) -> Option<Owner> {
         match self.entries.get(&Key::Owner { flow: flow.to_owned() })? {
             Value::Owner { instance, generation } => {
@@ -143,6 +148,8 @@ impl State {
             | Value::Principal { .. }
             | Value::RemoteTopic(_)
             | Value::Setting(_)
+            | Value::CleanStop { .. }
+            | Value::Feed(_)
             | Value::Worker { .. } => None,
         }
     }

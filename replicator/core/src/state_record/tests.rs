@@ -228,7 +228,7 @@ fn what_is_not_ours_is_named() {
     let table: [(&[u8], StateRecordError); 8] = [
         (&[], StateRecordError::Truncated { at: 0, needed: 2, remaining: 0 }),
         (&[0, 1, 3, 0], StateRecordError::UnknownVersion { version: 1 }),
-        (&[0, 0, 13], StateRecordError::UnknownKind { kind: 13, version: 0 }),
+        (&[0, 0, 99], StateRecordError::UnknownKind { kind: 99, version: 0 }),
         (&[0, 0, 3, 5, b'a'], StateRecordError::Truncated { at: 4, needed: 5, remaining: 1 }),
         (&[0, 0, 3, 1, 0xff], StateRecordError::NotUtf8 { at: 4 }),
         (&[0, 0, 3, 1, b'a', 0], StateRecordError::TrailingBytes { at: 5, remaining: 1 }),
@@ -250,6 +250,36 @@ fn earlier_releases_leave_remote_topics_out() {
     let key = Key::RemoteTopic { flow, source_cluster_id, remote_topic }.encode();
     let version = i16::from_be_bytes([key[0], key[1]]);
     assert!(!StateRecordError::UnknownVersion { version }.is_of_newer_strait());
+}
+
+#[test]
+fn clean_stops_and_feeds_have_golden_bytes_that_earlier_releases_leave_out() {
+    let text = |text: &str| text.to_owned();
+    let feed = StoredFeed { topic: text("t"), remote_topic_id: Uuid([0x11; 16]), path: vec![text("f")] };
+    let table = [
+        (
+            (Key::CleanStop { flow: text("f") }, text("0d0166")),
+            (Value::CleanStop { generation: 3 }, text("0d0000000000000003")),
+        ),
+        (
+            (
+                Key::Feed {
+                    remote_topic: text("r"),
+                    origin_cluster_id: text("o"),
+                    flow: text("f"),
+                    source_cluster_id: text("s"),
+                },
+                text("0e0172016f01660173"),
+            ),
+            (Value::Feed(feed), format!("0e0174{}000000010166", "11".repeat(16))),
+        ),
+    ];
+    let version = hex(&OPTIONAL_VERSION.to_be_bytes());
+    for ((key, key_bytes), (value, value_bytes)) in table {
+        assert_eq!(hex(&key.encode()), format!("{version}{key_bytes}"));
+        assert_eq!(hex(&value.encode()), format!("{version}{value_bytes}"));
+        assert_eq!((Key::decode(key.encode()), Value::decode(value.encode())), (Ok(key), Ok(value)));
+    }
 }
 
 #[test]

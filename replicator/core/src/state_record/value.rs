@@ -5,9 +5,9 @@ use strait_wire::ids::Uuid;
 
 use super::codec::{Reader, Writer};
 use super::{
-    KIND_ACL, KIND_LOSS, KIND_MAP_CHUNK, KIND_OWNER, KIND_POSITION, KIND_PRODUCER, KIND_QUOTA,
-    KIND_REMOTE_TOPIC, KIND_SETTING, KIND_WORKER, OPTIONAL_VERSION, POSITION_VERSION, RemoteTopic, Setting,
-    StateRecordError, VERSION, acl,
+    KIND_ACL, KIND_CLEAN_STOP, KIND_FEED, KIND_LOSS, KIND_MAP_CHUNK, KIND_OWNER, KIND_POSITION,
+    KIND_PRODUCER, KIND_QUOTA, KIND_REMOTE_TOPIC, KIND_SETTING, KIND_WORKER, OPTIONAL_KINDS,
+    OPTIONAL_VERSION, POSITION_VERSION, RemoteTopic, Setting, StateRecordError, StoredFeed, VERSION, acl,
 };
 use crate::acl_plan::AclOrigin;
 
@@ -50,6 +50,11 @@ pub enum Value {
         is_draining: bool,
     },
     Setting(Setting),
+    /// The generation of the owner record that released the shard.
+    CleanStop {
+        generation: i64,
+    },
+    Feed(StoredFeed),
 }
 
 /// How far a partition is copied.
@@ -74,7 +79,9 @@ impl Value {
     pub fn encode(&self) -> Bytes {
         let mut out = Writer::new(match self {
             Self::Position(_) => POSITION_VERSION,
-            Self::RemoteTopic(_) | Self::Setting(_) => OPTIONAL_VERSION,
+            Self::RemoteTopic(_) | Self::Setting(_) | Self::CleanStop { .. } | Self::Feed(_) => {
+                OPTIONAL_VERSION
+            }
             Self::Producer { .. }
             | Self::Owner { .. }
             | Self::Loss { .. }
@@ -131,6 +138,14 @@ impl Value {
                 out.u8(KIND_SETTING);
                 setting.write(&mut out);
             }
+            Self::CleanStop { generation } => {
+                out.u8(KIND_CLEAN_STOP);
+                out.i64(*generation);
+            }
+            Self::Feed(feed) => {
+                out.u8(KIND_FEED);
+                feed.write(&mut out);
+            }
         }
         out.finish()
     }
@@ -141,7 +156,7 @@ impl Value {
         let kind = input.u8()?;
         match kind {
             KIND_POSITION if input.version != OPTIONAL_VERSION => {}
-            KIND_REMOTE_TOPIC | KIND_SETTING => input.only(OPTIONAL_VERSION)?,
+            kind if OPTIONAL_KINDS.contains(&kind) => input.only(OPTIONAL_VERSION)?,
             _ => input.only(VERSION)?,
         }
         let value = match kind {
@@ -165,6 +180,8 @@ impl Value {
             KIND_QUOTA => Self::Principal { origin_cluster_id: input.string()? },
             KIND_REMOTE_TOPIC => Self::RemoteTopic(RemoteTopic::read(&mut input)?),
             KIND_SETTING => Self::Setting(Setting::read(&mut input)?),
+            KIND_CLEAN_STOP => Self::CleanStop { generation: input.i64()? },
+            KIND_FEED => Self::Feed(StoredFeed::read(&mut input)?),
             KIND_WORKER => {
                 let known = |code| [0, 1].contains(&code).then_some(code == 1);
                 Self::Worker { is_draining: input.code(known)? }

@@ -235,6 +235,10 @@ impl Flow {
             let allowed = "exactly_once, because some topics have `offsets = \"same\"`";
             problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
         }
+        if self.may_follow_deletions() && self.delivery == Delivery::AtLeastOnce {
+            let allowed = "exactly_once or transactions, because `follow_deletions_after_ms` recognizes copies by their producer id";
+            problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
+        }
         for (user, password) in &self.scram_passwords {
             let key = format!("{key}.scram_passwords.{user}");
             password.check(&key, problems);

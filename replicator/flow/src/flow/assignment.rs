@@ -28,11 +28,15 @@ pub struct Assignment {
     pub(crate) recreated_at: Option<i64>,
     /// It is not copied for this reason: the position means nothing.
     pub held: Option<PartitionState>,
+    /// Why the target is known to refuse writes to the remote partition now.
+    pub(crate) unwritable: Option<PartitionState>,
     /// `None` where the target does not report.
     pub(crate) target_max_message_bytes: Option<usize>,
     pub(crate) target_log_append_time: bool,
     /// The remote topic's `cleanup.policy` allows DeleteRecords.
     pub(crate) target_may_delete: bool,
+    /// The remote topic's `max.compaction.lag.ms` is a matter of minutes.
+    pub(crate) target_compacts_soon: bool,
     /// Records may vanish from the source's log one by one, so that they can't be counted again.
     pub(crate) source_is_compacted: bool,
     /// Batches below this source offset are copied even if they came from the target, which has lost them.

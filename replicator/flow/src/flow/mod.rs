@@ -38,6 +38,8 @@ mod registry;
 mod refill;
 // The flow's records in the state topic, read at a start.
 mod restore;
+// Restarting another flow.
+mod restart;
 // The schemas of copied topics.
 mod schemas;
 // Topics that are copied.
@@ -52,7 +54,7 @@ mod sync_error;
 mod task;
 
 pub use acls::{acl_as_request, subnet_support, topic_acls};
-pub use copy::{padding_codec, records_beyond};
+pub use copy::{offers_transactions, padding_codec, records_beyond};
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;
 pub use monitor::{MonitorContext, Monitored, monitor};

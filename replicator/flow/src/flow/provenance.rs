@@ -1,32 +1,48 @@
-//! Reads the state topics of both clusters for the core's [`FlowProducers`], which decides whose batch a batch is, and publishes the
-//! producer ids that it asks for.
+//! Reads the state topics of both clusters for the core's [`FlowProducers`], which decides whose batch a batch is. It publishes the
+//! producer ids that this asks for, and claims the [`Feed`]s of the origins that it finds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Cluster;
 use strait_replicator_core::copy::{
-    BatchProducer, FlowProducers, Identities, Identity, OtherWriters, ProducerIdLost, Route,
-    UnpublishedOrigin, Verdict,
+    BatchProducer, CopiedTopic, Feed, FlowProducers, Identities, Identity, Origin, OtherWriters,
+    ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of, padded_ranges,
 };
 use strait_replicator_core::topic_origin::TopicOrigins;
+use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{debug, warn};
 
+use super::restart::restart_record;
 use crate::configuration::Flow;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
-/// Reads the source's state topic and keeps a producer id for each origin at the target.
+/// Follows both state topics, and keeps a producer id for each origin at the target.
 pub(super) struct Provenance {
     producers: FlowProducers,
     source_state: StateTopic,
-    view: StateView,
+    source_view: StateView,
+    /// The ranges of the source that other flows have padded, as of an offset of its state topic.
+    padded: (i64, BTreeMap<TopicPartition, (i64, i64)>),
     target: Cluster,
     target_state: StateTopic,
+    /// Has only producer ids and feeds.
+    target_view: StateView,
 }
 
-/// What a look at the source's state topic brought.
+/// What is to be found out about the batches of one topic.
+#[derive(Debug, Default)]
+pub(super) struct Unclassified {
+    pub(super) producers: BTreeSet<BatchProducer>,
+    /// An operator has decided that this flow replaces any other that brings the same records.
+    pub(super) takes_over: bool,
+}
+
+/// What a look at both state topics brought.
 pub(super) struct Classified {
     pub(super) verdicts: Vec<(BatchProducer, Verdict)>,
+    /// An error names the other flow that brings the origin's records.
+    pub(super) admissions: Vec<(CopiedTopic, Origin, Result<(), String>)>,
     pub(super) identities: Identities,
     pub(super) origins: Vec<String>,
 }
@@ -59,57 +75,151 @@ impl FlowClusters {
 }
 
 impl Provenance {
-    pub(super) fn new(producers: FlowProducers, ends: FlowClusters, target_state: StateTopic) -> Self {
-        let (source_state, view) = (StateTopic::of(ends.source), StateView::default());
-        Self { producers, source_state, view, target: ends.target, target_state }
+    pub(super) fn new(
+        producers: FlowProducers,
+        ends: FlowClusters,
+        (target_state, target_view): (StateTopic, StateView),
+    ) -> Self {
+        let (source_state, source_view, padded) =
+            (StateTopic::of(ends.source), StateView::default(), (-1, BTreeMap::new()));
+        Self { producers, source_state, source_view, padded, target: ends.target, target_state, target_view }
     }
 
-    /// The verdict on each producer.
-    pub(super) async fn classify(&mut self, unknown: &[BatchProducer]) -> Result<Classified, StateError> {
+    /// The verdict on each producer, and whether its records may be copied to the remote topic.
+    pub(super) async fn classify(
+        &mut self,
+        asked: &BTreeMap<CopiedTopic, Unclassified>,
+    ) -> Result<Classified, StateError> {
         self.read_source().await?;
+        let unknown = BTreeSet::from_iter(asked.values().flat_map(|one| &one.producers).copied());
+        let unknown = Vec::from_iter(unknown);
         let verdicts = loop {
-            match self.producers.classify(&self.view.state, unknown) {
-                Ok(verdicts) => break verdicts,
+            match self.producers.classify(&self.source_view.state, &unknown) {
+                Ok(verdicts) => break BTreeMap::from_iter(verdicts),
                 Err(UnpublishedOrigin(cluster_id)) => self.publish(&cluster_id).await?,
             }
         };
         let (identities, origins) = (self.producers.identities().clone(), self.producers.origins().to_vec());
-        Ok(Classified { verdicts, identities, origins })
+        let mut feeds = BTreeMap::new();
+        for (topic, Unclassified { producers, takes_over }) in asked {
+            for producer in producers {
+                if let Some(&Verdict::Copy(origin)) = verdicts.get(producer) {
+                    let origin_cluster_id = origins[usize::from(origin.0)].clone();
+                    feeds.insert(Feed { of: topic.clone(), origin_cluster_id }, (origin, *takes_over));
+                }
+            }
+        }
+        self.read_target().await?;
+        for (feed, _) in feeds.iter().filter(|(_, (_, takes_over))| *takes_over) {
+            self.displace_rivals(feed).await?;
+        }
+        let conflicts = self.claim(feeds.keys()).await?;
+        let admissions = feeds.into_iter().zip(conflicts);
+        let admissions =
+            admissions.map(|((feed, (origin, _)), conflict)| (feed.of, origin, conflict.map_or(Ok(()), Err)));
+        Ok(Classified {
+            verdicts: verdicts.into_iter().collect(),
+            admissions: admissions.collect(),
+            identities,
+            origins,
+        })
+    }
+
+    /// Claims the feeds that are free, and returns the conflict of each.
+    async fn claim(
+        &mut self,
+        feeds: impl Iterator<Item = &Feed> + Clone,
+    ) -> Result<Vec<Option<String>>, StateError> {
+        let route = self.producers.route().clone();
+        let target = &self.target_view.state;
+        let is_free =
+            |feed: &&Feed| !feed.is_claimed(&route, target) && feed.rivals(&route, target).next().is_none();
+        let free = Vec::from_iter(feeds.clone().filter(is_free));
+        if !free.is_empty() {
+            let claims = free.iter().map(|feed| feed.claim(&route, &self.source_view.state));
+            self.target_state.write(claims.collect()).await?;
+            self.read_target().await?;
+        }
+        let conflict = |feed: &Feed| feed.conflict(&route, &self.source_view.state, &self.target_view.state);
+        // Another flow claimed these at the same moment, and may already be copying.
+        let lost = free.into_iter().filter(|feed| conflict(feed).is_some());
+        self.target_state.remove(&Vec::from_iter(lost.map(|feed| feed.key(&route)))).await?;
+        Ok(feeds.map(conflict).collect())
+    }
+
+    /// The other flows restart, and find that they are the second path now.
+    async fn displace_rivals(&mut self, feed: &Feed) -> Result<(), StateError> {
+        let rivals = feed.rivals(self.producers.route(), &self.target_view.state);
+        let keys = Vec::from_iter(rivals.map(|(key, _)| key.clone()));
+        let mut records = vec![feed.claim(self.producers.route(), &self.source_view.state)];
+        records.extend(keys.iter().map(|key| restart_record(key.flow())));
+        self.target_state.write_and_remove(&records, &keys).await?;
+        self.read_target().await
+    }
+
+    /// Removes the claims that these flows have on a remote topic, because this flow continues their copy.
+    pub(super) async fn remove_feeds(
+        &mut self,
+        flows: &BTreeSet<String>,
+        remote_topic: &str,
+    ) -> Result<(), StateError> {
+        self.read_target().await?;
+        let keys = feeds_of(&self.target_view.state, remote_topic).map(|(key, _)| key);
+        self.target_state
+            .remove(&Vec::from_iter(keys.filter(|key| flows.contains(key.flow())).cloned()))
+            .await
     }
 
     /// Which topics of the source are copies, as the flows that made them recorded it.
     pub(super) async fn topic_origins(&mut self) -> Result<TopicOrigins, StateError> {
         self.read_source().await?;
-        Ok(TopicOrigins::of_state(&self.view.state))
+        Ok(TopicOrigins::of_state(&self.source_view.state))
+    }
+
+    /// Whether these offsets of a source partition never had records, because the flow that writes to it has padded them.
+    pub(super) async fn is_padding(
+        &mut self,
+        name: &TopicPartition,
+        (begin, end): (i64, i64),
+    ) -> Result<bool, StateError> {
+        self.read_source().await?;
+        if self.padded.0 != self.source_view.next_offset() {
+            self.padded = (self.source_view.next_offset(), padded_ranges(&self.source_view.state));
+        }
+        Ok(self.padded.1.get(name).is_some_and(|(from, to)| *from <= begin && end <= *to))
+    }
+
+    /// The producer ids under which the flow has copied its source.
+    pub(super) async fn copying_producers(&mut self) -> Result<BTreeSet<i64>, StateError> {
+        self.read_target().await?;
+        Ok(copying_producers(self.producers.route(), &self.target_view.state))
     }
 
     async fn read_source(&mut self) -> Result<(), StateError> {
         if self.source_state.exists().await? {
-            self.source_state.catch_up(&mut self.view, Isolation::OutsideTransactions).await?;
+            self.source_state.catch_up(&mut self.source_view, Isolation::OutsideTransactions).await?;
         }
         Ok(())
     }
 
-    async fn read_target(&self) -> Result<StateView, StateError> {
-        let mut view = StateView::of_producers();
-        self.target_state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
-        Ok(view)
+    async fn read_target(&mut self) -> Result<(), StateError> {
+        self.target_state.catch_up(&mut self.target_view, Isolation::OutsideTransactions).await
     }
 
     /// Who wrote what is no copy of this source.
     pub(super) async fn writers_beside(&mut self) -> Result<WritersBeside, StateError> {
         self.read_source().await?;
-        let target = self.read_target().await?;
+        self.read_target().await?;
         let OtherWriters { at_source, at_target, own } =
-            OtherWriters::of(self.producers.route(), &self.view.state, &target.state);
+            OtherWriters::of(self.producers.route(), &self.source_view.state, &self.target_view.state);
         Ok(WritersBeside { at_source: Arc::new(at_source), at_target: Arc::new(at_target), own })
     }
 
     /// Gives an origin a producer id. Another shard may have published one before, which then counts.
     async fn publish(&mut self, cluster_id: &str) -> Result<(), StateError> {
         publish_producer_id(self.producers.route(), cluster_id, &self.target, &self.target_state).await?;
-        let target = self.read_target().await?;
-        self.producers.learn_published(&target.state);
+        self.read_target().await?;
+        self.producers.learn_published(&self.target_view.state);
         if self.producers.is_full() {
             let flow = &self.producers.route().flow;
             warn!(%flow, cluster_id, "the source has records that were first produced on more clusters than Strait can track. Strait \

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use strait_replicator_core::copy::{FlowProducers, Position, Restored, StartStep, StartUp, StoredLoss};
+use futures_util::future::join_all;
+use strait_replicator_core::copy::{
+    FlowProducers, Position, Restored, StartStep, StartUp, StoredLoss, TransactionalId,
+};
 use strait_replicator_core::offset_map::OffsetMap;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, RemoteTopic, State, Value};
@@ -10,7 +13,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{error, warn};
 
 use super::acls::MadeAcls;
-use super::copy::{TransactionError, coordinator, initialize};
+use super::copy::Coordinator;
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, publish_producer_id};
 use crate::configuration::{Delivery, Flow};
@@ -29,6 +32,10 @@ pub(super) struct Loaded {
     pub(super) chunks: StoredChunks,
     /// The state topic's beginning is gone: partitions without a position may have had one.
     pub(super) has_lost_positions: bool,
+    /// The transactional ids under which the previous owner could not be fenced.
+    pub(super) unfenced: Vec<TransactionalId>,
+    /// The producer ids and feeds of all flows at the target, from where they can be followed.
+    pub(super) writers: StateView,
 }
 
 pub(super) async fn load(
@@ -38,7 +45,7 @@ pub(super) async fn load(
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
 ) -> Result<Loaded, StateError> {
-    let (Restored { producers, positions, losses }, view) =
+    let (Restored { producers, mut positions, losses }, view, unfenced) =
         start_up(state, flow, (shard, generation), ends).await?;
     for (name, position) in &positions {
         say_unreadable_map(&flow.id(), name, &position.map);
@@ -46,7 +53,9 @@ pub(super) async fn load(
     let mut chunks = chunks(map_topic, flow).await;
     chunks.retain(|name, _| shard.has(&name.topic, name.partition));
     let (acls, principals) = made_of(&view.state, shard, ends);
-    let remote_topics = remote_topics_of(&view.state, shard, ends);
+    let recorded = remote_topics_of(&view.state, &flow.id(), ends);
+    name_remote_topics(&mut positions, &recorded, &ends.source_cluster_id);
+    let remote_topics = if shard.is_first() { recorded } else { BTreeMap::new() };
     Ok(Loaded {
         producers,
         positions,
@@ -56,17 +65,20 @@ pub(super) async fn load(
         remote_topics,
         chunks,
         has_lost_positions: view.has_gap,
+        unfenced,
+        writers: view.into_producers(),
     })
 }
 
-/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic.
+/// Carries out the steps of the core's [`StartUp`]. Also returns what was read of the state topic, and the transactional ids that
+/// remain to be fenced.
 async fn start_up(
     state: &StateTopic,
     flow: &Flow,
     (shard, generation): (&Shard, i64),
     ends: &FlowClusters,
-) -> Result<(Restored, StateView), StateError> {
-    let (route, mut view) = (ends.route(flow), StateView::default());
+) -> Result<(Restored, StateView, Vec<TransactionalId>), StateError> {
+    let (route, mut view, mut unfenced) = (ends.route(flow), StateView::default(), Vec::new());
     let mut start = StartUp::new(route.clone(), shard.clone(), generation, flow.delivery.into());
     loop {
         let step = start.next_step(&view.state);
@@ -79,20 +91,16 @@ async fn start_up(
                     keep(&view, state, shard).await?;
                 }
             }
-            StartStep::EndTransactions(shards) => {
-                for of in &shards {
-                    let coordinator = coordinator(&ends.target, &route, of);
-                    initialize(&coordinator, state, &route, of)
-                        .await
-                        .map_err(TransactionError::into_state)?;
-                }
+            StartStep::EndTransactions(ids) => {
+                let fence = |id| Coordinator::new(&ends.target, state, &route, id).try_to_fence();
+                unfenced = join_all(ids.into_iter().map(fence)).await.into_iter().flatten().collect();
             }
             StartStep::PublishProducerId => {
                 publish_producer_id(&route, &route.source_cluster_id, &ends.target, state).await?;
                 state.catch_up(&mut view, Isolation::Committed).await?;
             }
             StartStep::Write(records) => state.write(records).await?,
-            StartStep::Done(restored) => return Ok((restored, view)),
+            StartStep::Done(restored) => return Ok((restored, view, unfenced)),
         }
     }
 }
@@ -107,8 +115,24 @@ async fn keep(view: &StateView, state: &StateTopic, shard: &Shard) -> Result<(),
     Ok(())
 }
 
-fn remote_topics_of(state: &State, shard: &Shard, ends: &FlowClusters) -> BTreeMap<String, RemoteTopic> {
-    let topics = state.iter().filter(|(key, _)| key.is_of(shard)).filter_map(|entry| match entry {
+/// A position that does not name its remote topic refers to the one that the flow has recorded for its topic, if there is only one.
+fn name_remote_topics(
+    positions: &mut BTreeMap<TopicPartition, Position>,
+    recorded: &BTreeMap<String, RemoteTopic>,
+    source_cluster_id: &str,
+) {
+    let mut by_topic: BTreeMap<&str, Option<&str>> = BTreeMap::new();
+    for (remote, record) in recorded {
+        let topic = record.source_topic(source_cluster_id).unwrap_or(remote);
+        by_topic.entry(topic).and_modify(|only| *only = None).or_insert(Some(remote));
+    }
+    for (name, position) in positions.iter_mut().filter(|(_, position)| position.remote_topic.is_none()) {
+        position.remote_topic = by_topic.get(name.topic.as_str()).copied().flatten().map(Into::into);
+    }
+}
+
+fn remote_topics_of(state: &State, flow: &str, ends: &FlowClusters) -> BTreeMap<String, RemoteTopic> {
+    let topics = state.iter().filter(|(key, _)| key.flow() == flow).filter_map(|entry| match entry {
         (Key::RemoteTopic { source_cluster_id, remote_topic, .. }, Value::RemoteTopic(remote))
             if *source_cluster_id == ends.source_cluster_id =>
         {

@@ -16,7 +16,7 @@ use super::offsets::question::Direction;
 use super::offsets::translator::{InTurn, Translator};
 use super::provenance::{FlowClusters, Provenance};
 use crate::configuration::Flow;
-use crate::state_topic::{StateError, StateTopic};
+use crate::state_topic::{StateError, StateTopic, StateView};
 
 /// Reads what is stored of one flow.
 pub struct StoredCopy {
@@ -54,7 +54,7 @@ impl StoredCopy {
         let chunks = ChunkTopic::new(target.clone(), state.offset_map(), -1, id.clone(), source_cluster_id);
         let offsets = PeerOffsets::of_all(&Shard::whole(&id), &ends, state.clone(), chunks.clone());
         let producers = FlowProducers::new(ends.route(flow), flow.delivery.into());
-        let provenance = Mutex::new(Provenance::new(producers, ends, state));
+        let provenance = Mutex::new(Provenance::new(producers, ends, (state, StateView::of_producers())));
         let translator = Translator::of_stored(chunks, offsets.clone());
         Ok(Some(Self { offsets, translator, provenance }))
     }

@@ -129,8 +129,8 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
         }
         match parts.attempt(settings, &mut shutdown).await {
             // It was told to, or starts again with other settings.
-            Ok(CopyTaskEnd::Stopped) if *shutdown.borrow() => return Ended::Stopped,
-            Ok(CopyTaskEnd::Stopped) => {
+            Ok(CopyTaskEnd::Stopped { .. }) if *shutdown.borrow() => return Ended::Stopped,
+            Ok(CopyTaskEnd::Stopped { .. }) => {
                 parts.status.update_shard(shard, ShardStatus::restart);
                 continue;
             }
@@ -170,13 +170,14 @@ impl ShardContext {
         tokio::pin!(ended);
         let (clusters, ownership) = tokio::select! {
             claimed = claim(self) => claimed?,
-            () = &mut ended => return Ok(CopyTaskEnd::Stopped),
+            () = &mut ended => return Ok(CopyTaskEnd::Stopped { is_clean: false }),
         };
         let started = tokio::select! {
             started = start::start(self, clusters, &ownership) => started?,
             () = &mut ended => {
-                ownership.release().await;
-                return Ok(CopyTaskEnd::Stopped);
+                let is_clean = ownership.follows_clean_stop;
+                ownership.release(is_clean).await;
+                return Ok(CopyTaskEnd::Stopped { is_clean });
             }
         };
         Ok(started.until_stopped(ownership, (settings, self.settings.clone()), shutdown).await)
@@ -234,8 +235,8 @@ impl Running {
         if end == CopyTaskEnd::MustReload && ownership.is_fenced().await {
             end = CopyTaskEnd::Fenced;
         }
-        if end == CopyTaskEnd::Stopped {
-            ownership.release().await;
+        if let CopyTaskEnd::Stopped { is_clean } = end {
+            ownership.release(is_clean).await;
             self.state.refresh_copy().await;
         }
         info!(flow = %self.shard, ?end, "flow is stopped");

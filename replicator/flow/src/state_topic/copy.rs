@@ -38,8 +38,8 @@ impl StateTopic {
         if !view.unreadable.is_empty() {
             return;
         }
-        let StateView { next_offset, leader_epoch, has_gap, .. } = *view;
-        let progress = Progress { next_offset, leader_epoch, has_gap };
+        let StateView { next_offset, leader_epoch, has_gap, read_at_ms, .. } = *view;
+        let progress = Progress { next_offset, leader_epoch, has_gap, read_at_ms };
         if let Some((store, topic)) = self.copy(view.topic_id)
             && let Err(error) = store.keep(&topic, &view.state, progress)
         {

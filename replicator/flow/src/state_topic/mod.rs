@@ -10,8 +10,8 @@ mod recovery;
 // Writing records, outside of transactions and in them.
 mod write;
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use strait_client::{
@@ -117,6 +117,8 @@ pub struct StateTopic {
     store: Option<Store>,
     batch_limit: BatchLimit,
     has_unanswered_position: Arc<AtomicBool>,
+    /// The topic's `delete.retention.ms`, once it was needed.
+    tombstone_lifetime_ms: Arc<OnceLock<i64>>,
 }
 
 struct Leader {
@@ -157,6 +159,7 @@ impl StateTopic {
             store: None,
             batch_limit,
             has_unanswered_position: Arc::default(),
+            tombstone_lifetime_ms: Arc::default(),
         }
     }
 

@@ -13,9 +13,10 @@ use strait_wire::ids::Uuid;
 use strait_wire::message::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic};
 use tokio::time::Instant;
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 use super::{Leader, STATE_PARTITION, StateError, StateTopic};
+use crate::clock::unix_ms;
 use crate::store::Progress;
 
 const FETCH_BYTES: i32 = 4 << 20;
@@ -34,6 +35,11 @@ const TOPIC_ID_VERSION: i16 = 13;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 
+/// Kafka's default of `delete.retention.ms`, for a cluster that does not report the topic's.
+const DEFAULT_TOMBSTONE_LIFETIME_MS: i64 = 86_400_000;
+/// A view that is younger is trusted without a look at the topic's configs.
+const RECENT_MS: i64 = 5_000;
+
 /// Records of others that are logged one by one.
 const SAID_RECORDS: u32 = 10;
 
@@ -45,6 +51,8 @@ pub struct StateView {
     pub(super) next_offset: i64,
     /// Of the batch before `next_offset`; -1 when there is none.
     pub(super) leader_epoch: i32,
+    /// When it last reached the topic's end, or began at its start. `None` for the copy of an earlier version.
+    pub(super) read_at_ms: Option<i64>,
     /// It comes from a copy: the topic must be asked whether it still continues what was copied.
     pub(super) is_unproven: bool,
     /// Records at the topic's beginning are gone, and nothing is known of them.
@@ -67,9 +75,20 @@ impl StateView {
         Self { keeps: Some(is_setting), ..Self::default() }
     }
 
-    /// A view that has the producer ids of flows only.
+    /// A view that has only the producer ids and the feeds of flows.
     pub fn of_producers() -> Self {
         Self { keeps: Some(is_producer), ..Self::default() }
+    }
+
+    /// Reduces the view to one [of producers](Self::of_producers).
+    pub(crate) fn into_producers(self) -> Self {
+        let mut view = Self::of_producers();
+        view.replace(self);
+        view
+    }
+
+    pub(crate) fn next_offset(&self) -> i64 {
+        self.next_offset
     }
 
     /// Begins again with another view.
@@ -82,13 +101,22 @@ impl StateView {
     }
 
     pub(super) fn new(topic_id: Uuid) -> Self {
-        Self { topic_id, leader_epoch: -1, ..Self::default() }
+        Self { topic_id, leader_epoch: -1, read_at_ms: Some(unix_ms()), ..Self::default() }
     }
 
     /// What a copy of the topic says.
     pub(super) fn copied(topic_id: Uuid, state: State, progress: Progress) -> Self {
-        let Progress { next_offset, leader_epoch, has_gap } = progress;
-        Self { state, topic_id, next_offset, leader_epoch, has_gap, is_unproven: true, ..Self::default() }
+        let Progress { next_offset, leader_epoch, has_gap, read_at_ms } = progress;
+        Self {
+            state,
+            topic_id,
+            next_offset,
+            leader_epoch,
+            has_gap,
+            read_at_ms,
+            is_unproven: true,
+            ..Self::default()
+        }
     }
 }
 
@@ -120,7 +148,25 @@ impl StateTopic {
         } else if view.topic_id != leader.topic_id {
             return Err(self.lost("it was recreated".to_owned()));
         }
+        let began_at_ms = unix_ms();
         let end = bound(self.name(), &leader, LATEST).await?;
+        if end < view.next_offset && !view.is_unproven {
+            return Err(
+                self.lost(format!("the log ends at offset {end}, but was read up to {}", view.next_offset))
+            );
+        }
+        // If the topic has lost its beginning, an old view is still better than none.
+        if (1..end).contains(&view.next_offset)
+            && self.may_have_missed_tombstones(view, began_at_ms).await?
+            && bound(self.name(), &leader, EARLIEST).await? == 0
+        {
+            info!(
+                topic = self.name(),
+                "the state topic was last read so long ago that the log cleaner may have removed tombstones since, so Strait reads the \
+                 whole topic"
+            );
+            view.replace(StateView::new(view.topic_id));
+        }
         let started = Instant::now();
         while view.next_offset < end || view.is_unproven {
             let before = view.next_offset;
@@ -149,7 +195,25 @@ impl StateTopic {
                 return Err(StateError::Blocked { waited: BLOCKED_LIMIT });
             }
         }
+        view.read_at_ms = Some(began_at_ms);
         Ok(())
+    }
+
+    /// The cleaner removes a tombstone after the topic's `delete.retention.ms`. A reader that is away for longer keeps the deleted value.
+    async fn may_have_missed_tombstones(&self, view: &StateView, now_ms: i64) -> Result<bool, StateError> {
+        let Some(age_ms) = view.read_at_ms.map(|at_ms| (now_ms - at_ms).abs()) else { return Ok(true) };
+        if age_ms < RECENT_MS {
+            return Ok(false);
+        }
+        if self.tombstone_lifetime_ms.get().is_none() {
+            let described = self.cluster.describe_topic_configs(&[self.name().to_owned()]).await?;
+            let mut configs = described.into_iter().flat_map(|(_, configs)| configs.unwrap_or_default());
+            let reported = configs
+                .find(|config| config.name == "delete.retention.ms")
+                .and_then(|config| config.value?.parse().ok());
+            self.tombstone_lifetime_ms.get_or_init(|| reported.unwrap_or(DEFAULT_TOMBSTONE_LIFETIME_MS));
+        }
+        Ok(self.tombstone_lifetime_ms.get().is_none_or(|lifetime_ms| age_ms >= *lifetime_ms))
     }
 
     /// What is to be read next is not there: continues where the topic begins now.
@@ -271,7 +335,7 @@ fn is_setting(key: &Key) -> bool {
 }
 
 fn is_producer(key: &Key) -> bool {
-    matches!(key, Key::Producer { .. })
+    matches!(key, Key::Producer { .. } | Key::Feed { .. })
 }
 
 /// Records before `from` came with a batch of which the rest is new.

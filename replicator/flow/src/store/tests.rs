@@ -19,7 +19,7 @@ fn owners(flows: &[(&str, i64)]) -> State {
 }
 
 fn at(next_offset: i64) -> Progress {
-    Progress { next_offset, leader_epoch: 3, has_gap: false }
+    Progress { next_offset, leader_epoch: 3, has_gap: false, read_at_ms: Some(next_offset * 1_000) }
 }
 
 fn entries(state: &State) -> Vec<(Key, Value)> {

@@ -19,6 +19,8 @@ mod same_offsets;
 mod schemas;
 // The topics and groups of a flow.
 mod selection;
+// Whether a target has transactions.
+mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -98,6 +100,9 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         report
             .findings
             .extend(clusters.get(&flow.target).and_then(|target| too_few_brokers(flow, &target.connected)));
+        if let Some(target) = clusters.get(&flow.target) {
+            report.findings.extend(transactions::check(flow, &target.connected).await);
+        }
         match matches.zip(answers.get(flow.source.as_str())) {
             Some((matches, source)) => {
                 report.findings.extend(matches.findings(flow, source));

@@ -262,6 +262,9 @@ fn for_records(flow: &Flow, policy: &ReplicationPolicy, selected: &Selected, tar
                 "deleting the filler records that preserve offsets",
             );
         }
+        if flow.deletion_delay_ms(&topic.text).is_some() {
+            target.add(ResourceType::Topic, &remote, &[Delete], "follow_deletions_after_ms");
+        }
         if flow.sync_topic_configs {
             target.add(ResourceType::Topic, &remote, &[DescribeConfigs, AlterConfigs], "sync_topic_configs");
         }

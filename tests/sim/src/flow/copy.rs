@@ -221,8 +221,7 @@ impl Copy {
         let replicator = &mut partitions[index].replicator;
         let ignores_age = self.context.flow.has(Bug::TrustsExpiredProducer);
         replicator.set_old_before(if ignores_age { i64::MIN } else { self.old_before_ms() });
-        let (wants, generation) = (replicator.wants(), replicator.generation());
-        let in_transaction = self.transaction.borrow().takes(index, generation);
+        let (wants, in_transaction) = (replicator.wants(), self.transaction.borrow().takes(index));
         if wants == Wants::Transaction && !in_transaction {
             self.transaction.borrow_mut().want(index);
         }
@@ -259,8 +258,10 @@ impl Copy {
             copied.replicator.on_outcome(outcome, now);
             !was_stopped && copied.replicator.state().is_stopped()
         });
+        if self.partitions.borrow()[index].replicator.has_spoiled_transaction() {
+            self.transaction.borrow_mut().on_spoiled();
+        }
         if !matches!(outcome, BatchOutcome::Acked { .. }) {
-            self.transaction.borrow_mut().on_failure(index);
             self.context.note(|| format!("{}: {outcome:?}", place_name(&self.place(index))));
         }
         if has_stopped {

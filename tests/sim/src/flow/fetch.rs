@@ -2,7 +2,9 @@
 
 use std::rc::Rc;
 
-use strait_replicator_core::copy::{BatchProducer, FetchAnswer, Intake, IntakeError, Origin, Verdict};
+use strait_replicator_core::copy::{
+    Admissions, BatchProducer, FetchAnswer, Intake, IntakeError, Origin, Verdict,
+};
 use strait_replicator_core::state_record::Isolation;
 use strait_wire::message::fetch::PartitionData;
 
@@ -78,8 +80,12 @@ impl Copy {
     fn take_in(&self, index: usize, offset: i64, data: &PartitionData) -> Result<(), Vec<BatchProducer>> {
         let (verdicts, old_before_ms) = (self.verdicts.borrow(), self.old_before_ms());
         self.with(index, |copied| {
+            // The model has two clusters, so no other flow can bring the same records.
+            let mut admissions = Admissions::default();
+            admissions.learn(Origin::SOURCE, Ok(()));
             let intake = Intake {
                 verdicts: &verdicts,
+                admissions: &admissions,
                 old_before_ms,
                 source_end: copied.source.end,
                 largest_batch: None,

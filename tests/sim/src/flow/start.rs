@@ -73,9 +73,9 @@ impl FlowContext {
                     view = StateView::default();
                     self.state.catch_up(&mut view, isolation).await?;
                 }
-                StartStep::EndTransactions(shards) => {
-                    for shard in shards {
-                        assert_eq!(shard, self.shard(), "the model has one shard for each flow");
+                StartStep::EndTransactions(ids) => {
+                    for id in ids {
+                        assert_eq!(id.shard, self.shard(), "the model has one shard for each flow");
                         self.initialize().await?;
                     }
                 }

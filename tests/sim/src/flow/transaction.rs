@@ -5,7 +5,8 @@ use std::rc::Rc;
 
 use strait_broker_core::transactions::ProducerIdentity;
 use strait_replicator_core::copy::{
-    Identity, TransactionConditions, TransactionEffect, TransactionEvent, TransactionRequest,
+    Identity, PartitionState, TransactionConditions, TransactionEffect, TransactionEvent, TransactionRequest,
+    TransactionalId,
 };
 use strait_wire::error_code::ErrorCode;
 
@@ -30,7 +31,8 @@ impl FlowContext {
         let ProducerIdentity { producer_id, producer_epoch } =
             self.coordinate(move |cluster| cluster.init_producer(&id)).await?.map_err(|_| Lost)?;
         let identity = Identity { producer_id, producer_epoch };
-        self.state.write(&[self.route.transactional_producer_record(&self.shard(), identity)]).await?;
+        let id = TransactionalId::first_of(&self.shard());
+        self.state.write(&self.route.transactional_producer_records(&id, identity)).await?;
         Ok(identity)
     }
 
@@ -95,7 +97,7 @@ impl Copy {
                     self.identities.borrow_mut().set_transactional(identity);
                     TransactionEvent::Initialized(identity)
                 }
-                Err(Lost) => TransactionEvent::InitializationFailed,
+                Err(Lost) => TransactionEvent::InitializationFailed(PartitionState::Waiting),
             },
             TransactionRequest::AddPartitions { identity, partitions, with_state_topic } => {
                 let places = partitions.into_iter().map(|index| self.place(index));
@@ -106,7 +108,7 @@ impl Copy {
                 });
                 match added.await {
                     Ok(Ok(())) => TransactionEvent::PartitionsAdded,
-                    Ok(Err(_)) | Err(Lost) => TransactionEvent::PartitionsNotAdded,
+                    Ok(Err(_)) | Err(Lost) => TransactionEvent::PartitionsNotAdded(PartitionState::Waiting),
                 }
             }
             TransactionRequest::WritePositions { identity, sequence, positions } => {

@@ -23,6 +23,8 @@ pub(super) struct Sent {
     pub(super) max_timestamp: i64,
     pub(super) leader_epoch: i32,
     pub(super) runs: Vec<SourceRun>,
+    /// A batch in a transaction is kept, so that it can be sent again. `None` once it is back in the queue.
+    pub(super) item: Option<Prepared>,
 }
 
 impl Sent {
@@ -39,6 +41,7 @@ impl Sent {
             max_timestamp: batch.header().max_timestamp,
             leader_epoch: item.leader_epoch,
             runs: item.runs(),
+            item: None,
         }
     }
 
@@ -56,6 +59,7 @@ impl Sent {
             max_timestamp: i64::MAX,
             leader_epoch: position.leader_epoch,
             runs: Vec::new(),
+            item: None,
         }
     }
 }
@@ -87,6 +91,10 @@ impl InFlight {
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Sent> {
         self.batches.iter()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl DoubleEndedIterator<Item = &mut Sent> {
+        self.batches.iter_mut()
     }
 
     pub(super) fn len(&self) -> usize {

@@ -15,6 +15,7 @@ pub(super) fn take_in(
 ) -> Result<(), Interruption> {
     assert!(fetch_offset >= counter.window.fetch_offset, "a fetch goes forward");
     let rules = counter.rules;
+    counter.window.is_draining = false;
     if let Writer::SameOffsets(same) = counter.writer
         && same.padding(&counter.copied.position).is_some()
     {

@@ -12,6 +12,29 @@ use crate::copy::position::Position;
 /// The longest time that a request is assumed to take until the target writes it: the timeout of produce requests.
 pub(super) const LONGEST_DELAY_MS: u64 = 30_000;
 
+/// Whether any request of a shard, or of its previous owner, may still reach the target. A partition that begins while none can need
+/// not wait, and neither must the next owner.
+#[derive(Clone, Copy, Debug)]
+pub struct UnansweredRequests {
+    until_ms: u64,
+}
+
+impl UnansweredRequests {
+    /// For a shard whose clock begins at 0.
+    pub fn at_start(follows_clean_stop: bool) -> Self {
+        Self { until_ms: if follows_clean_stop { 0 } else { LONGEST_DELAY_MS } }
+    }
+
+    /// A request was given up, or nobody will see its response.
+    pub fn add(&mut self, now_ms: u64) {
+        self.until_ms = now_ms + LONGEST_DELAY_MS;
+    }
+
+    pub fn may_arrive_at(self, now_ms: u64) -> bool {
+        now_ms < self.until_ms
+    }
+}
+
 /// What is known about requests with the source's own records, outside of transactions, that may still arrive.
 #[derive(Debug)]
 pub(super) struct LateRequests(Option<Pending>);
@@ -27,6 +50,8 @@ struct Pending {
 }
 
 impl LateRequests {
+    pub(super) const NONE: Self = Self(None);
+
     pub(super) fn of_earlier_instance(position: &Position) -> Self {
         let below = if position.continues_by_sequence { i64::MAX } else { i64::MIN };
         Self(Some(Pending { until_ms: None, below, has_recent_records: false }))

@@ -8,6 +8,7 @@
 //! | `Rules` | what the driver has said, and where batches are cut | never |
 //! | `Copied` | the position and its offset map | never |
 //! | `Writer` | `Appending` or `SameOffsets`, with what each knows of the target | never |
+//! | `Attempts` | failures in a row, and their cause | when the target accepts a batch |
 //! | `SourceHistory` | a truncation of the source | when the partition has moved back |
 //! | `InFlight` | batches without an outcome | with their outcomes |
 //! | `Recovery` | when the target's end is read | with an `EndVerdict` |
@@ -17,6 +18,8 @@
 
 // The default writer: by sequence, or in a transaction.
 mod appending;
+// Failures in a row.
+mod attempts;
 // Whether the source still has what the target holds beyond the position.
 mod comparison;
 // The position and its offset map.
@@ -54,9 +57,11 @@ mod writer;
 
 pub use appending::{DEFAULT_PRODUCER_EXPIRATION_MS, old_after_ms};
 pub use comparison::{AtTarget, TargetRecord};
+pub use late_requests::UnansweredRequests;
 pub use outcome::{BatchOutcome, Outgoing, Progress, RefusedRecord, Wants};
 pub use replicator::{EndEffect, PartitionReplicator};
 pub use rules::{Delivery, Settings, TransactionUse, WriteRules};
+pub(super) use same_offsets::is_filler_batch;
 pub use same_offsets::{
     Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch, marker_epoch,
 };

@@ -89,14 +89,25 @@ impl From<BatchError> for Interruption {
     }
 }
 
-/// The state that a partition shows while it retries after this refusal, if a person may have to act.
+/// The state that a partition shows at once while it retries after this refusal, because a person may have to act.
 pub(super) fn state_after_refusal(code: ErrorCode) -> Option<PartitionState> {
-    if is_authorization(code) {
-        return Some(PartitionState::Unauthorized { code });
-    }
-    (code.class() == ErrorClass::Fatal && !is_about_sequence(code)).then(|| PartitionState::Unreachable {
-        detail: format!("the target rejected the produce request with {code}"),
-    })
+    let is_fatal = code.class() == ErrorClass::Fatal && !is_about_sequence(code);
+    (is_authorization(code) || is_fatal).then(|| PartitionState::after_refusal(code))
+}
+
+/// Whether the refusal proves that the batch was not written. A leader that changes, or whose disk fails, may have appended it.
+pub(super) fn is_before_append(code: ErrorCode) -> bool {
+    is_about_content(code)
+        || is_authorization(code)
+        || [
+            ErrorCode::NOT_ENOUGH_REPLICAS,
+            ErrorCode::CONCURRENT_TRANSACTIONS,
+            ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
+            ErrorCode::COORDINATOR_NOT_AVAILABLE,
+            ErrorCode::NOT_COORDINATOR,
+            ErrorCode::UNKNOWN_TOPIC_ID,
+        ]
+        .contains(&code)
 }
 
 /// The target will never take this batch as it is.

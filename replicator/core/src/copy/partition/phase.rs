@@ -3,9 +3,6 @@
 use super::in_flight::InFlight;
 use super::window::Window;
 
-/// Milliseconds between a failure and the next look at the target's end: doubled from the first to the last.
-const BACKOFF_MS: (u64, u64) = (50, 5_000);
-
 /// A phase, with the state that ends with it. The batches in flight pass from each phase to the next.
 #[derive(Debug)]
 pub(super) enum Phase {
@@ -87,33 +84,5 @@ impl Recovery {
             self.step != Step::Reading || self.in_flight.is_empty(),
             "the target's end is read with nothing in flight"
         );
-    }
-}
-
-/// What each recovery leaves for the next one.
-#[derive(Debug)]
-pub(super) struct Attempts {
-    /// Failures since the target last accepted something.
-    failures: u32,
-    /// Nothing was ever written for the position, so the target's log is not searched for records beyond it.
-    pub(super) is_new_at_target: bool,
-    /// The next look at the target's end shall find our batches beyond the position.
-    pub(super) searches_batches: bool,
-}
-
-impl Attempts {
-    pub(super) fn new(is_new_at_target: bool) -> Self {
-        Self { failures: 0, is_new_at_target, searches_batches: false }
-    }
-
-    /// Returns the milliseconds until the next attempt.
-    pub(super) fn on_failure(&mut self) -> u64 {
-        let backoff_ms = (BACKOFF_MS.0 << self.failures.min(10)).min(BACKOFF_MS.1);
-        self.failures = self.failures.saturating_add(1);
-        backoff_ms
-    }
-
-    pub(super) fn forget_failures(&mut self) {
-        self.failures = 0;
     }
 }

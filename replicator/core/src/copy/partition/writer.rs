@@ -4,6 +4,7 @@ use super::appending::Appending;
 use super::copied::Copied;
 use super::end_verdict::{EndVerdict, SequenceBasis, began_at_first_sequence, judge};
 use super::in_flight::Sent;
+use super::late_requests::LateRequests;
 use super::outcome::{Interruption, Outgoing, Wants};
 use super::rules::Rules;
 use super::same_offsets::{Doubt, SameOffsets};
@@ -92,6 +93,13 @@ impl Writer {
         match self {
             Self::Appending(appending) => appending.late.on_unanswered(sent, rules.old_before_ms),
             Self::SameOffsets(same) => same.doubt = Doubt::RAISED,
+        }
+    }
+
+    pub(super) fn rule_out_late_requests(&mut self) {
+        match self {
+            Self::Appending(appending) => appending.late = LateRequests::NONE,
+            Self::SameOffsets(same) => same.doubt = Doubt::None,
         }
     }
 

@@ -11,6 +11,7 @@ const SEQUENCE_SHIFT: &str = "#shift";
 const FILTER_HASH: &str = "#filter";
 const MARKER_FOLLOWS: &str = "#marker";
 const CONTINUES_BY_SEQUENCE: &str = "#stretch";
+const REMOTE_TOPIC: &str = "#to:";
 
 impl Position {
     /// The record that an owner of this `generation` stores. `origins` has the cluster ids by their number.
@@ -35,6 +36,7 @@ impl Position {
             sequences: sequences
                 .chain(added.map(|(name, value)| (name.to_owned(), value)))
                 .chain(alignment)
+                .chain(self.remote_topic.iter().map(|topic| (format!("{REMOTE_TOPIC}{topic}"), 1)))
                 .collect(),
             map: self.map.clone(),
         }
@@ -51,6 +53,7 @@ impl Position {
         };
         Self {
             source_topic_id: stored.source_topic_id,
+            remote_topic: stored.remote_topic().map(Into::into),
             leader_epoch: stored.leader_epoch,
             source_offset: stored.source_offset,
             sequences: sequences.collect(),
@@ -66,6 +69,11 @@ impl Position {
 }
 
 impl StoredPosition {
+    /// See [`Position::remote_topic`].
+    pub fn remote_topic(&self) -> Option<&str> {
+        self.sequences.iter().find_map(|(name, _)| name.strip_prefix(REMOTE_TOPIC))
+    }
+
     /// `None` if the partition is not copied with `offsets = "same"`.
     pub fn alignment(&self) -> Option<Alignment> {
         Alignment::from_names(self.sequences.iter().map(|(name, _)| name.as_str()))
@@ -89,6 +97,7 @@ mod tests {
         {
             let position = Position {
                 filter_hash: marker_follows.into(),
+                remote_topic: marker_follows.then(|| "east.orders".into()),
                 marker_follows,
                 continues_by_sequence,
                 ..Position::beginning_at(Uuid::ZERO, offset)

@@ -34,8 +34,8 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
                 "the offset gaps of the compacted partition {topic}-{partition} are filled with duplicate \
                  records that the target's log cleaner has not removed yet"
             );
-            let fix = "lower segment.ms, min.cleanable.dirty.ratio and min.compaction.lag.ms of the remote topic until the log \
-                 cleaner has removed the duplicates; the active segment rolls only when the next record arrives";
+            let fix = "wait a few minutes: with sync_topic_configs, Strait shortens max.compaction.lag.ms of the remote topic until \
+                 the duplicates are gone; lower its min.compaction.lag.ms if that keeps the log cleaner waiting";
             findings.failure(found, fix);
         }
     }

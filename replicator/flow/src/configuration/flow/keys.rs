@@ -83,12 +83,14 @@ keys! {
 
         "Settings of some topics" {
             /// Overrides the flow's settings for some topics. Each table has `topics` (patterns) and any of `initial_offset`,
-            /// `offsets`, `timestamps`, `rate_limit_bytes` (shared by these topics) and the keys that begin with `on_`. For each
+            /// `offsets`, `timestamps`, `follow_deletions_after_ms`, `rate_limit_bytes` (shared by these topics) and the keys
+            /// that begin with `on_`. For each
             /// setting, the first table that matches the topic and has that setting applies. You can write the tables as
             /// `[[flows.topic_settings]]`. The keys `keep_if`, `drop_if`, `add_headers`, `drop_headers` and
             /// `translate_schema_ids` filter and change records; changing them restarts the flow.
             topic_settings: Vec<TopicSettings> = Vec::new(),
                 allowed: "tables with `topics` (patterns) and initial_offset, offsets, timestamps, rate_limit_bytes, \
+                          follow_deletions_after_ms, \
                           on_retention_gap, on_recreated, on_truncated, on_diverged, on_refused, keep_if or drop_if \
                           (tables with header, equals, key_prefix or tombstone), add_headers (tables with name and value), \
                           drop_headers (names) or translate_schema_ids (key, value or key_and_value)",
@@ -180,7 +182,8 @@ keys! {
         }
 
         "Initial offsets" {
-            /// Where to start a partition that has no stored position.
+            /// Where to start a partition that has no stored position. `latest` is the end that the partition had when the flow first
+            /// ran with this setting, so topics and partitions that are created later are copied whole.
             start as "initial_offset": Start = Start::Earliest, former: Some("start"), example: "\"latest\"", is_live: true;
             /// Overrides `initial_offset` for the topics that match a pattern. A pattern must match the whole name, and the first
             /// match applies.
@@ -247,6 +250,12 @@ keys! {
             /// Topic at the target for refused records with `on_refused = "dead_letter"`.
             dead_letter_topic: String = String::new(),
                 allowed: "a topic name; empty: source, separator, dead-letter", example: "\"refused\"", is_live: true;
+        }
+
+        "Deleted records" {
+            /// Deletes records at the target this long after the source has deleted them, by DeleteRecords or by retention. With 0,
+            /// deleted records stay in the copy until the remote topic's own retention removes them.
+            follow_deletions_after_ms: u64 = 0, range: 1_000..=31_536_000_000, special: Some(0), example: "3600000", is_live: true;
         }
 
         "Throughput" {

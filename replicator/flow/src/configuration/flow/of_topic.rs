@@ -7,6 +7,8 @@ use strait_replicator_core::rename::is_canary_topic;
 use super::{Flow, Offsets, OnLoss, OnRefused, Start, Timestamps, TopicPatterns, TopicSettings};
 use crate::configuration::{Problem, problem};
 
+const ALL_TOPICS: &str = ".*";
+
 /// What happens to a topic's partitions when records are lost or refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LossPolicies {
@@ -69,16 +71,43 @@ impl Flow {
 
     /// Where the copy of a topic begins, by `topic_settings`, `topic_initial_offsets` or `initial_offset`.
     pub fn start_of(&self, topic: &str) -> Start {
-        let matches =
-            |pattern: &str| full_match(pattern).is_ok_and(|pattern| pattern.is_match(topic).unwrap_or(false));
-        let by_pattern =
-            || self.topic_starts.iter().find(|(pattern, _)| matches(pattern)).map(|(_, start)| *start);
-        self.initial_offset_of(topic).or_else(by_pattern).unwrap_or(self.start)
+        self.start_setting(topic).0
     }
 
-    /// Where a topic begins by `topic_settings`.
-    pub(crate) fn initial_offset_of(&self, topic: &str) -> Option<Start> {
-        self.of_topic(topic, |settings| settings.initial_offset)
+    /// The same, with the patterns of the setting that says so.
+    pub(crate) fn start_setting(&self, topic: &str) -> (Start, Vec<String>) {
+        let matches =
+            |pattern: &str| full_match(pattern).is_ok_and(|pattern| pattern.is_match(topic).unwrap_or(false));
+        let by_table =
+            self.of_topic(topic, |table| Some((table.initial_offset?, table.topics.patterns().to_vec())));
+        let by_pattern = || {
+            let (pattern, start) = self.topic_starts.iter().find(|(pattern, _)| matches(pattern))?;
+            Some((*start, vec![pattern.clone()]))
+        };
+        by_table.or_else(by_pattern).unwrap_or_else(|| (self.start, vec![ALL_TOPICS.to_owned()]))
+    }
+
+    /// The patterns of each setting that makes topics begin at `latest`.
+    pub(crate) fn latest_settings(&self) -> Vec<Vec<String>> {
+        let tables = self.topic_settings.iter().filter(|table| table.initial_offset == Some(Start::Latest));
+        let patterns = self.topic_starts.iter().filter(|(_, start)| **start == Start::Latest);
+        let patterns = patterns
+            .map(|(pattern, _)| pattern.as_str())
+            .chain((self.start == Start::Latest).then_some(ALL_TOPICS));
+        let tables = tables.map(|table| table.topics.patterns().to_vec());
+        tables.chain(patterns.map(|pattern| vec![pattern.to_owned()])).collect()
+    }
+
+    /// How long after the source has deleted records of a topic they are deleted at the target, if they are.
+    pub fn deletion_delay_ms(&self, topic: &str) -> Option<u64> {
+        let delay_ms = self.of_topic(topic, |table| table.follow_deletions_after_ms);
+        Some(delay_ms.unwrap_or(self.follow_deletions_after_ms)).filter(|delay_ms| *delay_ms > 0)
+    }
+
+    /// Whether some topic may have a [`Self::deletion_delay_ms`].
+    pub fn may_follow_deletions(&self) -> bool {
+        let of_tables = self.topic_settings.iter().filter_map(|table| table.follow_deletions_after_ms);
+        of_tables.chain([self.follow_deletions_after_ms]).any(|delay_ms| delay_ms > 0)
     }
 
     /// The table that limits the rate of a topic, by its number.
@@ -157,7 +186,7 @@ mod tests {
         let audit = flow.loss_policies("audit-1");
         assert_eq!((audit.on_refused, audit.on_truncated), (OnRefused::Skip, OnLoss::Continue));
         assert_eq!(flow.loss_policies("orders").on_refused, OnRefused::DeadLetter);
-        assert_eq!(flow.initial_offset_of("orders"), Some(Start::Latest));
+        assert_eq!(flow.start_of("orders"), Start::Latest);
         assert_eq!((flow.rate_limit_of("audit-1"), flow.rate_limit_of("orders")), (Some(0), None));
         let written = flow.values().into_iter().find(|(key, _)| key.name() == "topic_settings");
         assert_eq!(written.map(|(_, value)| value), settings.get("topic_settings").cloned());

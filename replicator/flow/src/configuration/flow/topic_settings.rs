@@ -40,6 +40,8 @@ pub struct TopicSettings {
     pub drop_headers: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub translate_schema_ids: Option<TranslatedParts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub follow_deletions_after_ms: Option<u64>,
     /// Of all these topics together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rate_limit_bytes: Option<u64>,

@@ -131,6 +131,9 @@ impl CopyTask {
         copied.request = self.context.live.borrow().requests.get(&copied.assignment.name).cloned();
         self.copied.push(Some(copied));
         self.apply_offset_rules(index);
+        if !self.unanswered.may_arrive_at(now_ms) {
+            self.with_partition(index, |copied| copied.replicator.rule_out_late_requests());
+        }
         if let Some(stopped_at) = recreated_at {
             self.apply_loss_rules(index, |rules| rules.on_recreated(stopped_at));
         }
@@ -158,6 +161,9 @@ impl CopyTask {
         source.sessions.want(index, None);
         // Its name is gone, so that it can't be taken out of a session that continues.
         source.sessions.reset();
-        self.transaction.on_removed(index);
+        self.transaction.on_removed(&copied.replicator);
+        if copied.replicator.has_in_flight() {
+            self.unanswered.add(self.now_ms());
+        }
     }
 }

@@ -143,10 +143,12 @@ async fn request_limit(cluster: &Cluster, id: i32) -> Option<usize> {
 /// Opens the first connection to a broker, and measures its round trip.
 async fn open(cluster: &Cluster, id: i32, request_limit: Option<usize>) -> Result<Connected, ClientError> {
     let connection = cluster.dedicated(id).await?;
+    // Later versions need the client's name. Some services, such as MSK Serverless, lack the earliest ones.
+    let version = connection.version_of::<ApiVersionsRequest>().map_or(0, |highest| highest.min(2));
     let mut round_trip_ms = u64::MAX;
     for _ in 0..PROBES {
         let sent = Instant::now();
-        connection.call_at(&ApiVersionsRequest::default(), 0).await?;
+        connection.call_at(&ApiVersionsRequest::default(), version).await?;
         round_trip_ms = round_trip_ms.min(u64::try_from(sent.elapsed().as_millis()).unwrap_or(u64::MAX));
         if round_trip_ms < FAR_MS {
             break;

@@ -17,6 +17,16 @@ pub(super) fn sent(batch: &StampedBatch, sent_ms: i64) -> SentBatch {
 }
 
 impl CopyTask {
+    pub(super) fn count_filtered(&mut self, index: usize) {
+        let filtered =
+            self.copied[index].as_mut().map_or(0, |copied| copied.rewriter.editor().take_filtered());
+        if filtered > 0 {
+            self.context
+                .status
+                .update(&self.context.flow.id(), |status| status.filtered_records_total += filtered);
+        }
+    }
+
     /// Records of a partition are at the target for good.
     pub(super) fn count_copied(&mut self, index: usize, progress: Progress) {
         self.totals.add(progress);

@@ -23,7 +23,7 @@ use super::partition::record_bytes;
 pub(super) use ranges::{RangeFetch, ReceivedRanges};
 pub(super) use sessions::{SessionFetch, SourceSide};
 pub(super) use threads::Threads;
-pub(super) use unknown_producers::UnknownProducers;
+pub(super) use unknown_producers::{TopicAdmissions, UnknownProducers};
 
 impl CopyTask {
     pub(super) fn fetch(&mut self, now_ms: u64) {

@@ -22,6 +22,8 @@ pub(super) struct SourceRange {
     fetch_offset: i64,
     epoch_end: Option<EpochEnd>,
     log_range: Result<(i64, i64), ClientError>,
+    /// The offsets from the fetch offset to the log's start were another flow's padding.
+    was_padding: bool,
 }
 
 /// The answer to [`LossAction::ReadTargetRecord`].
@@ -103,22 +105,36 @@ impl CopyTask {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let Some(fetch_offset) = copied.replicator.next_offset() else { return };
         copied.is_asking = true;
-        let place = [(copied.assignment.name.topic.clone(), copied.assignment.name.partition)];
+        let name = copied.assignment.name.clone();
         self.touch(index);
-        let source = self.context.source.clone();
+        let (source, provenance) = (self.context.source.clone(), self.context.provenance.clone());
         self.events.push(Box::pin(async move {
-            let log_range = log_range(&source, &place).await;
-            Event::SourceRange(SourceRange { index, fetch_offset, epoch_end, log_range })
+            let log_range = log_range(&source, &[(name.topic.clone(), name.partition)]).await;
+            // If the source's state topic cannot be read, the range is reported as lost.
+            let was_padding = match log_range {
+                Ok((log_start, _)) if epoch_end.is_none() && log_start > fetch_offset => provenance
+                    .lock()
+                    .await
+                    .is_padding(&name, (fetch_offset, log_start))
+                    .await
+                    .unwrap_or(false),
+                _ => false,
+            };
+            Event::SourceRange(SourceRange { index, fetch_offset, epoch_end, log_range, was_padding })
         }));
     }
 
     pub(super) fn on_source_range(&mut self, range: SourceRange) {
-        let SourceRange { index, fetch_offset, epoch_end, log_range } = range;
+        let SourceRange { index, fetch_offset, epoch_end, log_range, was_padding } = range;
         self.with_partition(index, |copied| copied.is_asking = false);
         match log_range {
+            Ok((log_start, _)) if was_padding => {
+                self.apply_loss_rules(index, |rules| rules.on_padding_deleted(log_start))
+            }
             Ok((log_start, log_end)) => {
                 if let Some(copied) = &self.copied[index]
-                    && (epoch_end.is_some() || log_end < fetch_offset)
+                    // An epoch that ends behind the fetch offset may only mean that the log cleaner has removed a later one.
+                    && epoch_end.map_or(log_end, |end| end.end_offset) < fetch_offset
                 {
                     let name = &copied.assignment.name;
                     warn!(

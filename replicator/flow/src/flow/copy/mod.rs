@@ -2,6 +2,8 @@
 
 // New, moved and ended partitions.
 mod assignments;
+// Partitions that wait for a schema, or for another flow to finish padding.
+mod awaiting;
 // Connections to the brokers of one side.
 mod brokers;
 // Up to what time a partition is copied.
@@ -14,6 +16,8 @@ mod connections;
 mod counting;
 // Refused records, written to a topic at the target.
 mod dead_letter;
+// Records that the source has deleted are deleted at the target.
+mod deletions;
 // Fetch requests and their responses.
 mod fetch;
 // Losses in log, status and state topic.
@@ -46,8 +50,6 @@ mod reachability;
 mod request_size;
 // Resets and skipped records that a person asks for.
 mod requests;
-// Filtered records, and partitions that wait for a schema.
-mod record_rules;
 // Refused partitions are tried again.
 mod retries;
 // Batches, markers and fillers of partitions that keep their offsets.
@@ -72,7 +74,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
     Abilities, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings,
-    Side, TransactionCycle, Verdicts, Wants,
+    Side, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
@@ -94,12 +96,15 @@ use super::settings::Request;
 use crate::configuration::Flow;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::flow::offsets::question::Question;
+use crate::flow::offsets::translator::Translator;
 use crate::internal_topic::{InternalTopic, InternalTopicError};
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
 use brokers::{Brokers, Connected};
 use connect_offsets::{HandOver, Handed};
-use fetch::{RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads, UnknownProducers};
+use fetch::{
+    RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads, TopicAdmissions, UnknownProducers,
+};
 use loss_records::SetAside;
 use losses::{SourceRange, TargetRecordRead};
 use map_chunks::{MapChunks, Stored};
@@ -108,12 +113,13 @@ use partition::CopiedPartition;
 use produce::TargetSide;
 pub use same_offsets::padding_codec;
 pub use target_end::records_beyond;
-pub(super) use transaction::coordinator::{TransactionError, coordinator, initialize};
+pub(super) use transaction::coordinator::Coordinator;
+pub use transaction::coordinator::offers_transactions;
 
 use open_transactions::OpenTransaction;
 use publishing::{Conditions, Totals};
 use target_end::EndsRead;
-use transaction::{TransactionAnswer, TransactionClient};
+use transaction::{LackingMarkers, TransactionAnswer, TransactionClient};
 
 /// Between looks at what waits for time only.
 const TICK: Duration = Duration::from_millis(100);
@@ -121,8 +127,10 @@ const TICK: Duration = Duration::from_millis(100);
 const QUIET_TICKS: u32 = 5;
 /// After so much work on events, connections and the lease get their turn on the thread.
 const LONGEST_TURN: Duration = Duration::from_millis(2);
-/// For what is in flight when the flow stops; positions are written after it.
-const DRAIN: Duration = Duration::from_secs(2);
+/// A flow that stops keeps sending what it has fetched for this long.
+const DRAIN: Duration = Duration::from_millis(1_500);
+/// It then waits this long for the responses, and writes its positions.
+const LAST_RESPONSES: Duration = Duration::from_secs(1);
 
 /// What the copy task needs.
 pub(super) struct CopyContext {
@@ -141,12 +149,18 @@ pub(super) struct CopyContext {
     pub(super) provenance: Rc<Mutex<Provenance>>,
     pub(super) state: StateTopic,
     pub(super) generation: i64,
+    /// The previous owner left no request that may still reach the target.
+    pub(super) follows_clean_stop: bool,
+    /// The transactional ids under which the previous owner could not be fenced at the start.
+    pub(super) unfenced: Vec<TransactionalId>,
     pub(super) lease: watch::Receiver<Lease>,
     pub(super) bounds: Bounds,
     /// Age from which on records go in transactions.
     pub(super) old_after_ms: i64,
     pub(super) assignments: mpsc::Receiver<Vec<Assignment>>,
     pub(super) questions: mpsc::Receiver<Question>,
+    /// Also finds the offsets that are in stored chunks.
+    pub(super) translator: Translator,
     pub(super) offset_syncs: Option<InternalTopic>,
     /// Where positions for MirrorMaker 2 are kept.
     pub(super) hand_over: Option<InternalTopic>,
@@ -163,8 +177,8 @@ pub(super) struct CopyContext {
 /// Why a copy task ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum CopyTaskEnd {
-    /// It was asked to.
-    Stopped,
+    /// It was asked to. The stop `is_clean` if none of the shard's requests can still reach the target.
+    Stopped { is_clean: bool },
     /// Another instance owns the flow now.
     Fenced,
     /// Only the state topic can tell how far it got.
@@ -197,12 +211,15 @@ enum Event {
     Tails(i32, EndsRead),
     Classified(Result<super::provenance::Classified, StateError>),
     Transaction(TransactionAnswer),
+    BlockedIds(Vec<LackingMarkers>),
     SetAside(SetAside),
     PositionsWritten(Stored, Result<(), StateError>),
     OffsetSyncsWritten(Result<(), InternalTopicError>),
     HandedOver(Handed, Result<(), InternalTopicError>),
     SourceRange(SourceRange),
     OpenTransactions(Vec<OpenTransaction>),
+    LogStarts(Vec<deletions::LogStart>),
+    Deleted(Vec<deletions::Deleted>),
     TargetRecord(Box<TargetRecordRead>),
 }
 
@@ -230,12 +247,13 @@ pub(super) struct CopyTask {
     by_topic_id: HashMap<(Uuid, i32), usize>,
     /// How far partitions were copied that are gone, or have no leader, for now.
     parked: HashMap<TopicPartition, Position>,
-    /// Partitions that have met an unknown schema id.
-    awaiting_schemas: BTreeSet<usize>,
+    /// Partitions that wait at an offset.
+    awaiting: BTreeSet<usize>,
     sources: Brokers<SourceSide>,
     targets: Brokers<TargetSide>,
     events: FuturesUnordered<LocalBoxFuture<'static, Event>>,
     verdicts: Verdicts,
+    admissions: TopicAdmissions,
     unknown_producers: UnknownProducers,
     transaction: TransactionCycle,
     transaction_client: TransactionClient,
@@ -276,7 +294,11 @@ pub(super) struct CopyTask {
     /// When something failed last.
     failed_at_ms: Option<u64>,
     end: Option<CopyTaskEnd>,
-    stopping: bool,
+    /// Log starts are being translated, or records deleted.
+    is_deleting: bool,
+    unanswered: UnansweredRequests,
+    /// When the task was told to stop.
+    stopping_since: Option<Instant>,
 }
 
 impl CopyTask {
@@ -285,17 +307,19 @@ impl CopyTask {
             traffic: context.status.traffic(&context.flow.id()),
             budget: Budget::new(context.bounds),
             transaction_client: TransactionClient::new(&context),
+            unanswered: UnansweredRequests::at_start(context.follows_clean_stop),
             context,
             started: Instant::now(),
             copied: Vec::new(),
             by_name: HashMap::new(),
             by_topic_id: HashMap::new(),
             parked: HashMap::new(),
-            awaiting_schemas: BTreeSet::new(),
+            awaiting: BTreeSet::new(),
             sources: Brokers::default(),
             targets: Brokers::default(),
             events: FuturesUnordered::new(),
             verdicts: Verdicts::default(),
+            admissions: TopicAdmissions::default(),
             unknown_producers: UnknownProducers::default(),
             transaction: TransactionCycle::default(),
             publisher: PositionPublisher::default(),
@@ -322,20 +346,20 @@ impl CopyTask {
             is_planned: false,
             failed_at_ms: None,
             end: None,
-            stopping: false,
+            is_deleting: false,
+            stopping_since: None,
         }
     }
 
     /// Copies until the planner is gone, then drains what is in flight.
     pub(super) async fn run(mut self) -> CopyTaskEnd {
         let mut ticked_at = Instant::now();
-        let mut deadline = None;
         self.watch_lease();
         self.follow_settings();
         let mut tick = pin!(sleep_until(ticked_at));
         while self.end.is_none() {
             self.advance();
-            if self.stopping && (self.is_idle() || deadline.is_some_and(|at| Instant::now() >= at)) {
+            if self.has_stopped() {
                 break;
             }
             let next_tick = ticked_at + self.until_next_tick();
@@ -344,9 +368,9 @@ impl CopyTask {
             }
             tokio::select! {
                 Some(event) = self.events.next() => self.on_events(event).await,
-                assignments = self.context.assignments.recv(), if !self.stopping => match assignments {
+                assignments = self.context.assignments.recv(), if self.stopping_since.is_none() => match assignments {
                     Some(assignments) => self.on_assignments(assignments),
-                    None => { self.stopping = true; deadline = Some(Instant::now() + DRAIN); }
+                    None => self.stopping_since = Some(Instant::now()),
                 },
                 Some(question) = self.context.questions.recv() => self.on_question(question),
                 () = &mut tick => {
@@ -362,7 +386,8 @@ impl CopyTask {
             self.publish_positions_at_end().await;
             self.hand_over_at_end().await;
         }
-        self.end.unwrap_or(CopyTaskEnd::Stopped)
+        let is_clean = !self.has_in_flight() && !self.unanswered.may_arrive_at(self.now_ms());
+        self.end.unwrap_or(CopyTaskEnd::Stopped { is_clean })
     }
 
     fn follow_settings(&mut self) {
@@ -382,10 +407,21 @@ impl CopyTask {
         u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    /// Nothing is in flight or in an open transaction.
-    fn is_idle(&self) -> bool {
-        let is_written = self.transaction.is_idle() && !self.is_handing_over();
-        is_written && self.copied.iter().flatten().all(|copied| copied.replicator.is_idle())
+    fn has_in_flight(&self) -> bool {
+        self.copied.iter().flatten().any(|copied| copied.replicator.has_in_flight())
+    }
+
+    /// Whether further batches may be sent.
+    fn may_send(&self) -> bool {
+        self.stopping_since.is_none_or(|since| since.elapsed() < DRAIN)
+    }
+
+    /// Whether the task was told to stop, and has nothing more to wait for.
+    fn has_stopped(&self) -> bool {
+        let Some(since) = self.stopping_since else { return false };
+        let is_drained = || self.copied.iter().flatten().all(|copied| copied.replicator.is_idle());
+        let is_answered = self.transaction.is_idle() && !self.is_handing_over() && !self.has_in_flight();
+        is_answered && (!self.may_send() || is_drained()) || since.elapsed() >= DRAIN + LAST_RESPONSES
     }
 
     /// Whether this instance may write now.
@@ -414,10 +450,12 @@ impl CopyTask {
             self.read_target_ends();
             self.advance_transaction(now_ms);
             self.publish_positions();
-            self.produce(now_ms);
-            self.start_rounds(now_ms);
+            if self.may_send() {
+                self.produce(now_ms);
+                self.start_rounds(now_ms);
+            }
         }
-        if !self.stopping {
+        if self.stopping_since.is_none() {
             self.fetch(now_ms);
         }
         self.connect(now_ms);
@@ -452,12 +490,15 @@ impl CopyTask {
             Event::Tails(id, read) => self.on_target_ends(id, read),
             Event::Classified(result) => self.on_classified(result),
             Event::Transaction(answer) => self.on_transaction_answer(answer),
+            Event::BlockedIds(found) => self.on_blocked_ids(found),
             Event::SetAside(set_aside) => self.on_set_aside(set_aside),
             Event::SourceRange(range) => self.on_source_range(range),
             Event::PositionsWritten(stored, result) => self.on_positions_written(stored, result),
             Event::OffsetSyncsWritten(result) => self.on_offset_syncs_written(result),
             Event::HandedOver(handed, result) => self.on_handed_over(handed, result),
             Event::OpenTransactions(found) => self.on_open_transactions(found),
+            Event::LogStarts(starts) => self.on_log_starts(starts),
+            Event::Deleted(deleted) => self.on_deleted(deleted),
             Event::TargetRecord(read) => self.on_target_record(*read),
         }
     }
@@ -471,7 +512,7 @@ impl CopyTask {
         let News { status, offset_syncs } = self.news;
         let has_news = status || offset_syncs || self.publisher.has_changes() || self.usage.held > 0;
         !has_news
-            && !self.stopping
+            && self.stopping_since.is_none()
             && !self.rate_limit.is_in_debt()
             && !self.padding_limit.is_in_debt()
             && !self.topic_rate_limits.iter().any(TokenBucket::is_in_debt)
@@ -524,6 +565,9 @@ impl CopyTask {
         if copied.replicator.is_recovering() {
             target.recovering.insert(index);
         }
+        if copied.replicator.has_spoiled_transaction() {
+            self.transaction.on_spoiled();
+        }
         match copied.replicator.wants() {
             Wants::Nothing => {}
             Wants::Round => {
@@ -531,9 +575,7 @@ impl CopyTask {
                     target.rounds.ready.push_back(index);
                 }
             }
-            Wants::Transaction if !self.transaction.takes(index, copied.replicator.generation()) => {
-                self.transaction.want(index)
-            }
+            Wants::Transaction if !self.transaction.takes(index) => self.transaction.want(index),
             Wants::Produce | Wants::Transaction => {
                 if !std::mem::replace(&mut copied.ready, true) {
                     target.push_ready(index, &mut copied.pipeline);
@@ -561,9 +603,11 @@ impl CopyTask {
         self.publish();
         self.publish_offset_syncs();
         self.look_for_open_transactions();
+        self.look_at_blocked_ids();
         self.retry_refused();
         self.watch_offsets();
-        self.resume_for_schemas();
+        self.resume_awaiting();
+        self.follow_deletions();
         self.do_requests();
     }
 

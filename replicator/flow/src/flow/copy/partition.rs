@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
-    BatchProducer, FetchPosition, Intake, PartitionReplicator, PartitionState, Settings, SourceLog,
-    StateName, TransactionUse, WriteRules,
+    BatchProducer, FetchPosition, Intake, PartitionReplicator, PartitionState, PendingDeletions, Position,
+    Settings, SourceLog, StateName, TransactionUse, WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{Editor, RewriteRules, Rewriter, Timestamps};
@@ -13,8 +13,8 @@ use strait_wire::message::fetch::PartitionData;
 use strait_wire::record_data::RecordData;
 use tokio::time::Instant;
 
+use super::awaiting::Awaited;
 use super::caught_up::CaughtUp;
-use super::record_rules::AwaitedSchema;
 use crate::configuration;
 use crate::configuration::{Delivery, Flow, Isolation, LossPolicies};
 use crate::flow::assignment::Assignment;
@@ -59,7 +59,8 @@ pub(in crate::flow) struct CopiedPartition {
     pub(super) stalled_at: Option<i64>,
     /// Something is being asked about it before it can be fetched again.
     pub(in crate::flow) is_asking: bool,
-    pub(super) awaited_schema: Option<AwaitedSchema>,
+    pub(super) awaited: Option<Awaited>,
+    pub(super) deletions: PendingDeletions,
     /// What happens when records of it are lost or refused.
     pub(in crate::flow) policies: LossPolicies,
     /// The table of `topic_settings` that limits its rate.
@@ -107,7 +108,9 @@ impl CopiedPartition {
         traffic: &FlowTraffic,
         now_ms: u64,
     ) -> Self {
-        let (position, rules) = (assignment.position.clone(), rules(&assignment, flow));
+        let remote_topic = Some(assignment.target.topic.as_str().into());
+        let (position, rules) =
+            (Position { remote_topic, ..assignment.position.clone() }, rules(&assignment, flow));
         let mut write_rules = write_rules(&assignment, flow, &rules);
         let keeps_offsets = flow.keeps_offsets(&assignment.name.topic);
         if keeps_offsets {
@@ -137,7 +140,8 @@ impl CopiedPartition {
             is_listed_behind: false,
             stalled_at: None,
             is_asking: false,
-            awaited_schema: None,
+            awaited: None,
+            deletions: PendingDeletions::default(),
             policies: flow.loss_policies(&assignment.name.topic),
             rate_limit: flow.rate_limit_of(&assignment.name.topic),
             is_throttled: false,
@@ -246,11 +250,13 @@ impl CopiedPartition {
 
     /// What a person sees: a blocked partition runs, but nothing comes, and a refused one is tried again.
     pub(in crate::flow) fn state(&self) -> &PartitionState {
-        let is_moving = matches!(self.replicator.state(), PartitionState::Running | PartitionState::Waiting);
-        match (&self.refusal, &self.blocked, self.replicator.state()) {
+        let state = self.replicator.shown_state();
+        let is_moving = matches!(state, PartitionState::Running | PartitionState::Waiting);
+        match (&self.refusal, &self.assignment.unwritable, &self.blocked) {
             (Some(refusal), ..) if is_moving => &refusal.state,
-            (_, Some(blocked), PartitionState::Running) => blocked,
-            (.., state) => state,
+            (_, Some(cause), _) if is_moving && self.lag_records() > 0 => cause,
+            (.., Some(blocked)) if *state == PartitionState::Running => blocked,
+            _ => state,
         }
     }
 
@@ -287,7 +293,7 @@ impl CopiedPartition {
         }
         let status = if self.is_paused && !state.is_stopped() {
             status.in_state(StateName::Paused, "paused by `paused_topics`".to_owned())
-        } else if let Some(awaited) = self.awaited_schema.filter(|_| *state == PartitionState::Running) {
+        } else if let Some(awaited) = self.awaited.filter(|_| *state == PartitionState::Running) {
             status.in_state(StateName::Waiting, awaited.detail())
         } else if self.replicator.waits_for_late_requests() {
             let detail = "a produce request from before a restart or a lost connection may still reach the target; \

@@ -4,9 +4,10 @@
 mod pipelines;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use strait_client::{Connection, ConnectionError, Pending, TRANSACTIONAL_PRODUCE_VERSION};
-use strait_replicator_core::copy::{BatchOutcome, RequestLoad, RequestRoom, Wants};
+use strait_replicator_core::copy::{BatchOutcome, PartitionState, RequestLoad, RequestRoom, Wants};
 use strait_wire::batch::StampedBatch;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::ids::Uuid;
@@ -34,6 +35,10 @@ struct Batches {
     /// Partitions that have further batches queued.
     backlogged: usize,
     transactional: bool,
+    /// A partition has its first batch of the transaction in the request.
+    needs_verification: bool,
+    /// Partitions that stay ready, because the pacing of transactions holds them back.
+    held_back: usize,
 }
 
 impl CopyTask {
@@ -41,7 +46,7 @@ impl CopyTask {
         let ready = self.targets.iter_mut().filter(|(_, (_, side))| side.has_ready());
         for id in ready.map(|(id, _)| id).collect::<Vec<i32>>() {
             self.move_busy_partitions(id, now_ms);
-            for at in 0..self.targets.get(id).1.pipelines.len() {
+            for at in self.targets.get(id).1.pipelines_in_turn() {
                 while self.produce_to(id, at, now_ms) {}
             }
         }
@@ -61,10 +66,18 @@ impl CopyTask {
         let Some(connection) = pipeline.extra.clone().or_else(|| broker.connection.clone()) else {
             return false;
         };
-        let Batches { stamped, taken, bytes, backlogged, transactional } = self.take_batches(id, at, now_ms);
+        let Batches { stamped, taken, bytes, backlogged, transactional, needs_verification, held_back } =
+            self.take_batches(id, at, now_ms);
+        if held_back > 0 {
+            self.wake_for_turn(id, at, now_ms);
+        }
+        let side = &mut self.targets.get(id).1;
         if taken.is_empty() {
             // Partitions that kept their last record out of the transaction may have stood before others.
-            return !self.targets.get(id).1.pipelines[at].ready.is_empty();
+            return side.pipelines[at].ready.len() > held_back;
+        }
+        if transactional {
+            side.pacing.on_request(at, bytes, needs_verification, now_ms);
         }
         let response = Some(self.send_produce(&connection, stamped, &taken, transactional));
         let sent = self.budget.target.on_request(now_ms);
@@ -74,6 +87,7 @@ impl CopyTask {
             taken,
             bytes,
             backlogged,
+            transactional,
             sent,
             sent_at: Instant::now(),
         });
@@ -82,6 +96,19 @@ impl CopyTask {
         pipeline.has_backlog = backlogged > 0 || !pipeline.ready.is_empty();
         self.await_oldest(id, at);
         true
+    }
+
+    /// No response announces the time at which this pipeline may send a partition's first batch.
+    fn wake_for_turn(&mut self, id: i32, at: usize, now_ms: u64) {
+        let side = &mut self.targets.get(id).1;
+        let Some(turn_ms) = side.pacing.next_turn(at, now_ms) else { return };
+        if std::mem::replace(&mut side.wakes_at_ms, turn_ms) != turn_ms {
+            let due = self.started + Duration::from_millis(turn_ms);
+            self.events.push(Box::pin(async move {
+                tokio::time::sleep_until(due).await;
+                Event::Timer
+            }));
+        }
     }
 
     fn await_oldest(&mut self, id: i32, at: usize) {
@@ -120,6 +147,7 @@ impl CopyTask {
     fn take_batches(&mut self, id: i32, at: usize, now_ms: u64) -> Batches {
         let side = &mut self.targets.get(id).1;
         let (limit, is_target_slow) = (side.request_limit.bytes(now_ms), side.pipelines[at].pace.is_slow());
+        let (transaction_room, has_turn) = (side.pacing.room(), side.pacing.next_turn(at, now_ms).is_none());
         let ready = &mut side.pipelines[at].ready;
         let (stamped, taken) = (Vec::with_capacity(ready.len()), Vec::with_capacity(ready.len()));
         let (mut batches, mut kind) = (Batches { stamped, taken, ..Batches::default() }, None);
@@ -133,14 +161,28 @@ impl CopyTask {
             copied.ready = false;
             copied.replicator.set_old_before(sent_ms - self.context.old_after_ms);
             let wants = copied.replicator.wants();
-            let in_transaction = self.transaction.takes(index, copied.replicator.generation());
+            let in_transaction = self.transaction.takes(index);
             if matches!(wants, Wants::Nothing | Wants::Round)
                 || (wants == Wants::Transaction && !in_transaction)
             {
                 changed.push(index);
                 continue;
             }
-            if *kind.get_or_insert(wants) != wants {
+            let is_first = wants == Wants::Transaction && copied.replicator.needs_verification();
+            let is_held_back =
+                wants == Wants::Transaction && batches.bytes >= transaction_room || is_first && !has_turn;
+            if is_held_back
+                && !batches.taken.is_empty()
+                && kind == Some(wants)
+                && batches.bytes >= transaction_room
+            {
+                // It keeps its place, so that every partition gets its turn.
+                copied.ready = true;
+                ready.push_front(index);
+                break;
+            }
+            if is_held_back || *kind.get_or_insert(wants) != wants {
+                batches.held_back += usize::from(is_held_back);
                 copied.ready = true;
                 ready.push_back(index);
                 continue;
@@ -160,6 +202,7 @@ impl CopyTask {
                 copied.replicator.take_outgoing_within(&self.context.identities, in_transaction, room)
             {
                 batches.bytes += outgoing.size + overhead;
+                batches.needs_verification |= is_first;
                 batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, sent_ms) });
                 batches.stamped.push(outgoing.batch);
                 batches.backlogged += usize::from(copied.replicator.next_batch_bytes() > 0);
@@ -205,6 +248,9 @@ impl CopyTask {
             );
         }
         side.request_limit.on_response(REQUEST_OVERHEAD + request.bytes, throttle_ms, now_ms);
+        if request.transactional {
+            side.pacing.on_response(request.bytes, throttle_ms);
+        }
         self.budget.target.on_response(request.sent, request.bytes, now_ms);
         self.traffic.produces.observe(elapsed.as_secs_f64());
         self.await_oldest(id, at);
@@ -228,6 +274,8 @@ impl CopyTask {
             Some(_) => broker.pool.on_failed(),
             None => broker.on_failed(now_ms),
         }
+        let in_transaction = failed.in_flight.iter().filter(|request| request.transactional);
+        side.pacing.on_lost(in_transaction.map(|request| request.bytes).sum());
         let largest =
             failed.in_flight.iter().map(|request| REQUEST_OVERHEAD + request.bytes).max().unwrap_or(0);
         let is_closed = matches!(error, ConnectionError::Closed { .. });
@@ -256,13 +304,10 @@ impl CopyTask {
             self.copied[index].as_ref().is_none_or(|copied| copied.replicator.state().is_stopped());
         let progress = self.with_partition(index, |copied| copied.replicator.on_outcome(outcome, now_ms));
         self.count_copied(index, progress.unwrap_or_default());
-        if !matches!(outcome, BatchOutcome::Acked { .. }) {
-            self.transaction.on_failure(index);
-        }
-        if let BatchOutcome::Refused { code } = outcome
-            && !was_stopped
-        {
-            self.on_refused(index, code);
+        match outcome {
+            BatchOutcome::Refused { code } if !was_stopped => self.on_refused(index, code),
+            BatchOutcome::Ambiguous => self.unanswered.add(now_ms),
+            BatchOutcome::Acked { .. } | BatchOutcome::Refused { .. } => {}
         }
     }
 
@@ -275,9 +320,11 @@ impl CopyTask {
             return;
         }
         let (topic, partition) = (&copied.assignment.target.topic, copied.assignment.name.partition);
-        let next = match code == ErrorCode::TOPIC_AUTHORIZATION_FAILED {
-            true => "grant Strait's principal Write on that topic",
-            false => "reading the end of that partition to find out which records were written",
+        let next = match code {
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED => "grant Strait's principal Write on that topic",
+            // A leader answers so when two verifications of a transaction meet, and the first retry mends that.
+            ErrorCode::NOT_ENOUGH_REPLICAS if *copied.state() == PartitionState::Running => return,
+            _ => "reading the end of that partition to find out which records were written",
         };
         self.report(format!("the target returned {code} for a write to {topic}-{partition}; {next}"));
     }

@@ -31,6 +31,7 @@ impl CopyTask {
                 let position = copied.replicator.position().source_offset;
                 info!(%flow, topic = %name.topic, partition = name.partition, position, offset, "the partition's replication position was reset on request");
                 copied.refusal = None;
+                self.admissions.retry(&copied.assignment.target, true);
                 self.apply_loss_rules(index, |rules| rules.reset(offset));
                 None
             }

@@ -48,7 +48,8 @@ impl CopyTask {
     pub(super) fn retry_refused_partition(&mut self, index: usize) -> bool {
         let now_ms = self.now_ms();
         let is_refused = self.copied[index].as_ref().is_some_and(CopiedPartition::is_refused);
-        if is_refused {
+        if let Some(copied) = self.copied[index].as_ref().filter(|_| is_refused) {
+            self.admissions.retry(&copied.assignment.target, false);
             self.with_partition(index, |copied| copied.retry_refused(now_ms));
         }
         is_refused

@@ -147,6 +147,9 @@ impl CopyTask {
             if let Some(batch) = batch.filter(|_| progress.records > 0) {
                 self.count_latency(&super::Taken { index, batch }, acknowledged_ms);
             }
+            if outcome == RoundOutcome::Unknown {
+                self.unanswered.add(now_ms);
+            }
             let refused: Option<ErrorCode> = match outcome {
                 RoundOutcome::BatchRefused(code) | RoundOutcome::Refused(code) => Some(code),
                 RoundOutcome::Ended { .. } | RoundOutcome::Unknown => None,

@@ -12,7 +12,7 @@ use super::losses::stored_record;
 use super::partition::CopiedPartition;
 use super::{CopyTask, Event};
 use crate::configuration::{Flow, GapPadding};
-use crate::flow::same_offsets::{probe, scratch_topic};
+use crate::flow::same_offsets::{probe, roll_segment, scratch_topic};
 use crate::partition_reader::{Leader, PartitionReader};
 use crate::status::{PartitionStatus, SameOffsetsStatus};
 
@@ -20,6 +20,8 @@ use crate::status::{PartitionStatus, SameOffsetsStatus};
 const PROBE_TICKS: u64 = 150;
 /// Ticks between two looks for copies at the target.
 const COPIES_TICKS: u64 = 30;
+/// Ticks between two attempts to roll the segment with the last copy. The broker logs each one as a refused batch.
+const ROLL_TICKS: u64 = 10 * COPIES_TICKS;
 
 /// What the task knows of the target for `offsets = "same"`.
 #[derive(Default)]
@@ -30,7 +32,7 @@ pub(super) struct SameOffsets {
     is_looking_for_copies: bool,
 }
 
-/// The codec of fillers and copies.
+/// The codec of fillers.
 pub fn padding_codec(flow: &Flow) -> Compression {
     let is_refused = flow.recompression().is_some_and(|codec| codec.compression == Compression::None);
     if is_refused { Compression::None } else { Compression::Zstd }
@@ -88,12 +90,17 @@ impl CopyTask {
     }
 
     fn look_for_copies(&mut self) {
+        let abilities = self.same_offsets.abilities.as_ref();
+        let may_roll =
+            self.is_due(ROLL_TICKS) && abilities.is_some_and(|abilities| abilities.refuses_negative_epochs);
         let with_copies = self.copied.iter().enumerate().filter_map(|(index, copied)| {
             let (offset, assignment) =
                 (copied.as_ref()?.replicator.last_copy()?, &copied.as_ref()?.assignment);
             let (target, partition) = (&assignment.target, assignment.name.partition);
             let reader = PartitionReader::new(self.context.target.clone(), target.topic.clone(), partition);
-            Some((index, offset, reader, Leader { id: target.leader, topic_id: target.topic_id }))
+            let rolled =
+                (may_roll && assignment.target_compacts_soon).then(|| (target.topic.clone(), partition));
+            Some((index, offset, reader, Leader { id: target.leader, topic_id: target.topic_id }, rolled))
         });
         let asked: Vec<_> = with_copies.collect();
         if asked.is_empty() {
@@ -102,11 +109,18 @@ impl CopyTask {
         self.same_offsets.is_looking_for_copies = true;
         let (identities, limit) =
             (self.context.identities.clone(), self.context.settings.decompression_limit);
+        let target = self.context.target.clone();
         self.events.push(Box::pin(async move {
             let mut removed = Vec::new();
-            for (index, offset, reader, leader) in asked {
+            for (index, offset, reader, leader, rolled) in asked {
                 match stored_record(&reader, &leader, offset, &identities, limit).await {
-                    Ok(AtTarget::Record(record)) if record.written_as.is_some() => {}
+                    Ok(AtTarget::Record(record)) if record.written_as.is_some() => {
+                        if let Some((topic, partition)) = rolled
+                            && let Ok(connection) = target.connection_to(leader.id).await
+                        {
+                            roll_segment(&connection, (&topic, leader.topic_id), partition).await;
+                        }
+                    }
                     Ok(_) => removed.push((index, offset)),
                     Err(error) => debug!(%error, "failed to check whether the target's log cleaner has removed the duplicates that fill offset gaps"),
                 }

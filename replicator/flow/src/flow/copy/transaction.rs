@@ -1,15 +1,16 @@
 //! Sends the requests of the core's [`TransactionCycle`](strait_replicator_core::copy::TransactionCycle) to the target, and gives it the
 //! answers.
 
-// The transactional id of a shard.
+// The requests about one transactional id.
 pub(super) mod coordinator;
 
+use std::collections::HashMap;
 use std::rc::Rc;
 
-use strait_client::{ClientError, ProducerIdentity, TransactionCoordinator, TransactionResult};
+use strait_client::{ClientError, ProducerIdentity, TransactionResult};
 use strait_replicator_core::copy::{
-    Identity, PositionToStore, Sequence, TransactionConditions, TransactionEffect, TransactionEvent,
-    TransactionRequest,
+    BlockedIds, Identity, PartitionState, PositionToStore, Sequence, TransactionConditions,
+    TransactionEffect, TransactionEvent, TransactionRequest, TransactionalId,
 };
 use strait_wire::error_code::ErrorCode;
 use tracing::{debug, info, warn};
@@ -18,33 +19,54 @@ use super::map_chunks::{self, Stored};
 use super::{CopyContext, CopyTask, Event};
 use crate::configuration::Delivery;
 use crate::state_topic::{STATE_PARTITION, StateError};
-use coordinator::{TransactionError, initialize};
+use coordinator::{Coordinator, TransactionError, offers_transactions};
+
+/// Ticks between two looks at the transactional ids that are blocked.
+const BLOCKED_TICKS: u64 = 20;
+const LACKS_MARKER: &str = "the target cannot write a transaction marker to the remote partition, which has no leader or fewer \
+                            in-sync replicas than its `min.insync.replicas`";
 
 /// The copy task's side of the shard's transaction.
 pub(super) struct TransactionClient {
-    coordinator: Rc<TransactionCoordinator>,
+    coordinator: Rc<Coordinator>,
+    blocked: BlockedIds,
+    is_looking_at_blocked: bool,
     /// The chunks that were stored ahead of the transaction's positions. The offset maps only have them after the commit.
     stored_chunks: Option<Stored>,
 }
 
+/// A blocked id by its number, with the partitions that lack their marker, or `None` if its transaction has ended.
+pub(super) type LackingMarkers = (u8, Option<Vec<(String, i32)>>);
+
 /// What the target answered to a [`TransactionRequest`].
 pub(super) enum TransactionAnswer {
     Initialized(Result<Identity, TransactionError>),
-    PartitionsAdded(Result<(), ClientError>),
+    PredecessorFenced,
+    /// With the partitions that were refused.
+    PartitionsAdded(Result<Vec<(usize, PartitionState)>, TransactionError>),
     PositionsWritten(Stored, Result<(), StateError>),
     Committed(Result<(), ClientError>),
 }
 
 impl TransactionClient {
     pub(super) fn new(context: &CopyContext) -> Self {
-        let coordinator = coordinator::coordinator(&context.target, &context.route, &context.shard);
-        Self { coordinator: Rc::new(coordinator), stored_chunks: None }
+        let coordinator = Rc::new(coordinator_of(context, TransactionalId::first_of(&context.shard)));
+        Self {
+            coordinator,
+            blocked: BlockedIds::default(),
+            is_looking_at_blocked: false,
+            stored_chunks: None,
+        }
     }
 
     /// The transactional id, for produce requests.
     pub(super) fn id(&self) -> &str {
-        self.coordinator.transactional_id()
+        self.coordinator.client.transactional_id()
     }
+}
+
+fn coordinator_of(context: &CopyContext, id: TransactionalId) -> Coordinator {
+    Coordinator::new(&context.target, &context.state, &context.route, id)
 }
 
 impl CopyTask {
@@ -52,7 +74,7 @@ impl CopyTask {
         let conditions = TransactionConditions {
             now_ms,
             target_round_trip_ms: self.budget.target.round_trip_ms,
-            is_stopping: self.stopping,
+            is_stopping: !self.may_send(),
             has_unanswered_position: self.context.state.has_unanswered_position(),
         };
         match self.transaction.poll(&mut self.copied, &mut self.publisher, conditions) {
@@ -69,7 +91,7 @@ impl CopyTask {
         }
     }
 
-    fn send_to_coordinator<F>(&mut self, request: impl FnOnce(Rc<TransactionCoordinator>) -> F)
+    fn send_to_coordinator<F>(&mut self, request: impl FnOnce(Rc<Coordinator>) -> F)
     where
         F: Future<Output = TransactionAnswer> + 'static,
     {
@@ -77,29 +99,124 @@ impl CopyTask {
         self.events.push(Box::pin(async move { Event::Transaction(answer.await) }));
     }
 
+    fn answer_at_once(&mut self, answer: TransactionAnswer) {
+        self.send_to_coordinator(|_| std::future::ready(answer));
+    }
+
     fn initialize_transaction(&mut self) {
         debug!(flow = %self.context.flow.id(), "asking for a new producer epoch, which aborts an open transaction");
         self.recount_held_bytes();
         self.touch_all();
-        let (shard, route) = (self.context.shard.clone(), self.context.route.clone());
-        let state = self.context.state.clone();
+        let connection = self.targets.iter_mut().find_map(|(_, (broker, _))| broker.connection.clone());
+        if connection.is_some_and(|connection| !offers_transactions(&connection)) {
+            return self.answer_at_once(TransactionAnswer::Initialized(Err(TransactionError::NotOffered)));
+        }
+        if !self.context.unfenced.is_empty() {
+            return self.fence_predecessor();
+        }
+        let Some(spare) = self.transaction_client.blocked.first_free() else {
+            return self
+                .answer_at_once(TransactionAnswer::Initialized(Err(TransactionError::Blocked(Vec::new()))));
+        };
+        if spare != self.transaction_client.coordinator.id.spare {
+            let id = TransactionalId { shard: self.context.shard.clone(), spare };
+            self.transaction_client.coordinator = Rc::new(coordinator_of(&self.context, id));
+        }
         self.send_to_coordinator(|coordinator| async move {
-            TransactionAnswer::Initialized(initialize(&coordinator, &state, &route, &shard).await)
+            TransactionAnswer::Initialized(coordinator.initialize().await)
         });
     }
 
+    fn fence_predecessor(&mut self) {
+        let ids = self.context.unfenced.iter().cloned();
+        let coordinators = Vec::from_iter(ids.map(|id| coordinator_of(&self.context, id)));
+        self.send_to_coordinator(|_| async move {
+            for coordinator in coordinators {
+                if let Err(error) = coordinator.fence().await {
+                    return TransactionAnswer::Initialized(Err(error));
+                }
+            }
+            TransactionAnswer::PredecessorFenced
+        });
+    }
+
+    /// A partition that is known to take no marker is refused here, because it would block the transactional id.
     fn add_partitions(&mut self, identity: Identity, indexes: &[usize], with_state_topic: bool) {
-        let assignments = indexes.iter().filter_map(|index| Some(&self.copied[*index].as_ref()?.assignment));
-        let mut partitions: Vec<_> =
-            assignments.map(|of| (of.target.topic.clone(), of.name.partition)).collect();
-        if with_state_topic {
-            partitions.push((self.context.state.name().to_owned(), STATE_PARTITION));
+        let (mut by_name, mut unwritable) = (HashMap::new(), Vec::new());
+        for &index in indexes {
+            let Some(copied) = &self.copied[index] else { continue };
+            let remote = (copied.assignment.target.topic.clone(), copied.assignment.name.partition);
+            let lacks_marker = self.transaction_client.blocked.lacks_marker(&remote);
+            let blocking =
+                lacks_marker.then(|| PartitionState::Unreachable { detail: LACKS_MARKER.to_owned() });
+            unwritable.extend(copied.assignment.unwritable.clone().or(blocking).map(|cause| (index, cause)));
+            by_name.insert(remote, index);
         }
+        if !unwritable.is_empty() {
+            return self.answer_at_once(TransactionAnswer::PartitionsAdded(Ok(unwritable)));
+        }
+        let state_topic = with_state_topic.then(|| (self.context.state.name().to_owned(), STATE_PARTITION));
+        let mut partitions = Vec::from_iter(by_name.keys().cloned().chain(state_topic));
+        partitions.sort_unstable();
         self.send_to_coordinator(|coordinator| async move {
+            let added = coordinator.client.try_add_partitions(producer(identity), &partitions);
+            let cause = |(partition, code)| match by_name.get(&partition) {
+                Some(index) => Ok((*index, PartitionState::after_refusal(code))),
+                None => Err(TransactionError::State(StateError::Refused { code })),
+            };
+            let refused = coordinator.unless_blocked(added).await;
             TransactionAnswer::PartitionsAdded(
-                coordinator.add_partitions(producer(identity), &partitions).await,
+                refused.and_then(|refused| refused.into_iter().map(cause).collect()),
             )
         });
+    }
+
+    /// Finds out which of the blocked ids have ended their transaction.
+    pub(super) fn look_at_blocked_ids(&mut self) {
+        if !self.is_due(BLOCKED_TICKS) || self.transaction_client.is_looking_at_blocked {
+            return;
+        }
+        let id = |spare| TransactionalId { shard: self.context.shard.clone(), spare };
+        let spares = self.transaction_client.blocked.spares();
+        let coordinators = Vec::from_iter(spares.map(|spare| coordinator_of(&self.context, id(spare))));
+        if coordinators.is_empty() {
+            return;
+        }
+        self.transaction_client.is_looking_at_blocked = true;
+        self.events.push(Box::pin(async move {
+            let mut found = Vec::new();
+            for coordinator in coordinators {
+                found.extend(
+                    coordinator.lacking_markers().await.map(|lacking| (coordinator.id.spare, lacking)),
+                );
+            }
+            Event::BlockedIds(found)
+        }));
+    }
+
+    pub(super) fn on_blocked_ids(&mut self, found: Vec<LackingMarkers>) {
+        self.transaction_client.is_looking_at_blocked = false;
+        for (spare, lacking) in found {
+            match lacking {
+                Some(partitions) => self.transaction_client.blocked.block(spare, partitions),
+                None => self.transaction_client.blocked.release(spare),
+            }
+        }
+    }
+
+    /// Returns false if that was known.
+    fn note_blocked(&mut self, partitions: &[(String, i32)]) -> bool {
+        let client = &mut self.transaction_client;
+        let spare = client.coordinator.id.spare;
+        let is_new = client.blocked.spares().all(|blocked| blocked != spare);
+        if is_new {
+            client.blocked.block(spare, partitions.iter().cloned());
+            warn!(
+                flow = %self.context.shard, transactional_id = client.id(), count = partitions.len(), first = ?partitions.first(),
+                "the target cannot write a transaction marker to some partitions, so the others continue with a spare transactional id"
+            );
+        }
+        is_new
     }
 
     fn write_positions_in_transaction(
@@ -113,7 +230,7 @@ impl CopyTask {
             (self.context.state.clone(), self.context.map_topic.clone(), self.unstored_chunks());
         self.send_to_coordinator(|coordinator| async move {
             let stored = map_chunks::store(map_topic, chunks).await;
-            let id = coordinator.transactional_id();
+            let id = coordinator.client.transactional_id();
             let written = state.write_in_transaction(id, producer(identity), sequence, &records).await;
             TransactionAnswer::PositionsWritten(stored, written)
         });
@@ -123,21 +240,30 @@ impl CopyTask {
         self.send_to_coordinator(|coordinator| async move {
             let (identity, commit) = (producer(identity), TransactionResult::Commit);
             TransactionAnswer::Committed(match is_retry {
-                true => coordinator.end(identity, commit).await,
-                false => coordinator.end_once(identity, commit).await,
+                true => coordinator.client.end(identity, commit).await,
+                false => coordinator.client.end_once(identity, commit).await,
             })
         });
     }
 
     pub(super) fn on_transaction_answer(&mut self, answer: TransactionAnswer) {
+        match &answer {
+            TransactionAnswer::Initialized(Err(TransactionError::Blocked(partitions)))
+                if self.note_blocked(partitions) =>
+            {
+                return self.initialize_transaction();
+            }
+            TransactionAnswer::PartitionsAdded(Err(TransactionError::Blocked(partitions))) => {
+                self.note_blocked(partitions);
+            }
+            _ => {}
+        }
         let (event, error) = self.event_of(answer);
-        let now_ms = self.now_ms();
+        let (now_ms, is_of_commit) = (self.now_ms(), event == TransactionEvent::CommitFailed);
         let effect = self.transaction.on_event(event, &mut self.copied, &mut self.publisher, now_ms);
         let reload_reason = self.transaction.reload_reason();
         // The first try of a commit often meets a coordinator that is still busy with the transaction before.
-        if let Some(error) =
-            error.filter(|_| event != TransactionEvent::CommitFailed || reload_reason.is_some())
-        {
+        if let Some(error) = error.filter(|_| !is_of_commit || reload_reason.is_some()) {
             self.report(error);
         }
         match reload_reason {
@@ -159,13 +285,18 @@ impl CopyTask {
                 self.context.identities.set_transactional(identity);
                 (TransactionEvent::Initialized(identity), None)
             }
-            TransactionAnswer::Initialized(Err(error)) if is_forbidden(&error) => self.on_forbidden(&error),
-            TransactionAnswer::Initialized(Err(error)) => {
-                failed(TransactionEvent::InitializationFailed, error)
-            }
-            TransactionAnswer::PartitionsAdded(Ok(())) => (TransactionEvent::PartitionsAdded, None),
+            TransactionAnswer::Initialized(Err(error)) => self.on_initialization_failed(&error),
+            TransactionAnswer::PredecessorFenced => (TransactionEvent::PredecessorFenced, None),
+            TransactionAnswer::PartitionsAdded(Ok(refused)) => match refused.first() {
+                None => (TransactionEvent::PartitionsAdded, None),
+                Some((index, cause)) => {
+                    let name = self.copied[*index].as_ref().map(|copied| &copied.assignment.name);
+                    let shown = name.map(|name| format!("{}-{}: {cause}", name.topic, name.partition));
+                    (TransactionEvent::PartitionsRefused(refused), shown)
+                }
+            },
             TransactionAnswer::PartitionsAdded(Err(error)) => {
-                (TransactionEvent::PartitionsNotAdded, Some(format!("target: {error}")))
+                failed(TransactionEvent::PartitionsNotAdded(cause_of(&error)), error)
             }
             TransactionAnswer::PositionsWritten(stored, Ok(())) => {
                 self.transaction_client.stored_chunks = Some(stored);
@@ -179,24 +310,49 @@ impl CopyTask {
         }
     }
 
-    fn on_forbidden(&self, error: &TransactionError) -> (TransactionEvent, Option<String>) {
-        let is_required = self.context.flow.delivery == Delivery::Transactions;
-        if !is_required {
+    fn on_initialization_failed(&self, error: &TransactionError) -> (TransactionEvent, Option<String>) {
+        let (flow, is_required) =
+            (self.context.flow.id(), self.context.flow.delivery == Delivery::Transactions);
+        let is_forbidden = error.code() == Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        if is_forbidden && !is_required && self.transaction_client.coordinator.id.spare == 0 {
             warn!(
-                flow = %self.context.flow.id(), %error,
-                "the target does not allow Strait to use transactions; records may be duplicated at the target if they are older than a \
-                 day or belong to a compacted topic"
+                %flow, %error,
+                "the target does not allow Strait to use transactions; records may be duplicated at the target if they are older than 12 \
+                 hours or belong to a compacted topic"
+            );
+            return (TransactionEvent::InitializationForbidden, None);
+        }
+        let need = match is_required {
+            true => "the flow's `delivery` setting requires transactions",
+            false => {
+                "old records and those of compacted topics can be copied exactly once only in a transaction"
+            }
+        };
+        let mut shown = format!("{error}; {need}");
+        if matches!(error, TransactionError::NotOffered | TransactionError::NoCoordinator) {
+            shown += &format!(
+                ". To copy without transactions, run `strait flow update {flow} delivery=at_least_once`"
             );
         }
-        let shown = is_required
-            .then(|| format!("target: {error}; the flow's `delivery` setting requires transactions"));
-        (TransactionEvent::InitializationForbidden { is_required }, shown)
+        let cause = if is_forbidden {
+            cause_of(error)
+        } else {
+            PartitionState::Unreachable { detail: shown.clone() }
+        };
+        (TransactionEvent::InitializationFailed(cause), Some(shown))
     }
 
     fn on_transaction_effect(&mut self, effect: TransactionEffect) {
         match effect {
             TransactionEffect::Nothing => {}
-            TransactionEffect::Joined(indexes) => indexes.into_iter().for_each(|index| self.touch(index)),
+            TransactionEffect::Changed(indexes) => {
+                let is_reset =
+                    |index: &usize| self.copied[*index].as_ref().is_some_and(|one| one.replicator.is_idle());
+                if indexes.iter().any(is_reset) {
+                    self.recount_held_bytes();
+                }
+                indexes.into_iter().for_each(|index| self.touch(index));
+            }
             TransactionEffect::Committed(members) => {
                 members.into_iter().for_each(|(index, progress)| self.count_copied(index, progress));
                 if let Some(stored) = self.transaction_client.stored_chunks.take() {
@@ -230,7 +386,9 @@ fn producer(Identity { producer_id, producer_epoch }: Identity) -> ProducerIdent
     ProducerIdentity { producer_id, producer_epoch }
 }
 
-fn is_forbidden(error: &TransactionError) -> bool {
-    matches!(error, TransactionError::Client(ClientError::Broker { error, .. })
-        if error.code == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+fn cause_of(error: &TransactionError) -> PartitionState {
+    match error.code().filter(|code| code.is_authorization()) {
+        Some(code) => PartitionState::Unauthorized { code },
+        None => PartitionState::Unreachable { detail: error.to_string() },
+    }
 }

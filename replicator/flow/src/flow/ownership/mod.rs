@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{self, LeaseTerms};
-use strait_replicator_core::ownership::{TakeOver, living_owner};
+use strait_replicator_core::ownership::{TakeOver, follows_clean_stop, living_owner};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Owner, State};
 use tokio::sync::{Mutex, watch};
@@ -82,6 +82,8 @@ pub(super) struct Ownership {
     state: StateTopic,
     claim: Arc<Claim>,
     pub(super) generation: i64,
+    /// The previous owner left no request that may still reach the target.
+    pub(super) follows_clean_stop: bool,
     renewals: Renewals,
     /// This part renewed the leases last, and does so again.
     renews: bool,
@@ -140,6 +142,8 @@ impl Ownership {
             }
             let claim = Owner::claim(&view.state, &shard, &instance);
             let (generation, take_over) = (claim.generation, TakeOver::begin(&view.state, &shard, &instance));
+            // A state topic that has lost records may have lost an owner.
+            let follows_clean_stop = !view.has_gap && follows_clean_stop(&view.state, &shard);
             state.write(vec![claim.record(&shard)]).await?;
             state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
             if view.state.owner(&shard.to_string()) != Some(claim.clone()) {
@@ -163,6 +167,7 @@ impl Ownership {
                 state: state.clone(),
                 claim,
                 generation,
+                follows_clean_stop,
                 renewals: renewals.clone(),
                 renews: false,
                 status: status.clone(),
@@ -170,7 +175,7 @@ impl Ownership {
             // Two instances that split the flow in different ways may claim at once: the later one sees both claims.
             if let Some(owner) = rival {
                 stand_by(&owner);
-                claimed.release().await;
+                claimed.release(false).await;
                 tokio::time::sleep(TERMS.renewal_interval).await;
                 continue;
             }
@@ -233,13 +238,16 @@ impl Ownership {
         }
     }
 
-    /// Lets another instance take over at once.
-    pub(super) async fn release(self) {
+    /// Lets another instance take over at once. If the stop `is_clean`, that instance need not wait for late requests either.
+    pub(super) async fn release(self, is_clean: bool) {
         self.claim.is_released.store(true, Ordering::Relaxed);
         // A renewal on its way would come behind the release.
         drop(timeout(TURN, self.renewals.0.lock()).await);
         let Claim { shard, owner, .. } = &*self.claim;
-        if let Err(error) = self.state.write(vec![owner.released().record(shard)]).await {
+        let released = owner.released();
+        let records =
+            is_clean.then(|| released.clean_stop_record(shard)).into_iter().chain([released.record(shard)]);
+        if let Err(error) = self.state.write(records.collect()).await {
             warn!(flow = %shard, %error, "failed to release this instance's lease on the flow, so a standby instance can take over only after the lease has expired");
         }
     }

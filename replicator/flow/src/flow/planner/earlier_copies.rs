@@ -20,6 +20,7 @@ use tokio::time::Instant;
 use tracing::{error, info, warn};
 
 use super::listing::Listing;
+use super::pacing::PATIENCE;
 use super::positions::Fresh;
 use super::{PlanError, Planner};
 use crate::configuration::{Delivery, Timestamps};
@@ -365,8 +366,11 @@ impl Planner {
         target_state: &State,
     ) -> Comparison {
         let (started_at, (remote_topic, _)) = (Instant::now(), self.remote(&name));
-        let upstream =
-            listing.origins.upstream_clusters(&name.topic).filter(|id| *id != self.context.target_cluster_id);
+        // What came to the source from the target does not return, so the flows that brought it there are no predecessors.
+        let is_from_target =
+            listing.origins.is_copy_of(&name.topic, &self.context.target_cluster_id, &remote_topic);
+        let upstream = listing.origins.upstream_clusters(&name.topic);
+        let upstream = upstream.filter(|id| *id != self.context.target_cluster_id && !is_from_target);
         let clusters = upstream.chain([self.context.source_cluster_id.as_str()]).collect();
         let predecessors =
             Predecessors::find(target_state, &self.context.flow.id(), &remote_topic, &clusters);
@@ -482,8 +486,8 @@ impl Planner {
         let places: Vec<(String, i32)> = names.iter().map(|name| self.remote(name)).collect();
         let (target, isolation) = (&self.context.target, IsolationLevel::ReadUncommitted);
         let (begins, ends) = tokio::join!(
-            target.list_offsets(&places, ListOffsetsAt::Earliest, isolation),
-            target.list_offsets(&places, ListOffsetsAt::Latest, isolation),
+            target.list_offsets_within(PATIENCE, &places, ListOffsetsAt::Earliest, isolation),
+            target.list_offsets_within(PATIENCE, &places, ListOffsetsAt::Latest, isolation),
         );
         let ends = ends.map_err(PlanError::Target)?.into_iter();
         let ends: BTreeMap<(String, i32), i64> =

@@ -1,9 +1,9 @@
-//! Partitions that are not copied since a cluster has no leader for them.
+//! Partitions that cannot be copied because a cluster has no leader for them, or too few in-sync replicas.
 
 use std::collections::BTreeMap;
 
-use strait_client::Metadata;
-use strait_replicator_core::copy::Side;
+use strait_client::{Metadata, Partition};
+use strait_replicator_core::copy::{PartitionState, Side};
 use tokio::time::Instant;
 
 use super::{Planner, Selected};
@@ -29,4 +29,16 @@ impl Planner {
         }
         self.context.status.set_without_leader(&self.context.shard, found);
     }
+}
+
+/// Since Kafka 3.7, a partition needs no more in-sync replicas than it has replicas.
+pub(super) fn below_min_isr(remote: &Partition, minimum: Option<usize>) -> Option<PartitionState> {
+    let (in_sync, minimum) = (remote.in_sync_replicas.len(), minimum?);
+    // Some services report no replicas at all.
+    (1..minimum.min(remote.replicas.len())).contains(&in_sync).then(|| PartitionState::Unreachable {
+        detail: format!(
+            "the remote partition has fewer in-sync replicas ({in_sync}) than its `min.insync.replicas` ({minimum}), so the target \
+             refuses writes to it"
+        ),
+    })
 }

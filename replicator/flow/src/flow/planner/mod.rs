@@ -2,6 +2,8 @@
 
 // Changes of remote topics' settings.
 mod config_changes;
+// Remote topics whose log cleaner is to remove copies soon.
+mod copies;
 // Creating and widening remote topics.
 mod creation;
 // Settings that differ.
@@ -10,6 +12,8 @@ mod drift;
 mod earlier_copies;
 // Copied topics that the source no longer lets Strait describe.
 mod hidden_topics;
+// Where partitions begin with `latest`.
+mod latest;
 // Partitions without a leader.
 mod leaders;
 // Metadata of both clusters.
@@ -60,9 +64,11 @@ use crate::configuration::Flow;
 use crate::flow::mm2::take_over::TakeOver;
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, TopicState};
+use copies::TopicsWithCopies;
 use creation::RefusedTopic;
 use earlier_copies::Held;
 use hidden_topics::HiddenTopics;
+use latest::LatestEnds;
 use listing::Listing;
 pub use listing::Listings;
 use notes::Notes;
@@ -179,6 +185,8 @@ pub(super) struct Planner {
     /// Whether an operation has ever moved the clients of this flow.
     has_operation: bool,
     refills: BTreeMap<TopicPartition, i64>,
+    latest: LatestEnds,
+    with_copies: TopicsWithCopies,
     succession: Succession,
     tombstones: TombstoneWatches,
     hidden: Option<HiddenTopics>,
@@ -210,6 +218,8 @@ impl Planner {
             has_notes: false,
             has_operation: false,
             refills: BTreeMap::new(),
+            latest: LatestEnds::default(),
+            with_copies: TopicsWithCopies::default(),
             succession: Succession::default(),
             tombstones: TombstoneWatches::default(),
             hidden: None,
@@ -289,6 +299,7 @@ impl Planner {
             let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
             self.has_operation = notes.has_operation(&flow);
             self.refills = notes.refills(&flow);
+            self.latest = LatestEnds::of(&notes, &flow);
             self.succession = Succession::of(&notes, &flow);
             self.tombstones = TombstoneWatches::of(&notes, &flow);
             self.has_notes = true;
@@ -299,6 +310,7 @@ impl Planner {
     /// Plans by the newest listing, unless that was done.
     async fn plan(&mut self, is_urgent: bool) -> Result<Progress, PlanError> {
         self.read_notes().await?;
+        let is_urgent = self.look_for_copies() || is_urgent;
         let mut listing = self.context.listings.get(&self.context, is_urgent).await?;
         self.show_hidden_topics(&listing).await?;
         let is_compared = !self.context.shard.is_first() || self.compared_version == Some(listing.version);
@@ -317,6 +329,7 @@ impl Planner {
         }
         self.context.source.adopt(&listing.source).await;
         self.context.target.adopt(&listing.target).await;
+        self.note_latest_ends(&listing.source).await?;
         let mut has_changed = false;
         // A new topic reveals which defaults it inherits. The second pass corrects them before any record is copied.
         for _ in 0..2 {
@@ -400,9 +413,14 @@ impl Planner {
                     adopt_sequences: begun.adopt_sequences,
                     recreated_at: begun.recreated_at,
                     held,
+                    unwritable: leaders::below_min_isr(
+                        remote_partition,
+                        settings.min_in_sync_replicas(remote),
+                    ),
                     target_max_message_bytes: settings.max_message_bytes(remote),
                     target_log_append_time: settings.is_log_append_time(remote),
                     target_may_delete: settings.may_delete_records(remote),
+                    target_compacts_soon: settings.compacts_soon(remote),
                     source_is_compacted: settings.is_compacted(&topic.name),
                     refills_until: self.refills.get(&name).copied().unwrap_or(0),
                     name,

@@ -66,14 +66,8 @@ pub(super) fn key(flow: &str, name: &str) -> Key {
 }
 
 pub(super) fn record(flow: &str, name: &str, note: &serde_json::Value) -> (Key, Value) {
-    (key(flow, name), setting(note.to_string()))
-}
-
-/// The record that `strait flow restart` writes. The flow then reads its notes again, on whichever worker it runs.
-pub(super) fn restart(flow: &str) -> (Key, Value) {
-    (Key::Setting { flow: flow.to_owned(), name: "restart".to_owned() }, setting("true".to_owned()))
-}
-
-fn setting(value: String) -> Value {
-    Value::Setting(Setting { value, at_ms: unix_ms(), ..Setting::default() })
+    (
+        key(flow, name),
+        Value::Setting(Setting { value: note.to_string(), at_ms: unix_ms(), ..Setting::default() }),
+    )
 }

@@ -9,7 +9,9 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tracing::error;
 
+use super::latest::LatestStart;
 use super::listing::Listing;
+use super::pacing::PATIENCE;
 use super::{PlanError, Planner, Selected};
 use crate::clock::unix_ms;
 use crate::configuration::{Delivery, Start};
@@ -91,9 +93,9 @@ impl Planner {
             let is_same = begun.position.source_topic_id == topic_id;
             return Ok((!is_same).then_some(Fresh { topic_id, recreated_at: None }));
         }
-        let stored = self.context.stored.get(name);
-        let Some(position) = stored.filter(|_| !self.succession.is_continued(&self.remote(name))).cloned()
-        else {
+        let remote = self.remote(name);
+        let stored = self.context.stored.get(name).filter(|stored| !stored.is_of_other_topic(&remote.0));
+        let Some(position) = stored.filter(|_| !self.succession.is_continued(&remote)).cloned() else {
             return Ok(Some(Fresh { topic_id, recreated_at: None }));
         };
         let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.delivery.into()) {
@@ -144,6 +146,7 @@ impl Planner {
                 }
                 None => Position::beginning_at(found.topic_id, offset),
             };
+            let position = Position { remote_topic: Some(self.remote(&name).0.into()), ..position };
             let beginning = Beginning::first(position, self.context.flow.delivery.into(), found.recreated_at);
             if !self.was_begun(&name, &fresh) {
                 records.push(self.record(&name, &beginning.position));
@@ -178,16 +181,24 @@ impl Planner {
         fresh: &BTreeMap<TopicPartition, Fresh>,
     ) -> Result<Vec<(TopicPartition, i64)>, PlanError> {
         let mut by_start: BTreeMap<i64, Vec<(String, i32)>> = BTreeMap::new();
-        for name in fresh.keys() {
-            let start = if self.was_begun(name, fresh) {
-                Start::Earliest
-            } else {
-                self.context.flow.start_of(&name.topic)
+        let mut stored_ends = BTreeMap::new();
+        for (name, found) in fresh {
+            let start = match self.context.flow.start_setting(&name.topic) {
+                _ if self.was_begun(name, fresh) => Start::Earliest,
+                (Start::Latest, patterns) => match self.latest.start(&patterns, name, found.topic_id) {
+                    Some(LatestStart::Offset(end)) => {
+                        stored_ends.insert((name.topic.clone(), name.partition), end);
+                        continue;
+                    }
+                    Some(LatestStart::Timestamp(at_ms)) => Start::Timestamp(at_ms),
+                    Some(LatestStart::Earliest) => Start::Earliest,
+                    None => continue,
+                },
+                (start, _) => start,
             };
-            let place = (name.topic.clone(), name.partition);
-            by_start.entry(order_of(start)).or_default().push(place);
+            by_start.entry(order_of(start)).or_default().push((name.topic.clone(), name.partition));
         }
-        let mut offsets = Vec::new();
+        let mut offsets = self.within_logs(stored_ends).await?;
         for (order, partitions) in by_start {
             let mut behind_end = Vec::new();
             for ((topic, partition), offset) in self.list(&partitions, start_at(order)).await? {
@@ -208,12 +219,35 @@ impl Planner {
         Ok(offsets)
     }
 
+    /// Moves each offset into its partition's log, whose start may have passed it since.
+    async fn within_logs(
+        &self,
+        offsets: BTreeMap<(String, i32), i64>,
+    ) -> Result<Vec<(TopicPartition, i64)>, PlanError> {
+        let places = Vec::from_iter(offsets.keys().cloned());
+        let starts = self.list(&places, ListOffsetsAt::Earliest).await?;
+        let ends = BTreeMap::from_iter(self.list(&places, ListOffsetsAt::Latest).await?);
+        let within = starts.into_iter().filter_map(|(place, start)| {
+            // A log that ends before the offset has lost records, and what it has now may have come later.
+            let offset = Some(*offsets.get(&place)?).filter(|offset| Some(offset) <= ends.get(&place));
+            ends.contains_key(&place).then(|| {
+                (TopicPartition { topic: place.0, partition: place.1 }, offset.unwrap_or(start).max(start))
+            })
+        });
+        Ok(within.collect())
+    }
+
+    /// Leaves out the partitions that the source does not report.
     pub(super) async fn list(
         &self,
         partitions: &[(String, i32)],
         at: ListOffsetsAt,
     ) -> Result<Vec<((String, i32), i64)>, PlanError> {
-        let listed = self.context.source.list_offsets(partitions, at, IsolationLevel::ReadCommitted).await;
+        let listed = self
+            .context
+            .source
+            .list_offsets_within(PATIENCE, partitions, at, IsolationLevel::ReadCommitted)
+            .await;
         let listed = listed.map_err(PlanError::Source)?.into_iter();
         Ok(listed.filter_map(|(place, found)| Some((place, found.ok()?.offset))).collect())
     }

@@ -70,10 +70,7 @@ impl Planner {
     /// The topics of the source that have a record, each with its remote topic.
     pub(super) fn recorded_topics(&self) -> impl Iterator<Item = (&String, &String)> {
         self.context.remote_topics.iter().map(|(remote, record)| {
-            let mut origins = record.origins.iter();
-            let origin = origins.find(|origin| origin.cluster_id == self.context.source_cluster_id);
-            // A topic that keeps its name has no origin.
-            (origin.map_or(remote, |origin| &origin.topic), remote)
+            (record.source_topic(&self.context.source_cluster_id).unwrap_or(remote), remote)
         })
     }
 

@@ -14,6 +14,7 @@ use tracing::warn;
 
 use super::notes::{self, Notes};
 use super::{PlanError, Planner};
+use crate::flow::restart::restart_record;
 
 const NOTE: &str = "continued/";
 /// A predecessor reads its settings every second and then waits for its batches in flight. One that can't read the state
@@ -88,7 +89,7 @@ impl Planner {
             };
             self.context
                 .state
-                .write((0..partitions).map(note).chain([notes::restart(predecessor)]).collect())
+                .write((0..partitions).map(note).chain([restart_record(predecessor)]).collect())
                 .await?;
             warn!(
                 flow,
@@ -98,6 +99,7 @@ impl Planner {
                  writing to that topic"
             );
         }
+        self.context.provenance.lock().await.remove_feeds(predecessors, remote_topic).await?;
         let now = Instant::now();
         self.succession.announced.insert(remote_topic.to_owned(), now);
         Ok(now + STOPS_WITHIN)

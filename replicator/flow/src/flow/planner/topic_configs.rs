@@ -152,6 +152,16 @@ impl Settings {
         value_of(&self.target, remote, "max.message.bytes")?.parse().ok()
     }
 
+    pub(super) fn compacts_soon(&self, remote: &str) -> bool {
+        let lag_ms =
+            value_of(&self.target, remote, "max.compaction.lag.ms").and_then(|lag| lag.parse::<i64>().ok());
+        lag_ms.is_some_and(|lag_ms| lag_ms <= 3_600_000)
+    }
+
+    pub(super) fn min_in_sync_replicas(&self, remote: &str) -> Option<usize> {
+        value_of(&self.target, remote, "min.insync.replicas")?.parse().ok()
+    }
+
     /// Where the target does not report its policy, DeleteRecords is tried.
     pub(super) fn may_delete_records(&self, remote: &str) -> bool {
         value_of(&self.target, remote, "cleanup.policy").is_none_or(|policy| policy.contains("delete"))

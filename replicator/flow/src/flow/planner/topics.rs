@@ -119,12 +119,14 @@ impl Planner {
         source: &[ConfigEntry],
         remote: &str,
     ) -> Vec<ConfigEntry> {
-        let remote = RemoteConfigs {
+        let at_target = RemoteConfigs {
             configs: settings.at_target(remote),
             set_by_flow: self.set_by_flow(remote),
             defaults: settings.target_defaults(),
         };
-        self.context.rules.configs.protecting_records(source, remote)
+        let mut configs = self.context.rules.configs.protecting_records(source, at_target);
+        self.with_copies.shorten_lag(remote, &mut configs);
+        configs
     }
 
     /// New partitions would change where producers of the original topic put each key, so an operator has to add them.

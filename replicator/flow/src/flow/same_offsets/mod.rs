@@ -2,8 +2,11 @@
 
 // Tries what a target can do.
 mod probe;
+// Rolling a segment, so that the log cleaner can reach it.
+mod roll;
 // One round on one connection.
 mod round;
 
 pub use probe::{probe, scratch_topic};
+pub(super) use roll::roll_segment;
 pub use round::{RoundPart, leader_ends, send_round};

@@ -7,9 +7,11 @@ use strait_client::{Cluster, Connection, ConnectionError, ListOffsetsAt, NewTopi
 use strait_replicator_core::copy::{Abilities, Identity, Outgoing, Round, RoundOutcome, filler_batch};
 use strait_wire::batch::{Compression, Stamp};
 use strait_wire::error_code::ErrorCode;
+use strait_wire::ids::Uuid;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
+use super::roll::roll_segment;
 use super::round::send_round;
 use crate::clock::unix_ms;
 use crate::create_topic::create_topic;
@@ -44,7 +46,12 @@ pub async fn probe(target: &Cluster, topic: &str, replication_factor: i16, codec
     }
     tried.unwrap_or_else(|reason| {
         let reason = format!("the test on the temporary topic {topic} could not be run: {reason}");
-        Abilities { fillers: Err(reason.clone()), markers: Err(reason), closes_on_refusal: false }
+        Abilities {
+            fillers: Err(reason.clone()),
+            markers: Err(reason),
+            closes_on_refusal: false,
+            refuses_negative_epochs: false,
+        }
     })
 }
 
@@ -91,10 +98,12 @@ async fn try_each(
         .write("WriteTxnMarkers", Round { markers: MARKERS, ..NOTHING }, end + MARKERS)
         .await
         .map(drop);
+    let refuses_negative_epochs = roll_segment(&scratch.connection, (topic, Uuid::ZERO), 0).await;
     let refused = scratch.send(NO_PARTITION, Round { batch: Some(batch), markers: 1, ..NOTHING }).await;
     Ok(Abilities {
         fillers,
         markers,
+        refuses_negative_epochs,
         closes_on_refusal: matches!(refused, Err(ConnectionError::Closed { .. })),
     })
 }

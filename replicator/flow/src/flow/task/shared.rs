@@ -20,6 +20,7 @@ pub(super) struct Shared {
     pub(super) context: ShardContext,
     pub(super) lease: watch::Receiver<Lease>,
     pub(super) generation: i64,
+    pub(super) follows_clean_stop: bool,
     /// The flow as it is when the tasks begin; each follows what changes.
     pub(super) live: watch::Receiver<Arc<LiveFlow>>,
     pub(super) clusters: FlowClusters,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
-use strait_replicator_core::copy::{FlowProducers, Position, Settings};
+use strait_replicator_core::copy::{FlowProducers, Position, Settings, TransactionalId};
 use strait_replicator_core::distance::MOST_IN_FLIGHT;
 use strait_replicator_core::state_record::RemoteTopic;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -63,7 +63,8 @@ pub(super) async fn start(
     context.status.end_error(&shard, Subject::Start);
     // A copy task clears only the errors that it has reported itself.
     context.status.end_error(&shard, Subject::Copy);
-    let provenance = Provenance::new(loaded.producers.clone(), clusters.clone(), state.clone());
+    let provenance =
+        Provenance::new(loaded.producers.clone(), clusters.clone(), (state.clone(), loaded.writers));
     // The settings may have changed while the shard waited for the stored changes or for its lease. The planner's first round
     // must not copy a topic that has been excluded meanwhile.
     let settings = context.settings.borrow().clone();
@@ -73,6 +74,7 @@ pub(super) async fn start(
         context: context.clone(),
         lease: ownership.lease(),
         generation,
+        follows_clean_stop: ownership.follows_clean_stop,
         live: following,
         clusters,
         is_one_cluster,
@@ -87,13 +89,15 @@ pub(super) async fn start(
     let peers = PeerOffsets::new(&shard, &shared.clusters, state.clone(), chunk_topic.clone());
     let (translator, questions) = Translator::new(chunk_topic, peers);
     let beside: LocalBoxFuture<'static, ()> = match shard.is_first() {
-        true => Box::pin(once::run(shared.clone(), translator, (loaded.acls, loaded.principals))),
+        true => Box::pin(once::run(shared.clone(), translator.clone(), (loaded.acls, loaded.principals))),
         false => Box::pin(std::future::pending()),
     };
     let schemas = Box::pin(shared.schema_task().run());
     let beside = Box::pin(async { drop(futures_util::future::select(beside, schemas).await) });
     let (assignments, assigned) = mpsc::channel(1);
-    let copy_task = shared.copy_task(&loaded.producers, loaded.chunks, assigned, questions).await?;
+    let copy_task = shared
+        .copy_task((&loaded.producers, loaded.unfenced), loaded.chunks, assigned, (translator, questions))
+        .await?;
     let positions = (loaded.positions, loaded.has_lost_positions);
     let planner = shared.planner(positions, loaded.remote_topics, assignments);
     info!(flow = %shard, generation, "flow is started");
@@ -122,10 +126,10 @@ impl Shared {
 
     async fn copy_task(
         &self,
-        producers: &FlowProducers,
+        (producers, unfenced): (&FlowProducers, Vec<TransactionalId>),
         chunks: StoredChunks,
         assignments: mpsc::Receiver<Vec<Assignment>>,
-        questions: mpsc::Receiver<Question>,
+        (translator, questions): (Translator, mpsc::Receiver<Question>),
     ) -> Result<CopyTask, StartError> {
         let (live, limits) = (self.flow(), &self.context.limits);
         let flow = &live.flow;
@@ -147,6 +151,9 @@ impl Shared {
             provenance: self.provenance.clone(),
             state: self.state.clone(),
             generation: self.generation,
+            follows_clean_stop: self.follows_clean_stop,
+            unfenced,
+            translator,
             lease: self.lease.clone(),
             bounds,
             old_after_ms: producer_expiry::old_after_ms(flow, &target).await,

@@ -8,7 +8,7 @@
 use super::Appending;
 use crate::copy::partition::copied::Copied;
 use crate::copy::partition::rules::Rules;
-use crate::copy::partition::window::{Uncommitted, Window};
+use crate::copy::partition::window::{LastRecord, Uncommitted, Window};
 use crate::copy::pieces;
 use crate::copy::position::Position;
 use crate::rewrite::{Prepared, PreparedKind, SkipReason};
@@ -32,7 +32,7 @@ impl Appending {
         window.queue.batches() == 1
             && self.late.may_repeat_recent_batch()
             && rules.ends_with_record()
-            && !window.holds_last_record
+            && !window.holds_last_record()
             && window.queue.next_data().is_some_and(is_old_record)
             && has_fetched_all(window, rules)
     }
@@ -45,18 +45,20 @@ impl Appending {
         copied: &mut Copied,
         rules: &Rules,
     ) -> Option<Prepared> {
-        if !item.transactional
-            || window.queue.batches() > 0
-            || !rules.ends_with_record()
-            || !has_fetched_all(window, rules)
-        {
+        let is_last = has_fetched_all(window, rules);
+        let may_be_last = is_last || window.may_end_early && !self.late.may_repeat_recent_batch();
+        if !item.transactional || window.queue.batches() > 0 || !rules.ends_with_record() || !may_be_last {
             return Some(item);
         }
         // A batch that cannot be opened is still copied.
         let Ok((others, last)) = pieces::split_last(&item, rules.settings.decompression_limit) else {
             return Some(item);
         };
-        window.holds_last_record = !(rules.is_old(&last) && self.late.may_repeat_recent_batch());
+        window.last_record = match is_last {
+            _ if rules.is_old(&last) && self.late.may_repeat_recent_batch() => LastRecord::NotHeld,
+            true => LastRecord::Held,
+            false => LastRecord::HeldForNow,
+        };
         let (offset, leader_epoch) = (last.source_base, last.leader_epoch);
         if last.source_next > offset + 1 {
             window.queue.push_front(Prepared::skipped(
@@ -67,7 +69,7 @@ impl Appending {
             ));
         }
         window.queue.push_front(Prepared { source_next: offset + 1, ..last });
-        if others.is_none() && window.holds_last_record {
+        if others.is_none() && window.holds_last_record() {
             if window.is_settled() {
                 window.uncommitted =
                     Some(Uncommitted::at(offset, leader_epoch, self.known_log_end(&copied.position)));
@@ -98,7 +100,9 @@ impl Appending {
         position: &Position,
         rules: &Rules,
     ) -> bool {
-        if next.transactional {
+        if window.looks.is_required() {
+            true
+        } else if next.transactional {
             window.looks.is_reading()
                 || self.abort == Abort::Completed
                 || self.delays_last_record(window, rules)
@@ -131,13 +135,26 @@ impl Appending {
     }
 }
 
+/// Takes note of an item that is about to be queued.
+pub(super) fn on_fetched(item: &Prepared, window: &mut Window) {
+    let is_transactional = item.batch().is_some_and(|batch| batch.header().attributes.is_transactional());
+    window.may_end_early |= is_transactional || is_left_out(item);
+    let is_sealed = window.uncommitted.as_ref().is_some_and(Uncommitted::is_sealed);
+    if window.last_record == LastRecord::HeldForNow && item.records() > 0 && !is_sealed {
+        window.last_record = LastRecord::NotHeld;
+    }
+}
+
 /// Whether no record is expected behind those that are queued.
 fn has_fetched_all(window: &Window, rules: &Rules) -> bool {
-    let is_in_left_out_range = window.queue.items().back().is_some_and(|item| {
-        matches!(
-            item.kind,
-            PreparedKind::Skipped(SkipReason::Aborted | SkipReason::Returning | SkipReason::Filtered)
-        )
-    });
-    rules.source_end - window.fetch_offset <= TRAILING_OFFSETS || is_in_left_out_range
+    rules.source_end - window.fetch_offset <= TRAILING_OFFSETS
+        || window.is_draining
+        || window.queue.items().back().is_some_and(is_left_out)
+}
+
+fn is_left_out(item: &Prepared) -> bool {
+    matches!(
+        item.kind,
+        PreparedKind::Skipped(SkipReason::Aborted | SkipReason::Returning | SkipReason::Filtered)
+    )
 }

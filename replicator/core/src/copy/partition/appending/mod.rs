@@ -13,7 +13,7 @@ use super::late_requests::LateRequests;
 use super::outcome::{Interruption, Outgoing, Progress, Wants};
 use super::rules::{Delivery, Rules};
 use super::stretch::Stretch;
-use super::window::{Looks, RequestRoom, Uncommitted, Window};
+use super::window::{LastRecord, Looks, RequestRoom, Uncommitted, Window};
 use crate::copy::identity::{Identities, Identity, Origin};
 use crate::copy::position::{Position, Sequence, TargetEnd};
 use crate::offset_map::SealedChunk;
@@ -76,6 +76,7 @@ impl Appending {
         rules: &Rules,
     ) -> Result<(), Interruption> {
         self.router(&mut window.stretch, &copied.position, rules).route(&mut item)?;
+        last_record::on_fetched(&item, window);
         // A range without data moves the position at once when nothing before it waits.
         if item.records() == 0 && window.is_idle() {
             copied.pass(&item, window.stretch);
@@ -87,7 +88,7 @@ impl Appending {
 
     pub(super) fn wants(&self, window: &Window, position: &Position, rules: &Rules) -> Wants {
         let is_free = |next: &&Prepared| {
-            !window.holds_last_record && !self.waits_for_look(next, window, position, rules)
+            !window.holds_last_record() && !self.waits_for_look(next, window, position, rules)
         };
         window.queue.next_data().filter(is_free).map_or(Wants::Nothing, |next| window.wants(next, rules))
     }
@@ -116,7 +117,13 @@ impl Appending {
         if !item.transactional && item.origin == Origin::SOURCE && !rules.is_old(&item) {
             self.late.on_recent_records();
         }
-        Some(window.send(batch, sent, stamp))
+        let kept = item.transactional.then(|| item.clone());
+        Some(window.send(batch, Sent { item: kept, ..sent }, stamp))
+    }
+
+    /// The target has refused a batch of the transaction without writing it. The next one takes its sequence.
+    pub(super) fn take_back(&mut self, refused: &mut Sent, window: &mut Window) {
+        self.transaction_sequence = self.transaction_sequence.advance(-window.take_back(refused));
     }
 
     fn stamp_transactional(&mut self, records: i64, identities: &Identities) -> Stamp {
@@ -133,7 +140,7 @@ impl Appending {
             self.on_empty_commit(window, &mut copied.position, rules);
             return None;
         };
-        let position = committed_position(&uncommitted, window.holds_last_record, &copied.position, rules);
+        let position = committed_position(&uncommitted, window.holds_last_record(), &copied.position, rules);
         Some(uncommitted.commit(position, copied))
     }
 
@@ -144,7 +151,7 @@ impl Appending {
         copied: &mut Copied,
         rules: &Rules,
     ) -> Result<(), Interruption> {
-        (window.holds_last_record, window.looks) = (false, Looks::default());
+        (window.last_record, window.looks) = (LastRecord::NotHeld, Looks::default());
         window.stretch = Stretch::starting_at(&copied.position);
         if copied.position.continues_by_sequence {
             let mut router = self.router(&mut window.stretch, &copied.position, rules);
@@ -175,8 +182,9 @@ pub(super) fn uncommitted_position(
     copied: &mut Copied,
     rules: &Rules,
 ) -> Option<(Position, Vec<SealedChunk>)> {
+    let holds_last_record = window.holds_last_record();
     let uncommitted = window.uncommitted.as_mut()?;
-    let position = committed_position(uncommitted, window.holds_last_record, &copied.position, rules);
+    let position = committed_position(uncommitted, holds_last_record, &copied.position, rules);
     Some(uncommitted.with_map(position, &mut copied.map))
 }
 

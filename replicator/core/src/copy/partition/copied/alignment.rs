@@ -42,6 +42,15 @@ impl Copied {
         }
     }
 
+    /// The remote partition is empty, as after a recopy, so it has no late records and no copies.
+    pub(in crate::copy::partition) fn forget_differences(&mut self) {
+        self.is_shifted = false;
+        let differs = |alignment: &Alignment| !alignment.late.is_empty() || alignment.last_copy.is_some();
+        if self.position.alignment.as_ref().is_some_and(differs) {
+            self.change_alignment(|alignment| (alignment.late, alignment.last_copy) = (Vec::new(), None));
+        }
+    }
+
     /// Whether records that were passed over may be at this target offset or behind it. The offset map does not know them.
     pub(in crate::copy::partition) fn may_have_unmapped_from(&self, offset: i64) -> bool {
         let mut ranges = self.position.alignment.iter().flat_map(|alignment| &alignment.late);

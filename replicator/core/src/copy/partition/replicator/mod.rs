@@ -4,22 +4,25 @@
 //!
 //! - It reads the target's end when `poll_end_question` asks for it (`target_end`). Nothing else happens before that.
 //! - It fetches at `fetch_offset`, and reports what the source has lost (`source`).
-//! - It sends what `wants` names, and reports each outcome in the order of sending (`sending`).
+//! - It sends what `wants` names, and reports each outcome in the order of sending (`sending`, `transaction`).
 //! - It stores what `take_changed_position` returns.
 
-// Calls about batches, rounds and transactions.
+// Calls about batches and rounds.
 mod sending;
 // Calls about the source.
 mod source;
 // Calls about the end of the remote partition.
 mod target_end;
+// Calls about the shard's transaction.
+mod transaction;
 
 use super::appending::Appending;
+use super::attempts::Attempts;
 use super::copied::Copied;
 use super::counting::Counter;
 use super::in_flight::InFlight;
 use super::outcome::{Interruption, RefusedRecord};
-use super::phase::{Attempts, Phase, Recovery};
+use super::phase::{Phase, Recovery};
 use super::rules::{Delivery, Rules, Settings, WriteRules};
 use super::same_offsets::{SameOffsetRules, SameOffsets};
 use super::source_history::SourceHistory;
@@ -93,6 +96,12 @@ impl PartitionReplicator {
         &self.state
     }
 
+    /// The state for operators. Unlike [`Self::state`], it keeps naming the cause while the partition retries in vain.
+    pub fn shown_state(&self) -> &PartitionState {
+        let is_moving = matches!(self.state, PartitionState::Running | PartitionState::Waiting);
+        self.attempts.trouble_at(self.position().source_offset).filter(|_| is_moving).unwrap_or(&self.state)
+    }
+
     pub fn position(&self) -> &Position {
         &self.copied.position
     }
@@ -110,6 +119,11 @@ impl PartitionReplicator {
     /// Tells a new machine the [`filter_hash`](crate::rewrite::RecordRules::filter_hash) of the batches that it will get.
     pub fn set_filter_hash(&mut self, filter_hash: i32) {
         self.rules.filter_hash = filter_hash;
+    }
+
+    /// Tells a new machine that no earlier request can still reach the remote partition. It must follow [`Self::keep_offsets`].
+    pub fn rule_out_late_requests(&mut self) {
+        self.writer.rule_out_late_requests();
     }
 
     /// Makes the partition keep the source's offsets. The first call must come before the target's end is read.
@@ -250,6 +264,17 @@ impl PartitionReplicator {
         self.event(|this| this.interrupt(Interruption::Stop(state)));
     }
 
+    /// Stops the partition and returns true, unless it holds earlier records. It then fetches nothing until those are copied, and
+    /// its next fetch meets the same obstacle.
+    pub fn stop_when_drained(&mut self, state: PartitionState) -> bool {
+        let busy = self.phase.window_mut().filter(|window| !window.is_idle());
+        let is_drained = busy.map(|window| window.is_draining = true).is_none();
+        if is_drained {
+            self.stop(state);
+        }
+        is_drained
+    }
+
     /// Copies nothing, as it is unknown how far the partition was copied.
     pub fn hold(&mut self, state: PartitionState) {
         self.copied.hold();
@@ -326,6 +351,7 @@ impl PartitionReplicator {
     /// Recovers after a pause that grows with each failure, unless the partition has stopped.
     fn back_off(&mut self, now_ms: u64) {
         if !matches!(self.phase, Phase::Stopped(_)) {
+            self.leave_transaction();
             let backoff_ms = self.attempts.on_failure();
             self.recover_at(now_ms + backoff_ms);
         }
@@ -340,10 +366,25 @@ impl PartitionReplicator {
 
     /// Discards the phase, and with it everything that was fetched and is not in flight.
     fn begin_generation(&mut self, next: impl FnOnce(InFlight) -> Phase, state: PartitionState) {
+        self.leave_transaction();
         self.phase.change(next);
         self.state = state;
         self.generation += 1;
         self.rules.cuts.retain(|cut| *cut > self.copied.position.source_offset);
+    }
+
+    /// The partition is about to forget what it holds.
+    fn leave_transaction(&mut self) {
+        if self.is_in_transaction() {
+            self.attempts.spoiled.add_open_one();
+        }
+    }
+
+    /// Shows why attempts fail: at once if `is_lasting`, and otherwise when several have failed.
+    fn show_trouble(&mut self, cause: PartitionState, is_lasting: bool) {
+        if is_lasting || self.attempts.are_lasting() || matches!(cause, PartitionState::Unauthorized { .. }) {
+            self.attempts.show(self.copied.position.source_offset, cause);
+        }
     }
 
     /// With equal offsets, begins padding if the position has jumped beyond what was written.

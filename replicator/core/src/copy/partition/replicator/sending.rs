@@ -1,10 +1,9 @@
-//! The calls by which a driver sends batches and rounds, and reports their outcomes and those of transactions.
+//! The calls by which a driver sends batches and rounds, and reports their outcomes.
 
 use strait_wire::error_code::ErrorCode;
 
 use super::PartitionReplicator;
 use crate::copy::identity::Identities;
-use crate::copy::partition::appending::uncommitted_position;
 use crate::copy::partition::in_flight::Sent;
 use crate::copy::partition::outcome::{
     BatchOutcome, Interruption, Outgoing, Progress, RefusedRecord, Wants, is_about_content,
@@ -13,16 +12,18 @@ use crate::copy::partition::outcome::{
 use crate::copy::partition::phase::Phase;
 use crate::copy::partition::same_offsets::{Round, RoundOutcome, RoundRoom, RoundVerdict};
 use crate::copy::partition::window::RequestRoom;
-use crate::copy::position::Position;
 use crate::copy::state::PartitionState;
-use crate::offset_map::SealedChunk;
 
 impl PartitionReplicator {
     /// What the next batch needs.
     pub fn wants(&self) -> Wants {
         let is_held_back = self.keeps_offsets() && self.awaits_stored_position();
         let window = self.phase.window().filter(|_| !is_held_back);
-        window.map_or(Wants::Nothing, |window| self.writer.wants(window, self.position(), &self.rules))
+        match window.map_or(Wants::Nothing, |window| self.writer.wants(window, self.position(), &self.rules))
+        {
+            Wants::Transaction if self.has_spoiled_transaction() => Wants::Nothing,
+            wants => wants,
+        }
     }
 
     /// The size of the next batch before it is combined with others, or 0 if none is queued.
@@ -88,32 +89,55 @@ impl PartitionReplicator {
             self.writer.on_unanswered(&sent, &self.rules);
         }
         // In another phase, the target's end will show whether it was written.
-        let Some(window) = self.phase.window_mut() else { return Progress::default() };
+        let Some(window) = self.phase.window() else { return Progress::default() };
+        let earlier = window.uncommitted.as_ref();
         match outcome {
-            // The target has lost records. Its end will show which, and a transaction that they were in is aborted.
-            BatchOutcome::Acked { base_offset }
-                if self.copied.notice_loss(&sent, base_offset)
-                    || window
-                        .uncommitted
-                        .as_ref()
-                        .is_some_and(|earlier| earlier.has_records_from(base_offset)) =>
-            {
-                self.back_off(now_ms)
-            }
-            BatchOutcome::Acked { base_offset } => {
-                self.attempts.forget_failures();
-                let progress = window.on_acked(&sent, base_offset, &mut self.copied);
-                let continued = self.writer.on_acked(window, &mut self.copied);
-                self.unless_interrupted(continued);
-                return progress;
+            BatchOutcome::Refused { code } if sent.transactional => {
+                self.on_refused_in_transaction(sent, code, now_ms)
             }
             BatchOutcome::Refused { code } if is_about_content(code) => {
                 self.on_content_refused(&sent, code, now_ms)
             }
-            BatchOutcome::Refused { code } => self.retry_showing(state_after_refusal(code), now_ms),
-            BatchOutcome::Ambiguous => self.back_off(now_ms),
+            BatchOutcome::Refused { code } => self.retry_after_refusal(code, now_ms),
+            // The target's end will show which records it has lost, and a transaction that they were in is aborted.
+            BatchOutcome::Acked { base_offset }
+                if sent.transactional && sent.item.is_none()
+                    || self.copied.notice_loss(&sent, base_offset)
+                    || earlier.is_some_and(|earlier| earlier.has_records_from(base_offset)) =>
+            {
+                self.start_over(&sent, now_ms)
+            }
+            BatchOutcome::Acked { base_offset } => return self.on_acked(&sent, base_offset),
+            BatchOutcome::Ambiguous => {
+                self.start_over(&sent, now_ms);
+                let detail = "the target does not confirm the writes to the remote partition".to_owned();
+                self.show_trouble(PartitionState::Unreachable { detail }, false);
+            }
         }
         Progress::default()
+    }
+
+    fn on_acked(&mut self, sent: &Sent, base_offset: i64) -> Progress {
+        let Some(window) = self.phase.window_mut() else { return Progress::default() };
+        self.attempts.forget_failures();
+        let progress = window.on_acked(sent, base_offset, &mut self.copied);
+        let continued = self.writer.on_acked(window, &mut self.copied);
+        self.unless_interrupted(continued);
+        progress
+    }
+
+    /// Only the target's end can tell what became of `sent`.
+    fn start_over(&mut self, sent: &Sent, now_ms: u64) {
+        if sent.transactional {
+            self.attempts.spoiled.add_open_one();
+        }
+        self.back_off(now_ms);
+    }
+
+    pub(super) fn retry_after_refusal(&mut self, code: ErrorCode, now_ms: u64) {
+        let shown = state_after_refusal(code);
+        self.retry_showing(shown.clone(), now_ms);
+        self.show_trouble(PartitionState::after_refusal(code), shown.is_some());
     }
 
     fn retry_showing(&mut self, state: Option<PartitionState>, now_ms: u64) {
@@ -122,7 +146,7 @@ impl PartitionReplicator {
     }
 
     /// A refused batch is cut in half until the record that the target refuses has a batch of its own.
-    fn on_content_refused(&mut self, sent: &Sent, code: ErrorCode, now_ms: u64) {
+    pub(super) fn on_content_refused(&mut self, sent: &Sent, code: ErrorCode, now_ms: u64) {
         if sent.records > 1 {
             self.rules.cuts.insert(sent.middle);
             self.attempts.on_failure();
@@ -190,57 +214,5 @@ impl PartitionReplicator {
             RoundVerdict::Unknown => self.back_off(now_ms),
         }
         None
-    }
-
-    /// Whether a batch of a transaction is not answered yet.
-    pub fn has_transactional_in_flight(&self) -> bool {
-        self.phase.in_flight().has_transactional()
-    }
-
-    /// Whether the partition adds nothing more to the open transaction, and waits for its commit.
-    pub fn holds_last_record(&self) -> bool {
-        self.phase.window().is_some_and(|window| window.holds_last_record)
-    }
-
-    /// Whether joining a transaction would only put a marker behind the partition's last record.
-    pub(crate) fn avoids_transaction(&self) -> bool {
-        let next = self.phase.window().and_then(|window| window.queue.next_data());
-        self.rules.ends_with_record() && !next.is_some_and(|next| next.transactional)
-    }
-
-    /// The position as it will be when the transaction is committed, and chunks of its map that must be stored before
-    /// it; `None` when the transaction has nothing of this partition.
-    pub fn uncommitted_position(&mut self) -> Option<(Position, Vec<SealedChunk>)> {
-        uncommitted_position(self.phase.window_mut()?, &mut self.copied, &self.rules)
-    }
-
-    /// The transaction is committed, with the position in it.
-    pub fn on_committed(&mut self) -> Progress {
-        self.event(|this| {
-            let (appending, window) = this.writer.appending_mut().zip(this.phase.window_mut())?;
-            let progress = appending.commit(window, &mut this.copied, &this.rules)?;
-            let routed = appending.route_after_commit(window, &mut this.copied, &this.rules);
-            this.unless_interrupted(routed);
-            Some(progress)
-        })
-        .unwrap_or_default()
-    }
-
-    /// The transaction is aborted: its records are copied again.
-    pub fn on_aborted(&mut self, now_ms: u64) {
-        if let Some(appending) = self.writer.appending_mut() {
-            appending.on_aborted(&self.rules);
-        }
-        let has_uncommitted = self.phase.window().is_some_and(|window| window.uncommitted.is_some());
-        if has_uncommitted || self.has_transactional_in_flight() {
-            self.reset(now_ms);
-        }
-    }
-
-    /// The transactional producer has a new epoch, in which sequences begin at 0.
-    pub fn on_transactional_identity(&mut self) {
-        if let Some(appending) = self.writer.appending_mut() {
-            appending.on_new_epoch();
-        }
     }
 }

@@ -23,7 +23,8 @@ impl PartitionReplicator {
         let is_padding =
             self.writer.same_offsets().is_some_and(|same| same.is_writing_padding(self.position()));
         let offset = self.history.missing_epoch.map_or(window.fetch_offset, MissingEpoch::probed_offset);
-        (self.history.allows_fetch(window) && !is_padding).then_some(offset)
+        let is_draining = window.is_draining && !window.is_idle();
+        (self.history.allows_fetch(window) && !is_padding && !is_draining).then_some(offset)
     }
 
     /// Leader epoch of the batch before the fetch offset, for the source to compare; -1 when it is not known.
@@ -62,9 +63,9 @@ impl PartitionReplicator {
         }
     }
 
-    /// A batch that can't be copied: the partition stops before it.
-    pub fn on_poison(&mut self, poison: &Poison) {
-        self.stop(PartitionState::Poisoned { detail: poison.to_string() });
+    /// A batch can't be copied. Returns whether the partition has stopped before it, which it does once the earlier records are copied.
+    pub fn on_poison(&mut self, poison: &Poison) -> bool {
+        self.stop_when_drained(PartitionState::Poisoned { detail: poison.to_string() })
     }
 
     /// The source holds nothing below `log_start`: the range up to it is lost. Returns the lost range; `None` when

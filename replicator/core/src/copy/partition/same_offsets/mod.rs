@@ -12,6 +12,8 @@
 
 // Requests that may still reach the target.
 mod doubt;
+// Empty records that only take offsets.
+mod fillers;
 // Source offsets without a record, as they are queued and passed.
 mod gaps;
 // Copies of the next record.
@@ -33,8 +35,9 @@ use super::uncounted::RemoteLog;
 use super::window::Window;
 use crate::copy::position::Position;
 pub(super) use doubt::Doubt;
+pub use fillers::filler_batch;
+pub(crate) use fillers::is_filler_batch;
 use padding::Padding;
-pub use padding::filler_batch;
 pub(super) use rounds::RoundVerdict;
 use rounds::Rounds;
 pub use rounds::{Round, RoundOutcome, RoundRoom, marker_epoch};
@@ -51,11 +54,14 @@ pub struct Abilities {
     pub markers: Result<(), String>,
     /// It closes the connection when it refuses a batch with `acks=0`, so that the markers behind that batch are not written.
     pub closes_on_refusal: bool,
+    /// It refuses a batch with a negative producer epoch. Such a batch rolls a segment that is due, and takes no offset.
+    pub refuses_negative_epochs: bool,
 }
 
 impl Abilities {
     /// Those of Apache Kafka, for a principal with all permissions.
-    pub const ALL: Self = Self { fillers: Ok(()), markers: Ok(()), closes_on_refusal: true };
+    pub const ALL: Self =
+        Self { fillers: Ok(()), markers: Ok(()), closes_on_refusal: true, refuses_negative_epochs: true };
 }
 
 /// How the offsets without a record are taken. These rules may change while a partition is copied.

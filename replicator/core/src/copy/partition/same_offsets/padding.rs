@@ -3,11 +3,11 @@
 //! Fillers are written under the flow's sequence, so none is written twice. They are not counted: while the position says `is_padding`,
 //! a restart takes over whatever sequence the target has. The position is therefore stored before and after padding.
 
-use bytes::Bytes;
-use strait_wire::batch::{BatchBuilder, BatchError, ClosedBatch, Compression, Stamp};
+use strait_wire::batch::{BatchError, ClosedBatch, Compression};
 use strait_wire::error_code::ErrorCode;
 
 use super::doubt::{LATE_REQUEST_MS, STAND_STILL_MS};
+use super::fillers::filler_batch;
 use super::{MOST_BATCH_RECORDS, SameOffsets};
 use crate::copy::identity::Origin;
 use crate::copy::partition::copied::Copied;
@@ -19,13 +19,6 @@ use crate::rewrite::Prepared;
 
 /// Fillers are deleted whenever there are this many, which frees their segments.
 const DELETE_EVERY: i64 = 50_000_000;
-
-/// A batch of empty records. They have an empty key, because a compacted topic refuses records without one.
-pub fn filler_batch(count: i64, timestamp: i64, codec: Compression) -> Result<ClosedBatch, BatchError> {
-    let (mut builder, key) = (BatchBuilder::new(codec, timestamp), Bytes::new());
-    (0..count).for_each(|_| builder.push(timestamp, Some(&key), None, &[]));
-    builder.finish(Stamp::NONE, 0)
-}
 
 /// How far padding has come since the target's end was read, and how large its batches may be.
 #[derive(Debug)]
@@ -94,7 +87,8 @@ impl SameOffsets {
         if is_behind {
             self.must_store = true;
             copied.forget_sequences();
-            copied.change_alignment(|alignment| alignment.is_padding = true);
+            let padded = Some((copied.position.target_offset, copied.position.source_offset));
+            copied.change_alignment(|alignment| (alignment.is_padding, alignment.padded) = (true, padded));
         }
         is_behind
     }

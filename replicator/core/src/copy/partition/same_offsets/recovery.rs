@@ -38,6 +38,9 @@ impl SameOffsets {
             self.begin_keeping_offsets(copied, is_new_at_target);
         }
         self.report_beyond_left_position(tail, copied);
+        if tail.log_end == 0 {
+            copied.forget_differences();
+        }
         if !copied.adopts_sequences {
             return None;
         }
@@ -54,8 +57,15 @@ impl SameOffsets {
         let (source_offset, target_offset) = (copied.position.source_offset, copied.position.target_offset);
         let is_continued =
             tail.log_end == target_offset || !copied.adopts_sequences && !tail.sequences.is_empty();
-        let is_possible =
-            self.is_remote_empty_at(source_offset) || source_offset == target_offset && is_continued;
+        if source_offset == target_offset && is_continued && !self.is_remote_empty_at(source_offset) {
+            // A marker of the flow's own can make up for an offset that the source lacks.
+            return (!copied.map.has_equal_offsets()).then(|| {
+                "`offsets = \"same\"` is not possible: the remote partition ends at the same offset as its source, but has earlier records \
+                 at other offsets. `strait flow topic recopy` copies the topic again"
+                    .to_owned()
+            });
+        }
+        let is_possible = self.is_remote_empty_at(source_offset);
         (!is_possible).then(|| {
             format!(
                 "`offsets = \"same\"` is not possible: the copy continues at source offset {source_offset}, but the remote partition \
@@ -70,7 +80,19 @@ impl SameOffsets {
         let position = &mut copied.position;
         let is_empty = self.is_remote_empty_at(position.source_offset);
         let is_padding = is_empty && self.remote.end < position.source_offset;
-        position.alignment = Some(Alignment { is_padding, ..Alignment::default() });
+        // Records that the offset map does not know were copied by somebody else, or before the map was lost.
+        let (first_offset, last_offset) = (self.remote.start, copied.map.translates_from().target - 1);
+        let unchecked = (!is_empty && first_offset <= last_offset).then_some(LateRange {
+            first_offset,
+            last_offset,
+            shift: 0,
+        });
+        position.alignment = Some(Alignment {
+            is_padding,
+            padded: is_padding.then_some((self.remote.end, position.source_offset)),
+            late: unchecked.into_iter().collect(),
+            ..Alignment::default()
+        });
         (position.marker_follows, position.continues_by_sequence) = (false, false);
         self.must_store = true;
         if is_empty {

@@ -1,4 +1,5 @@
-//! A running partition looks at the target's end, without dropping its queue, to see the marker of a commit or an abort.
+//! A running partition looks at the target's end without dropping its queue: to see the marker of a commit or an abort, and before it
+//! tries a refused transaction again.
 
 use crate::copy::position::Position;
 
@@ -11,6 +12,8 @@ const MOST_LOOKS: u32 = 70;
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::copy::partition) struct Looks {
     is_reading: bool,
+    /// Nothing is sent before the next look has ended.
+    is_required: bool,
     retry_at_ms: u64,
     attempts: u32,
 }
@@ -18,6 +21,15 @@ pub(in crate::copy::partition) struct Looks {
 impl Looks {
     pub(in crate::copy::partition) fn is_reading(self) -> bool {
         self.is_reading
+    }
+
+    pub(in crate::copy::partition) fn is_required(self) -> bool {
+        self.is_required
+    }
+
+    /// Holds the partition back until a look that begins at this time or later.
+    pub(in crate::copy::partition) fn require(&mut self, at_ms: u64) {
+        (self.is_required, self.retry_at_ms) = (true, at_ms);
     }
 
     /// Begins a look, unless one is under way or the pause is not over.
@@ -28,7 +40,7 @@ impl Looks {
     }
 
     pub(in crate::copy::partition) fn on_looked(&mut self, position: &mut Position, now_ms: u64) {
-        self.is_reading = false;
+        (self.is_reading, self.is_required) = (false, false);
         if position.marker_follows {
             self.attempts += 1;
             self.retry_at_ms = now_ms + (1 << self.attempts.min(10)).min(LONGEST_PAUSE_MS);

@@ -20,7 +20,7 @@ use super::rules::Rules;
 use super::stretch::Stretch;
 use super::uncounted::Uncounted;
 use crate::copy::position::Position;
-use crate::rewrite::Prepared;
+use crate::rewrite::{Prepared, SkipReason};
 pub(super) use look::Looks;
 use queue::Queue;
 pub use queue::RequestRoom;
@@ -37,12 +37,24 @@ pub(super) struct Window {
     pub(super) uncounted: Uncounted,
     pub(super) stretch: Stretch,
     pub(super) queue: Queue,
-    /// The first queued record stays out of the open transaction, and the partition adds nothing more to it.
-    pub(super) holds_last_record: bool,
+    /// Nothing more is fetched until everything in the window has been copied.
+    pub(super) is_draining: bool,
+    pub(super) last_record: LastRecord,
+    /// Records were fetched that are not copied, or that belong to a transaction. Any record may therefore turn out to be the last one.
+    pub(super) may_end_early: bool,
     pub(super) looks: Looks,
     pub(super) sequences: SequenceWriter,
     pub(super) in_flight: InFlight,
     pub(super) uncommitted: Option<Uncommitted>,
+}
+
+/// Whether the first queued record stays out of the open transaction. If it does, the partition adds nothing more to that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LastRecord {
+    NotHeld,
+    /// Only until a later record is fetched.
+    HeldForNow,
+    Held,
 }
 
 impl Window {
@@ -54,7 +66,9 @@ impl Window {
             uncounted,
             stretch: Stretch::starting_at(position),
             queue: Queue::default(),
-            holds_last_record: false,
+            is_draining: false,
+            last_record: LastRecord::NotHeld,
+            may_end_early: false,
             looks: Looks::default(),
             sequences: SequenceWriter::default(),
             in_flight,
@@ -64,6 +78,16 @@ impl Window {
 
     pub(super) fn fetch_from(&mut self, position: &Position) {
         (self.fetch_offset, self.fetched_epoch) = (position.source_offset, position.leader_epoch);
+    }
+
+    pub(super) fn holds_last_record(&self) -> bool {
+        self.last_record != LastRecord::NotHeld
+    }
+
+    /// Whether the target has acknowledged a batch in the open transaction. From then on it needs no verification by the coordinator,
+    /// and checks the sequence of each batch.
+    pub(super) fn is_verified(&self) -> bool {
+        self.uncommitted.as_ref().is_some_and(Uncommitted::has_records)
     }
 
     /// Nothing is in flight or uncommitted.
@@ -89,7 +113,10 @@ impl Window {
     /// What the batch `next` needs, given the batches before it.
     pub(super) fn wants(&self, next: &Prepared, rules: &Rules) -> Wants {
         if let Some(last) = self.in_flight.newest() {
-            let is_ordered = last.transactional || self.sequences.is_proven(last.origin, rules.old_before_ms);
+            let is_ordered = match last.transactional {
+                true => self.is_verified(),
+                false => self.sequences.is_proven(last.origin, rules.old_before_ms),
+            };
             let is_alike = last.transactional == next.transactional && last.origin == next.origin;
             if !is_ordered || !is_alike || self.in_flight.len() >= rules.settings.window {
                 return Wants::Nothing;
@@ -123,6 +150,28 @@ impl Window {
         copied.map_runs(placed(&sent.runs, base_offset));
         copied.on_moved(self.stretch);
         Progress { records: sent.records, bytes: sent.size }
+    }
+
+    /// The target has not written `refused`, so it will refuse the batches behind it too. All of them go back to the queue. Returns
+    /// the number of their records.
+    pub(super) fn take_back(&mut self, refused: &mut Sent) -> i64 {
+        let (begin, mut records) = (refused.source_base, 0);
+        for sent in self.in_flight.iter_mut().rev().chain([refused]) {
+            let Some(item) = sent.item.take() else { continue };
+            let end = std::mem::replace(&mut sent.source_next, begin);
+            if end > item.source_next {
+                self.queue.push_front(Prepared::skipped(
+                    item.source_next,
+                    end,
+                    sent.leader_epoch,
+                    SkipReason::Empty,
+                ));
+            }
+            self.queue.push_front(item);
+            records += sent.records;
+        }
+        self.last_record = LastRecord::NotHeld;
+        records
     }
 
     /// A skipped range moves the position together with what is before it.
@@ -166,6 +215,6 @@ impl Window {
                 "one batch is in flight until the target has acknowledged one"
             );
         }
-        assert!(!self.holds_last_record || self.queue.batches() > 0, "the last record waits in the queue");
+        assert!(!self.holds_last_record() || self.queue.batches() > 0, "the last record waits in the queue");
     }
 }

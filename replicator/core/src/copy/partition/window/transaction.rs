@@ -31,6 +31,15 @@ impl Uncommitted {
         }
     }
 
+    pub(in crate::copy::partition) fn has_records(&self) -> bool {
+        !self.runs.is_empty()
+    }
+
+    /// Whether the position has been taken for the commit, so that nothing about it may change any more.
+    pub(in crate::copy::partition) fn is_sealed(&self) -> bool {
+        self.fork.is_some()
+    }
+
     /// Whether a batch at this target offset would lie where the transaction had records.
     pub(in crate::copy::partition) fn has_records_from(&self, target_offset: i64) -> bool {
         self.runs.last().is_some_and(|run| target_offset < run.target_base + run.count)

@@ -7,6 +7,7 @@ use tracing::warn;
 
 use crate::clock::unix_ms;
 use crate::flow::copy::CopyTask;
+use crate::flow::copy::awaiting::Cause;
 use crate::flow::copy::partition::{CopiedPartition, record_bytes};
 use crate::flow::copy::request_size::largest_batch;
 
@@ -66,6 +67,7 @@ impl CopyTask {
             let request_limit = self.targets.get(target.leader).1.request_limit.reported();
             let intake = Intake {
                 verdicts: &self.verdicts,
+                admissions: self.admissions.of(target),
                 old_before_ms,
                 source_end: copied.source.end,
                 largest_batch: request_limit.map(|bytes| largest_batch(bytes, &target.topic)),
@@ -103,13 +105,27 @@ impl CopyTask {
     fn on_intake_failed(&mut self, index: usize, error: IntakeError, unknown: Vec<BatchProducer>) {
         match error {
             IntakeError::UnknownProducers => self.await_producers(index, unknown),
-            IntakeError::Poison(Poison::UnknownSchema { offset, id }) => self.await_schema(index, offset, id),
+            IntakeError::Poison(Poison::UnknownSchema { offset, id }) => {
+                self.await_at(index, offset, Cause::Schema(id))
+            }
+            IntakeError::Fillers { offset } => self.await_at(index, offset, Cause::Padding),
+            IntakeError::SecondPath(conflict) => self.stop_when_drained(
+                index,
+                conflict,
+                "another flow brings the same records to the remote topic",
+            ),
             IntakeError::Poison(poison) => self.on_poison(index, &poison),
             IntakeError::Batch(error) => {
-                let state = PartitionState::Poisoned { detail: error.to_string() };
-                self.with_partition(index, |copied| copied.replicator.stop(state));
-                self.say_stopped(index, "the source's answer can't be read");
+                self.stop_when_drained(index, error.to_string(), "the source's answer can't be read")
             }
         }
+    }
+
+    fn stop_when_drained(&mut self, index: usize, detail: String, cause: &str) {
+        self.with_partition(index, |copied| {
+            copied.end_ranges();
+            copied.replicator.stop_when_drained(PartitionState::Poisoned { detail });
+        });
+        self.say_stopped(index, cause);
     }
 }

@@ -85,6 +85,7 @@ impl CopyTask {
                 .far_session_bytes(self.sources.sides().map(|side| side.sessions.most_requests()).sum()),
             false => self.budget.bounds.fetch_bytes.value,
         };
+        let max_bytes = self.rate_limit.request_bytes(max_bytes);
         if !self.budget.allows(FetchKind::Session, self.usage, max_bytes) {
             return false;
         }

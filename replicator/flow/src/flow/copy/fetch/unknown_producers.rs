@@ -1,13 +1,18 @@
-//! Partitions that wait to learn whether the producers of their batches are applications or other flows.
+//! Partitions that wait to learn whether the producers of their batches are applications or other flows, and whether this flow is the
+//! one that brings their records to the remote topic.
 //!
 //! Each question costs round trips to the source, and a new producer often writes to thousands of partitions. So one question is in flight
 //! at a time, and it is asked for all partitions that wait.
 
-use strait_replicator_core::copy::BatchProducer;
+use std::collections::{BTreeMap, HashMap};
+
+use strait_replicator_core::copy::{Admissions, BatchProducer, CopiedTopic, Verdict};
+use strait_wire::ids::Uuid;
 use tracing::error;
 
+use crate::flow::assignment::End;
 use crate::flow::copy::{CopyTask, Event};
-use crate::flow::provenance::Classified;
+use crate::flow::provenance::{Classified, Unclassified};
 use crate::state_topic::StateError;
 
 /// A partition waits at most once, because it fetches nothing meanwhile.
@@ -17,6 +22,39 @@ pub(in crate::flow::copy) struct UnknownProducers {
     asking: Vec<usize>,
     /// These need a later question, because the source's state topic must be read after their batches were fetched.
     waiting: Vec<(usize, Vec<BatchProducer>)>,
+}
+
+/// The origins that are admitted to each remote topic, by its name.
+#[derive(Default)]
+pub(in crate::flow::copy) struct TopicAdmissions(HashMap<String, OfTopic>);
+
+#[derive(Default)]
+struct OfTopic {
+    remote_topic_id: Uuid,
+    admissions: Admissions,
+    takes_over: bool,
+}
+
+impl TopicAdmissions {
+    pub(super) fn of(&self, target: &End) -> &Admissions {
+        let known = self.0.get(&target.topic).filter(|known| known.remote_topic_id == target.topic_id);
+        known.map_or(Admissions::NONE, |known| &known.admissions)
+    }
+
+    /// The refused origins are claimed again. With `takes_over`, that displaces the flows that have them.
+    pub(in crate::flow::copy) fn retry(&mut self, target: &End, takes_over: bool) {
+        if let Some(known) = self.0.get_mut(&target.topic) {
+            known.takes_over |= known.admissions.forget_refusals() && takes_over;
+        }
+    }
+
+    fn entry(&mut self, topic: &CopiedTopic) -> &mut OfTopic {
+        let known = self.0.entry(topic.remote_topic.clone()).or_default();
+        if known.remote_topic_id != topic.remote_topic_id {
+            *known = OfTopic { remote_topic_id: topic.remote_topic_id, ..OfTopic::default() };
+        }
+        known
+    }
 }
 
 impl CopyTask {
@@ -32,13 +70,26 @@ impl CopyTask {
             return;
         }
         asking.extend(waiting.iter().map(|(index, _)| *index));
-        let mut unknown: Vec<BatchProducer> = waiting.drain(..).flat_map(|(_, unknown)| unknown).collect();
-        unknown.sort_unstable();
-        unknown.dedup();
+        let mut asked: BTreeMap<CopiedTopic, Unclassified> = BTreeMap::new();
+        for (index, producers) in waiting.drain(..) {
+            let Some(assignment) = self.copied[index].as_ref().map(|copied| &copied.assignment) else {
+                continue;
+            };
+            let topic = CopiedTopic {
+                topic: assignment.name.topic.clone(),
+                remote_topic: assignment.target.topic.clone(),
+                remote_topic_id: assignment.target.topic_id,
+            };
+            let takes_over = self.admissions.entry(&topic).takes_over;
+            asked
+                .entry(topic)
+                .or_insert(Unclassified { takes_over, ..Default::default() })
+                .producers
+                .extend(producers);
+        }
         let provenance = self.context.provenance.clone();
-        self.events.push(Box::pin(async move {
-            Event::Classified(provenance.lock().await.classify(&unknown).await)
-        }));
+        self.events
+            .push(Box::pin(async move { Event::Classified(provenance.lock().await.classify(&asked).await) }));
     }
 
     pub(in crate::flow::copy) fn on_classified(&mut self, result: Result<Classified, StateError>) {
@@ -48,8 +99,19 @@ impl CopyTask {
                 self.verdicts.learn(classified.verdicts);
                 self.context.origins = classified.origins;
                 self.context.identities.extend(&classified.identities);
-                let known = self.unknown_producers.waiting.extract_if(.., |(_, producers)| {
-                    producers.iter().all(|producer| self.verdicts.of(*producer).is_some())
+                for (topic, origin, admission) in classified.admissions {
+                    let known = self.admissions.entry(&topic);
+                    known.admissions.learn(origin, admission);
+                    known.takes_over = false;
+                }
+                let known = self.unknown_producers.waiting.extract_if(.., |(index, producers)| {
+                    let Some(copied) = &self.copied[*index] else { return true };
+                    producers.iter().all(|producer| match self.verdicts.of(*producer) {
+                        Some(Verdict::Copy(origin)) => {
+                            self.admissions.of(&copied.assignment.target).of(origin).is_some()
+                        }
+                        verdict => verdict.is_some(),
+                    })
                 });
                 answered.extend(known.map(|(index, _)| index));
             }
@@ -57,11 +119,11 @@ impl CopyTask {
                 error!(
                     code = "source_state_unreadable",
                     flow = %self.context.flow.id(), %error,
-                    "failed to read Strait's state topic at the source; Strait needs that topic to tell whether a producer is an \
-                     application or another flow. Source partitions with records from new producers are not replicated until the read \
-                     succeeds"
+                    "failed to access Strait's state topic at the source or at the target; Strait needs both to tell whether a producer \
+                     is an application or another flow. Source partitions with records from new producers are not replicated until \
+                     that succeeds"
                 );
-                self.report(format!("source: {error}"));
+                self.report(error);
                 answered.iter().for_each(|index| self.return_to_session(*index));
             }
         }

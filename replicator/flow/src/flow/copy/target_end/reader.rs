@@ -18,6 +18,8 @@ use crate::flow::same_offsets::leader_ends;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const SCAN_BYTES: i32 = 1 << 20;
+/// The fetched offset is below the log's end, so the broker waits only for a read from tiered storage.
+const SCAN_WAIT_MS: i32 = 5_000;
 
 type Extents = HashMap<TopicPartition, Result<(i64, i64), ErrorCode>>;
 
@@ -106,8 +108,9 @@ impl EndReader {
         let log_end = ends.get(&place).ok_or_else(missing)?.map_err(refused)?;
         let remembered = match producers.get(&place) {
             Some(Ok(producers)) => producers.as_slice(),
-            Some(Err(code)) => return Err(refused(*code)),
-            None => &[],
+            Some(Err(code)) if code.is_authorization() => return Err(refused(*code)),
+            // The log is searched instead, as at a broker that lacks the request.
+            Some(Err(_)) | None => &[],
         };
         let remembered: Vec<_> =
             remembered.iter().map(|producer| (producer.producer_id, producer.last_sequence)).collect();
@@ -214,6 +217,7 @@ impl EndReader {
             fetched.topic.clone_from(topic);
         }
         let request = FetchRequest {
+            max_wait_ms: SCAN_WAIT_MS,
             min_bytes: 1,
             max_bytes: SCAN_BYTES,
             session_epoch: -1,

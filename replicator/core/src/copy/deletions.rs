@@ -1,0 +1,128 @@
+//! `follow_deletions_after_ms`: when the source's log start moves forward, the remote partition's follows after a delay.
+//!
+//! DeleteRecords removes everything below an offset, and cannot be undone. So it is sent only while the copy is known to continue the
+//! source's log, and never if the remote partition may hold the last copy of records that the source has *lost*.
+
+use std::collections::VecDeque;
+
+use super::ledger::PartitionLedger;
+use super::state_name::StateName;
+
+/// A partition remembers about this many deletions. One that follows another too closely is noted a little later.
+const MOST_PENDING: u64 = 16;
+
+/// The deletions of one partition that wait for their time.
+#[derive(Clone, Debug, Default)]
+pub struct PendingDeletions {
+    /// The source's log start that was noted last.
+    noted_start: i64,
+    /// When each was noted, and the target offset below which records are to be deleted. The oldest is first.
+    pending: VecDeque<(u64, i64)>,
+}
+
+impl PendingDeletions {
+    /// Whether the source's log start is to be translated now, for [`Self::on_translated`].
+    pub fn needs_translation(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
+        let is_spaced =
+            self.pending.back().is_none_or(|(at_ms, _)| now_ms - at_ms >= delay_ms / MOST_PENDING);
+        let is_due = self.pending.front().is_some_and(|(at_ms, _)| now_ms - at_ms >= delay_ms);
+        log_start > self.noted_start && is_spaced || is_due
+    }
+
+    /// The source's log starts at `log_start`, whose record is at `target_offset`. Returns the offset below which the target's records are
+    /// to be deleted now. That is never more than the source lacks at this moment, even if the partition was copied again meanwhile.
+    pub fn on_translated(
+        &mut self,
+        (log_start, target_offset): (i64, i64),
+        delay_ms: u64,
+        now_ms: u64,
+    ) -> Option<i64> {
+        let due = self.pending.iter().take_while(|(at_ms, _)| now_ms - at_ms >= delay_ms).count();
+        // The newest of these stays until it has been carried out.
+        self.pending.drain(..due.saturating_sub(1));
+        let below = self.pending.front().filter(|_| due > 0).map(|(_, below)| target_offset.min(*below));
+        let is_spaced =
+            self.pending.back().is_none_or(|(at_ms, _)| now_ms - at_ms >= delay_ms / MOST_PENDING);
+        if log_start > self.noted_start && is_spaced {
+            self.noted_start = log_start;
+            self.pending.push_back((now_ms, target_offset));
+        }
+        below
+    }
+
+    /// The target has carried out what [`Self::on_translated`] returned.
+    pub fn on_deleted(&mut self) {
+        self.pending.pop_front();
+    }
+}
+
+/// Why no records of this partition are deleted at the target.
+pub fn deletion_obstacle(ledger: &PartitionLedger) -> Option<&'static str> {
+    let of_lost_log = [StateName::Truncated, StateName::Diverged, StateName::Recreated];
+    ledger.losses().any(|loss| of_lost_log.contains(&loss.reason)).then_some(
+        "the ledger says that a log has lost records, so the remote partition may hold the only copy of some",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::copy::Loss;
+
+    const DELAY_MS: u64 = 16_000;
+
+    /// One look, at a partition whose target offsets are 100 higher.
+    fn look(deletions: &mut PendingDeletions, log_start: i64, now_ms: u64) -> Option<i64> {
+        let is_needed = deletions.needs_translation(log_start, DELAY_MS, now_ms);
+        is_needed.then(|| deletions.on_translated((log_start, log_start + 100), DELAY_MS, now_ms)).flatten()
+    }
+
+    #[test]
+    fn each_deletion_waits_for_the_whole_delay_and_is_repeated_until_it_succeeds() {
+        let mut deletions = PendingDeletions::default();
+        for (log_start, now_ms, below) in
+            [(0, 0, None), (10, 1_000, None), (30, 9_000, None), (30, 16_999, None), (30, 17_000, Some(110))]
+        {
+            assert_eq!(look(&mut deletions, log_start, now_ms), below, "at {now_ms}");
+        }
+        assert_eq!(look(&mut deletions, 30, 18_000), Some(110));
+        deletions.on_deleted();
+        assert_eq!([24_999, 25_000].map(|now_ms| look(&mut deletions, 30, now_ms)), [None, Some(130)]);
+        deletions.on_deleted();
+        assert!(!deletions.needs_translation(30, DELAY_MS, 100_000));
+    }
+
+    #[test]
+    fn a_source_that_deletes_all_the_time_is_followed_with_bounded_memory() {
+        let mut deletions = PendingDeletions::default();
+        for now_ms in (0..200_000).step_by(100) {
+            let log_start = i64::try_from(now_ms).expect("small");
+            if let Some(below) = look(&mut deletions, log_start, now_ms) {
+                assert!((16_000..=17_100).contains(&(log_start + 100 - below)), "{below} at {now_ms}");
+            }
+            assert!(deletions.pending.len() as u64 <= MOST_PENDING + 2);
+        }
+    }
+
+    #[test]
+    fn nothing_is_deleted_that_the_source_has_now() {
+        let mut deletions = PendingDeletions::default();
+        look(&mut deletions, 50, 0);
+        assert_eq!(deletions.on_translated((50, 0), DELAY_MS, DELAY_MS), Some(0));
+    }
+
+    #[test]
+    fn a_lost_log_is_no_deletion() {
+        for (reason, is_obstacle) in [
+            (StateName::RetentionGap, false),
+            (StateName::Refused, false),
+            (StateName::Truncated, true),
+            (StateName::Diverged, true),
+            (StateName::Recreated, true),
+        ] {
+            let mut ledger = PartitionLedger::default();
+            ledger.add(Loss::new(reason, (5, 9)), 0);
+            assert_eq!(deletion_obstacle(&ledger).is_some(), is_obstacle, "{reason}");
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! One flow alone brings the records of a cluster to a remote topic.
+//!
+//! In a triangle, a diamond or a mesh of flows, two paths lead from one cluster to the same topic. No daemon knows the whole graph,
+//! but the target sees every flow that writes to it. So before a flow copies the first batch of an origin, it claims that *feed* in the
+//! target's state topic, and reads the topic again. Of two flows that claim at once, at least one then sees the other.
+
+use std::collections::BTreeSet;
+
+use strait_wire::ids::Uuid;
+
+use super::identity::Origin;
+use super::route::Route;
+use crate::state_record::{Key, State, StoredFeed, Value};
+
+/// A source topic with its remote topic.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CopiedTopic {
+    pub topic: String,
+    pub remote_topic: String,
+    pub remote_topic_id: Uuid,
+}
+
+/// The records of a topic that were first produced to one cluster, on their way to its remote topic.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Feed {
+    pub of: CopiedTopic,
+    pub origin_cluster_id: String,
+}
+
+impl Feed {
+    pub fn key(&self, route: &Route) -> Key {
+        Key::Feed {
+            remote_topic: self.of.remote_topic.clone(),
+            origin_cluster_id: self.origin_cluster_id.clone(),
+            flow: route.flow.clone(),
+            source_cluster_id: route.source_cluster_id.clone(),
+        }
+    }
+
+    /// The record that claims the feed. `source` is the source's state topic.
+    pub fn claim(&self, route: &Route, source: &State) -> (Key, Value) {
+        let CopiedTopic { topic, remote_topic_id, .. } = self.of.clone();
+        (self.key(route), Value::Feed(StoredFeed { topic, remote_topic_id, path: self.path(route, source) }))
+    }
+
+    fn path(&self, route: &Route, source: &State) -> Vec<String> {
+        let upstream = feeds_of(source, &self.of.topic).find(|(key, _)| self.is_of_origin(key));
+        let upstream = upstream.filter(|_| self.origin_cluster_id != route.source_cluster_id);
+        upstream.iter().flat_map(|(_, feed)| &feed.path).chain([&route.flow]).cloned().collect()
+    }
+
+    fn is_of_origin(&self, key: &Key) -> bool {
+        matches!(key, Key::Feed { origin_cluster_id, .. } if *origin_cluster_id == self.origin_cluster_id)
+    }
+
+    pub fn is_claimed(&self, route: &Route, target: &State) -> bool {
+        matches!(target.get(&self.key(route)), Some(Value::Feed(feed)) if feed.remote_topic_id == self.of.remote_topic_id)
+    }
+
+    /// The claims of other flows on the same records.
+    pub fn rivals<'a>(
+        &'a self,
+        route: &'a Route,
+        target: &'a State,
+    ) -> impl Iterator<Item = (&'a Key, &'a StoredFeed)> {
+        feeds_of(target, &self.of.remote_topic).filter(|(key, feed)| {
+            let is_same_source =
+                matches!(key, Key::Feed { source_cluster_id, .. } if *source_cluster_id == route.source_cluster_id);
+            // Two topics of one cluster may be merged on purpose.
+            let is_other_topic = is_same_source && feed.topic != self.of.topic;
+            self.is_of_origin(key)
+                && key.flow() != route.flow
+                && feed.remote_topic_id == self.of.remote_topic_id
+                && !is_other_topic
+        })
+    }
+
+    /// Why the flow must not copy these records, if another one does.
+    pub fn conflict(&self, route: &Route, source: &State, target: &State) -> Option<String> {
+        let (key, rival) = self.rivals(route, target).next()?;
+        let (CopiedTopic { topic, remote_topic, .. }, flow) = (&self.of, &route.flow);
+        Some(format!(
+            "the records that were first produced to the cluster {} would reach {remote_topic} twice: through {}, and through {}. \
+             Exclude {topic} from {flow}, or give it another remote name. To replace {} instead, name for each partition the offset from which the target \
+             lacks records with `strait flow topic reset {flow} {topic} --partition N --to-offset OFFSET`",
+            self.origin_cluster_id,
+            rival.path.join(" and then "),
+            self.path(route, source).join(" and then "),
+            key.flow(),
+        ))
+    }
+}
+
+fn first_key(remote_topic: &str) -> Key {
+    let (origin_cluster_id, flow, source_cluster_id) = Default::default();
+    Key::Feed { remote_topic: remote_topic.to_owned(), origin_cluster_id, flow, source_cluster_id }
+}
+
+/// All claims on a topic of the cluster whose state this is.
+pub fn feeds_of<'a>(state: &'a State, topic: &'a str) -> impl Iterator<Item = (&'a Key, &'a StoredFeed)> {
+    state.iter_from(first_key(topic)).map_while(move |record| match record {
+        (key @ Key::Feed { remote_topic, .. }, Value::Feed(feed)) if remote_topic == topic => {
+            Some((key, feed))
+        }
+        _ => None,
+    })
+}
+
+/// The flow, the source and the origin of every claim.
+pub(super) fn claims(state: &State) -> BTreeSet<(&str, &str, &str)> {
+    let claims = state.iter_from(first_key("")).map_while(|(key, _)| match key {
+        Key::Feed { flow, source_cluster_id, origin_cluster_id, .. } => {
+            Some((flow.as_str(), source_cluster_id.as_str(), origin_cluster_id.as_str()))
+        }
+        _ => None,
+    });
+    claims.collect()
+}
+
+/// The origins whose records a flow may, or must not, copy to one remote topic.
+#[derive(Clone, Debug, Default)]
+pub struct Admissions(Vec<(Origin, Result<(), String>)>);
+
+impl Admissions {
+    /// Nothing is known.
+    pub const NONE: &Self = &Self(Vec::new());
+
+    /// An error has the [conflict](Feed::conflict).
+    pub fn learn(&mut self, origin: Origin, admission: Result<(), String>) {
+        self.0.retain(|(known, _)| *known != origin);
+        self.0.push((origin, admission));
+    }
+
+    /// `None` if the feed has not been claimed yet.
+    pub fn of(&self, origin: Origin) -> Option<&Result<(), String>> {
+        self.0.iter().find(|(known, _)| *known == origin).map(|(_, admission)| admission)
+    }
+
+    /// Makes the refused origins be claimed again. Returns whether there were any.
+    pub fn forget_refusals(&mut self) -> bool {
+        self.0.extract_if(.., |(_, admission)| admission.is_err()).count() > 0
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::copy::testing::route;
+
+    fn feed(origin: &str, topic: &str, id: u8) -> Feed {
+        let of = CopiedTopic {
+            topic: topic.to_owned(),
+            remote_topic: "orders".to_owned(),
+            remote_topic_id: Uuid([id; 16]),
+        };
+        Feed { of, origin_cluster_id: origin.to_owned() }
+    }
+
+    #[test]
+    fn the_second_path_of_a_triangle_is_refused_and_named() {
+        let (none, of_east) = (State::default(), feed("east", "orders", 1));
+        let west = State::restored(vec![of_east.claim(&route("east", "west"), &none)]);
+        let north = State::restored(vec![of_east.claim(&route("east", "north"), &none)]);
+        assert!(of_east.is_claimed(&route("east", "north"), &north));
+        assert_eq!(of_east.conflict(&route("east", "north"), &none, &north), None);
+        let conflict = of_east.conflict(&route("west", "north"), &west, &north).expect("a second path");
+        assert!(
+            conflict.contains("through east--north, and through east--west and then west--north"),
+            "{conflict}"
+        );
+    }
+
+    #[test]
+    fn only_the_same_records_in_the_same_topic_conflict() {
+        let none = State::default();
+        let north = State::restored(vec![feed("east", "orders", 1).claim(&route("east", "north"), &none)]);
+        let under_other_aliases = Route { flow: "a--b".to_owned(), ..route("east", "north") };
+        for (asked, route, is_refused) in [
+            (feed("west", "orders", 1), route("west", "north"), false),
+            (feed("east", "orders", 2), route("west", "north"), false),
+            (feed("east", "returns", 1), under_other_aliases.clone(), false),
+            (feed("east", "orders", 1), under_other_aliases, true),
+        ] {
+            assert_eq!(asked.conflict(&route, &none, &north).is_some(), is_refused, "{asked:?} of {route:?}");
+        }
+    }
+}

@@ -1,0 +1,244 @@
+//! Carries out the core's [`PendingDeletions`](strait_replicator_core::copy::PendingDeletions): it translates the source's log starts,
+//! and sends DeleteRecords for those that are due.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
+use strait_replicator_core::copy::{PartitionState, deletion_obstacle};
+use strait_replicator_core::group::{ByPartition, Translated};
+use strait_wire::batch::{Entry, closed_batches};
+use tokio::sync::Mutex;
+use tracing::info;
+
+use super::partition::CopiedPartition;
+use super::{CopyTask, Event};
+use crate::flow::assignment::End;
+use crate::flow::offsets::question::Direction;
+use crate::flow::provenance::Provenance;
+use crate::partition_reader::{Leader, PartitionReader};
+
+/// Ticks between two looks at the source's log starts.
+const LOOK_TICKS: u64 = 20;
+const SCAN_BYTES: i32 = 4 << 20;
+
+/// The source's log start of a partition, with the target offset of its record if that is known.
+pub(super) struct LogStart {
+    index: usize,
+    generation: u64,
+    source_offset: i64,
+    target_offset: Option<i64>,
+}
+
+/// A DeleteRecords that is due.
+struct Deletion {
+    index: usize,
+    target: End,
+    partition: i32,
+    below: i64,
+    /// With equal offsets, a record below the offset is the one that the source has deleted, whoever wrote it.
+    has_equal_offsets: bool,
+}
+
+/// The result of a [`Deletion`], by the partition's index.
+pub(super) type Deleted = (usize, Result<(), String>);
+
+impl CopiedPartition {
+    /// Only a log start that came with a continuation of the copied log can be a deletion.
+    fn is_following_source(&self) -> bool {
+        let position = self.replicator.position().source_offset;
+        *self.replicator.state() == PartitionState::Running
+            && self.is_end_followed
+            && !self.is_paused
+            && (self.source.begin..=self.source.high_watermark).contains(&position)
+    }
+
+    fn has_equal_offsets(&self) -> bool {
+        let alignment = self.replicator.position().alignment.as_ref();
+        alignment.is_some_and(|alignment| alignment.late.is_empty() && !alignment.is_padding)
+            && self.replicator.map().has_equal_offsets()
+    }
+}
+
+impl CopyTask {
+    pub(super) fn follow_deletions(&mut self) {
+        if self.is_deleting || !self.is_due(LOOK_TICKS) || !self.context.flow.may_follow_deletions() {
+            return;
+        }
+        let (now_ms, mut starts, mut asked) = (self.now_ms(), Vec::new(), ByPartition::<Vec<i64>>::new());
+        for (index, copied) in self.copied.iter().enumerate() {
+            let Some(copied) = copied.as_ref().filter(|copied| copied.is_following_source()) else {
+                continue;
+            };
+            let (name, source_offset) = (copied.assignment.name.clone(), copied.source.begin);
+            let delay_ms = self.context.flow.deletion_delay_ms(&name.topic);
+            if delay_ms
+                .is_some_and(|delay_ms| copied.deletions.needs_translation(source_offset, delay_ms, now_ms))
+            {
+                let target_offset = copied.has_equal_offsets().then_some(source_offset);
+                asked.entry(name.topic.clone()).or_default().insert(name.partition, vec![source_offset]);
+                starts.push((
+                    name,
+                    LogStart {
+                        index,
+                        generation: copied.replicator.generation(),
+                        source_offset,
+                        target_offset,
+                    },
+                ));
+            }
+        }
+        if starts.is_empty() {
+            return;
+        }
+        self.is_deleting = true;
+        let translator = self.context.translator.clone();
+        self.events.push(Box::pin(async move {
+            let mut translated = translator.translate(Direction::ToTarget, asked).await.unwrap_or_default();
+            let starts = starts.into_iter().map(|(name, start)| {
+                let found =
+                    translated.get_mut(&name.topic).and_then(|topic| topic.get_mut(&name.partition)?.next());
+                let exact = if let Some(Translated::Exact(offset)) = found { Some(offset) } else { None };
+                LogStart { target_offset: start.target_offset.or(exact), ..start }
+            });
+            Event::LogStarts(starts.collect())
+        }));
+    }
+
+    pub(super) fn on_log_starts(&mut self, starts: Vec<LogStart>) {
+        let mut due = Vec::new();
+        for start in starts {
+            let index = start.index;
+            match self.due_deletion(&start) {
+                Ok(deletion) => due.extend(deletion),
+                Err(reason) => self.report_undeleted(index, reason),
+            }
+        }
+        self.is_deleting = !due.is_empty() && self.owns_flow();
+        if self.is_deleting {
+            let (target, provenance) = (self.context.target.clone(), self.context.provenance.clone());
+            self.events.push(Box::pin(async move {
+                let deleted = delete(&target, provenance, &due).await;
+                let failed = |error: String| due.iter().map(|one| (one.index, Err(error.clone()))).collect();
+                Event::Deleted(deleted.unwrap_or_else(failed))
+            }));
+        }
+    }
+
+    fn due_deletion(&mut self, start: &LogStart) -> Result<Option<Deletion>, &'static str> {
+        let (&LogStart { index, generation, source_offset, target_offset }, now_ms) = (start, self.now_ms());
+        let is_unchanged = |copied: &&mut CopiedPartition| {
+            copied.replicator.generation() == generation && copied.is_following_source()
+        };
+        let Some(copied) = self.copied[index].as_mut().filter(is_unchanged) else { return Ok(None) };
+        let name = &copied.assignment.name;
+        self.context.losses.with_ledger(name, deletion_obstacle).map_or(Ok(()), Err)?;
+        let Some(delay_ms) = self.context.flow.deletion_delay_ms(&name.topic) else { return Ok(None) };
+        // The offset map begins behind the log start if the copy did, and then the remote partition has nothing to delete yet.
+        let is_empty_before = copied.replicator.map().begin().target == 0
+            && source_offset < copied.replicator.map().begin().source;
+        let target_offset = target_offset.or(is_empty_before.then_some(0));
+        let target_offset = target_offset
+            .ok_or("the offset map does not tell where the source's first record is at the target")?;
+        let below = copied.deletions.on_translated((source_offset, target_offset), delay_ms, now_ms);
+        let (target, partition) = (copied.assignment.target.clone(), name.partition);
+        Ok(below.map(|below| Deletion {
+            index,
+            target,
+            partition,
+            below,
+            has_equal_offsets: copied.has_equal_offsets(),
+        }))
+    }
+
+    pub(super) fn on_deleted(&mut self, deleted: Vec<Deleted>) {
+        self.is_deleting = false;
+        for (index, result) in deleted {
+            match result {
+                Ok(()) => self.copied[index].iter_mut().for_each(|copied| copied.deletions.on_deleted()),
+                Err(reason) => self.report_undeleted(index, &reason),
+            }
+        }
+    }
+
+    fn report_undeleted(&mut self, index: usize, reason: &str) {
+        let Some(assignment) = self.copied[index].as_ref().map(|copied| &copied.assignment) else { return };
+        let (topic, partition) = (&assignment.target.topic, assignment.name.partition);
+        self.report(format!(
+            "records that the source has deleted stay in {topic}-{partition} at the target, because {reason}"
+        ));
+    }
+}
+
+async fn delete(
+    target: &Cluster,
+    provenance: Rc<Mutex<Provenance>>,
+    due: &[Deletion],
+) -> Result<Vec<Deleted>, String> {
+    let place = |one: &Deletion| (one.target.topic.clone(), one.partition);
+    let own = provenance.lock().await.copying_producers().await.map_err(|error| error.to_string())?;
+    let places = Vec::from_iter(due.iter().map(place));
+    let starts = target.list_offsets(&places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await;
+    let starts = BTreeMap::from_iter(starts.map_err(|error| error.to_string())?);
+    let (mut results, mut allowed) = (BTreeMap::new(), Vec::new());
+    for one in due {
+        let start = starts.get(&place(one)).and_then(|start| start.as_ref().ok()).map(|start| start.offset);
+        let below = match start {
+            None => Err("the target does not report where the partition starts".to_owned()),
+            Some(_) if one.has_equal_offsets => Ok(one.below),
+            Some(start) => end_of_copies(target, one, start, &own).await,
+        };
+        allowed.extend(below.iter().filter(|below| Some(**below) > start).map(|below| (place(one), *below)));
+        let result = below.and_then(|below| match below < one.below {
+            true => Err(format!("offset {below} holds a record that the flow did not copy, and DeleteRecords would remove that too")),
+            false => Ok(()),
+        });
+        results.insert(place(one), (one.index, result));
+    }
+    for ((topic, partition), deleted) in
+        target.delete_records(&allowed).await.map_err(|error| error.to_string())?
+    {
+        match deleted {
+            Ok(log_start) => info!(
+                topic,
+                partition, log_start, "deleted records at the target that the source had deleted"
+            ),
+            Err(error) => {
+                let reason = format!("the target refuses DeleteRecords with {error}");
+                results.entry((topic, partition)).and_modify(|(_, result)| *result = Err(reason));
+            }
+        }
+    }
+    Ok(results.into_values().collect())
+}
+
+/// The offset of the first record from `start` on that is no copy of the flow's source, or else the one below which to delete.
+async fn end_of_copies(
+    target: &Cluster,
+    deletion: &Deletion,
+    start: i64,
+    own: &BTreeSet<i64>,
+) -> Result<i64, String> {
+    let reader = PartitionReader::new(target.clone(), deletion.target.topic.clone(), deletion.partition);
+    let (leader, mut next) =
+        (Leader { id: deletion.target.leader, topic_id: deletion.target.topic_id }, start);
+    while next < deletion.below {
+        let (asked, data) =
+            (next, reader.fetch(&leader, next, SCAN_BYTES).await.map_err(|error| error.to_string())?);
+        for entry in closed_batches(data.records.unwrap_or_default().into_bytes()) {
+            match entry.map_err(|error| error.to_string())? {
+                Entry::Closed(batch)
+                    if batch.header().attributes.is_control()
+                        || own.contains(&batch.header().producer_id) =>
+                {
+                    next = next.max(batch.header().next_offset());
+                }
+                Entry::Closed(_) | Entry::Legacy(_) => return Ok(next.min(deletion.below)),
+            }
+        }
+        if next == asked {
+            return Err(format!("the target returned no data for offset {asked}"));
+        }
+    }
+    Ok(deletion.below)
+}
