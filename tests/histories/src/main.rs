@@ -26,6 +26,8 @@ use crate::history::History;
 use crate::play::Outcome;
 use crate::world::Addresses;
 
+const WITHOUT_MOVES: &str = "-without-moves";
+
 /// Plays random histories of operators, applications and faults on the whole product, and checks the result.
 #[derive(Parser)]
 #[command(name = "tests/histories/run")]
@@ -95,12 +97,21 @@ struct Seeds {
     /// The number of seeds in the range.
     #[arg(long, default_value = "100")]
     count: NonZero<u32>,
+    /// Leave out every promote, failover, reverse and failback. Other commands name such a history as SEED-without-moves.
+    #[arg(long)]
+    without_moves: bool,
 }
 
 impl Seeds {
-    fn into_seeds(self) -> impl Iterator<Item = u64> + Send {
+    /// Each history with its name.
+    fn into_histories(self) -> impl Iterator<Item = (String, History)> + Send {
         let count = if self.seeds.is_empty() { self.count.get() } else { 0 };
-        self.seeds.into_iter().chain(u64::from(self.first)..u64::from(self.first) + u64::from(count))
+        let seeds =
+            self.seeds.into_iter().chain(u64::from(self.first)..u64::from(self.first) + u64::from(count));
+        seeds.map(move |seed| match self.without_moves {
+            true => (format!("{seed}{WITHOUT_MOVES}"), History::draw(seed).without_moves()),
+            false => (seed.to_string(), History::draw(seed)),
+        })
     }
 }
 
@@ -119,12 +130,12 @@ fn execute(command: Command) -> Result<bool> {
     match command {
         Command::Search { seeds, jobs, twice } => {
             let jobs = jobs.map(NonZero::from).map_or_else(std::thread::available_parallelism, Ok)?;
-            search::search(seeds.into_seeds(), jobs.get(), twice)
+            search::search(seeds.into_histories(), jobs.get(), twice)
         }
         Command::Draw(seeds) => {
             let mut output = std::io::stdout().lock();
-            for seed in seeds.into_seeds() {
-                writeln!(output, "{}", serde_json::to_string(&History::draw(seed))?)?;
+            for (_, history) in seeds.into_histories() {
+                writeln!(output, "{}", serde_json::to_string(&history)?)?;
             }
             Ok(true)
         }
@@ -151,6 +162,9 @@ fn execute(command: Command) -> Result<bool> {
 fn load(seed_or_file: &str) -> Result<History> {
     if let Ok(seed) = seed_or_file.parse() {
         return Ok(History::draw(seed));
+    }
+    if let Some(Ok(seed)) = seed_or_file.strip_suffix(WITHOUT_MOVES).map(str::parse) {
+        return Ok(History::draw(seed).without_moves());
     }
     let text = std::fs::read_to_string(seed_or_file)
         .with_context(|| format!("{seed_or_file} is neither a seed nor a readable file"))?;

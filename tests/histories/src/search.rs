@@ -13,14 +13,13 @@ use crate::play::Outcome;
 use crate::run::simulate_apart;
 
 struct Played {
-    seed: u64,
+    seed: String,
     outcome: Outcome,
     /// The trace of the second run, if there was one.
     second_trace: Option<u64>,
 }
 
-fn play_seed(seed: u64, twice: bool) -> Result<Played> {
-    let history = History::draw(seed);
+fn play_seed((seed, history): (String, History), twice: bool) -> Result<Played> {
     let second = twice.then(|| simulate_apart(&history)).transpose()?;
     Ok(Played { seed, outcome: simulate_apart(&history)?, second_trace: second.map(|outcome| outcome.trace) })
 }
@@ -30,8 +29,8 @@ struct Tally {
     played: usize,
     without_failure: usize,
     /// The seeds that have a new failure, or that did not repeat.
-    failed: Vec<u64>,
-    seeds_by_symptom: BTreeMap<Symptom, Vec<u64>>,
+    failed: Vec<String>,
+    seeds_by_symptom: BTreeMap<Symptom, Vec<String>>,
     requests: u64,
 }
 
@@ -50,7 +49,7 @@ impl Tally {
                 failure.symptom,
                 failure.detail
             );
-            self.seeds_by_symptom.entry(failure.symptom).or_default().push(seed);
+            self.seeds_by_symptom.entry(failure.symptom).or_default().push(seed.clone());
             has_failed |= !is_known;
         }
         self.played += 1;
@@ -60,20 +59,20 @@ impl Tally {
     }
 
     fn print(&self, began: Instant) {
-        println!("\n{:<26}{:>10}{:>12}", "SYMPTOM", "HISTORIES", "FIRST SEED");
+        println!("\n{:<26}{:>10}  FIRST SEED", "SYMPTOM", "HISTORIES");
         for (symptom, seeds) in &self.seeds_by_symptom {
             println!(
-                "{:<26}{:>10}{:>12}",
+                "{:<26}{:>10}  {}",
                 symptom.to_string(),
                 seeds.len(),
-                seeds.iter().min().unwrap_or(&0)
+                seeds.first().map_or("", String::as_str)
             );
         }
         let (Self { played, without_failure, requests, .. }, seconds) = (self, began.elapsed().as_secs_f64());
         println!(
             "\n{played} histories with {requests} requests in {seconds:.0} s; {without_failure} had no failure of any kind."
         );
-        if let Some(seed) = self.failed.iter().min() {
+        if let Some(seed) = self.failed.first() {
             println!("To see the first one that failed, run: tests/histories/run shrink {seed}");
         }
         println!("histories: {} passed, {} failed", played - self.failed.len(), self.failed.len());
@@ -81,7 +80,11 @@ impl Tally {
 }
 
 /// Returns whether every failure was a known one.
-pub(crate) fn search(seeds: impl Iterator<Item = u64> + Send, jobs: usize, twice: bool) -> Result<bool> {
+pub(crate) fn search(
+    seeds: impl Iterator<Item = (String, History)> + Send,
+    jobs: usize,
+    twice: bool,
+) -> Result<bool> {
     let (known, began, mut tally) = (KnownFailures::of_this_version()?, Instant::now(), Tally::default());
     let (seeds, (sender, results)) = (Mutex::new(seeds), mpsc::sync_channel(jobs));
     std::thread::scope(|scope| {

@@ -123,6 +123,18 @@ pub(crate) struct Findings {
     pub(crate) has_source_lost_records: bool,
     /// `None` if Strait does not know them.
     pub(crate) unsent: Option<Vec<Loss>>,
+    #[serde(default)]
+    pub(crate) partitions: Vec<PartitionAccount>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct PartitionAccount {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) copied_until: i64,
+    pub(crate) end_offset: Option<i64>,
+    #[serde(default)]
+    pub(crate) not_copied: Vec<(i64, i64)>,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -238,6 +238,8 @@ pub(crate) struct Facts {
     pub(crate) has_warned_of_split_brain: bool,
     /// The flows that select topics by a mistyped pattern, of which no answer has warned.
     pub(crate) mistyped: BTreeSet<Pair>,
+    /// The source topics that the operator has taken out of a flow, because Strait refused a second path to their remote topic.
+    pub(crate) refused_paths: BTreeSet<(Pair, String)>,
 }
 
 impl Facts {
@@ -292,6 +294,7 @@ impl Facts {
                 .collect(),
             has_warned_of_split_brain: false,
             mistyped: BTreeSet::new(),
+            refused_paths: BTreeSet::new(),
         }
     }
 

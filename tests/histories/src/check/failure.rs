@@ -37,6 +37,8 @@ pub(crate) enum Symptom {
     StrayWriteUnnoticed,
     WrongUnsentCount,
     WrongRereadCount,
+    /// A report says that a partition is copied up to an offset, or ends at one, and its log says otherwise.
+    WrongPartitionAccount,
     /// A report says `passed`, and lists something that was not moved.
     PassedWithGaps,
     /// A planned operation between healthy clusters was refused or did not pass.
@@ -56,6 +58,8 @@ pub(crate) enum Symptom {
     FalseAlarm,
     VerificationMissed,
     VerificationFalseAlarm,
+    /// A verification between healthy clusters did not come to its end.
+    VerificationUnfinished,
     RequestStorm,
     /// A process panicked, exited unexpectedly, or computed without end.
     Crash,

@@ -1,12 +1,13 @@
 //! Status, readiness and verification are clean if the system is healthy, and only then.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::answers::CheckResult;
 use super::records::{doubled, lacking, missing};
 use super::routes::routes;
 use super::{Circumstance, Facts, Failure, PartitionStatus, RecordId, Symptom, Verification};
-use crate::history::{MISTYPED_PATTERN, Pair};
+use crate::history::{MISTYPED_PATTERN, Naming, Pair};
 
 /// A record of a healthy partition arrives within this time, even after a wait for late requests.
 const COPY_TIME: Duration = Duration::from_secs(60);
@@ -118,11 +119,32 @@ pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Opt
     Err(attention(facts).is_none().then(|| Failure::new(Symptom::UnprotectedInSilence, detail)))
 }
 
+/// Whether the partition says that another flow brings the same records, and the flows do have two paths to its remote topic.
+pub(crate) fn is_second_path(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -> bool {
+    let (flows, says) = (&facts.setup.flows, |text| stopped.detail.contains(text));
+    // The clusters whose records come through a flow, without passing its target first.
+    let upstream = |last: Pair| {
+        let mut sites = BTreeSet::from([last.source]);
+        for pair in flows.iter().cycle().take(flows.len().pow(2)).map(|one| one.pair) {
+            if sites.contains(&pair.target) && pair.source != last.target {
+                sites.insert(pair.source);
+            }
+        }
+        sites
+    };
+    let mut others = flows.iter().filter(|other| other.pair.target == flow.target && other.pair != flow);
+    (says("would reach") || says("has taken over"))
+        && others.any(|other| {
+            other.naming == Naming::Identity && !upstream(other.pair).is_disjoint(&upstream(flow))
+        })
+}
+
 /// Checks that a partition has a reason to be stopped.
 pub(crate) fn check_stop(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -> Option<Failure> {
     use Circumstance::*;
     let causes: &[Circumstance] = match stopped.state.as_str() {
-        "refused" => &[Oversized, MissingCalls],
+        _ if is_second_path(facts, flow, stopped) => return None,
+        "refused" => &[Oversized],
         _ if facts.has(Edit) && facts.has(SameOffsets) => return None,
         _ => &[Damage, DeletedTopic, Recopy, StrayWrite, Failover],
     };

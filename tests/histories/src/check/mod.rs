@@ -18,7 +18,7 @@ pub(crate) use answers::{ActiveSide, FlowStatus, Loss, PartitionStatus, Readines
 pub(crate) use facts::{Entry, Facts, Fate, Log, LogId, Named, RecordId, Written};
 pub(crate) use failure::{Circumstance, Failure, Symptom};
 pub(crate) use groups::check_start_of_read;
-pub(crate) use health::{can_be_held_up, check_protection, check_stop, check_verification};
+pub(crate) use health::{can_be_held_up, check_protection, check_stop, check_verification, is_second_path};
 pub(crate) use known::KnownFailures;
 pub(crate) use moves::BeforeMove;
 pub(crate) use permissions::{acl, check_open_sides};

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::answers::PartitionAccount;
 use super::groups::rereads;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Group, Move, Operation, Topic, Unsent};
@@ -69,6 +70,7 @@ impl BeforeMove {
             gaps(report).filter(|_| has_passed && self.asked.operation != Operation::Reverse),
             self.unsent_count(facts, report),
             self.reread_count(facts, report),
+            report.findings.partitions.iter().find_map(|account| self.wrong_account(facts, account)),
         ];
         failed.into_iter().chain(figures.into_iter().flatten().filter(|_| is_done)).collect()
     }
@@ -112,6 +114,35 @@ impl BeforeMove {
             self.asked.operation
         );
         Some(Failure::new(Symptom::WrongUnsentCount, detail))
+    }
+
+    /// Compares what a promote or a failover says of a source partition with its log.
+    fn wrong_account(&self, facts: &Facts, account: &PartitionAccount) -> Option<Failure> {
+        let log =
+            LogId { site: self.asked.flow.source, name: account.topic.clone(), partition: account.partition };
+        let is_forward = matches!(self.asked.operation, Operation::Promote | Operation::Failover);
+        let entries = &facts.logs.get(&log).filter(|_| is_forward && !log.is_of(Topic::Prices))?.entries;
+        let copied = facts.ever_copied();
+        let (offset, wrong) = entries.iter().find_map(|entry| {
+            let (id, offset) = (entry.record?, entry.offset);
+            let record = &facts.records[id];
+            let is_listed = account.not_copied.iter().any(|(first, last)| (*first..=*last).contains(&offset));
+            let is_excused = record.is_optional
+                || record.may_vanish
+                || record.is_private
+                || record.log != log
+                || is_listed;
+            let is_missing = offset < account.copied_until && !copied.contains(&id) && !is_excused;
+            let is_beyond = account.end_offset.is_some_and(|end| offset >= end) && record.log == log;
+            (is_missing.then_some("was never copied"))
+                .or(is_beyond.then_some("is behind that end"))
+                .map(|wrong| (offset, wrong))
+        })?;
+        let detail = format!(
+            "the {} says that {log} is copied up to {} and ends at {:?}, but the record at offset {offset} {wrong}",
+            self.asked.operation, account.copied_until, account.end_offset
+        );
+        Some(Failure::new(Symptom::WrongPartitionAccount, detail))
     }
 
     fn reread_count(&self, facts: &Facts, report: &Report) -> Option<Failure> {

@@ -21,7 +21,8 @@ pub(super) fn routes(facts: &Facts) -> Vec<Route<'_>> {
     let mut routes = Vec::new();
     for flow in &facts.setup.flows {
         let Pair { source, target } = flow.pair;
-        for from in facts.logs.keys().filter(|log| log.site == source) {
+        let is_refused = |log: &LogId| facts.refused_paths.contains(&(flow.pair, log.name.clone()));
+        for from in facts.logs.keys().filter(|log| log.site == source && !is_refused(log)) {
             let to = flow.remote_name(&from.name).map(|name| LogId {
                 site: target,
                 name,

@@ -24,3 +24,11 @@ pub(crate) struct History {
     pub(crate) prelude: Vec<Step>,
     pub(crate) steps: Vec<Step>,
 }
+
+impl History {
+    /// The same history, in which clients stay where they are.
+    pub(crate) fn without_moves(mut self) -> Self {
+        self.steps.retain(|step| !matches!(step, Step::Operator(Command::Move(_))));
+        self
+    }
+}

@@ -12,6 +12,7 @@ mod remedies;
 mod rest;
 mod settle;
 mod stage;
+mod topic_commands;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -9,23 +9,15 @@ use super::operations::run_move;
 use super::remedies::{Remedies, follow_plan};
 use super::rest::{Answer, Rest};
 use super::stage::Stage;
-use crate::check::{Circumstance, Facts, written_name};
-use crate::history::{Command, Edit, MISTYPED_PATTERN, Pair, Setup, Topic, TopicCommand};
+use super::topic_commands::change_topic;
+use crate::check::Circumstance;
+use crate::history::{Command, Edit, MISTYPED_PATTERN, Pair, Setup};
 
 pub(super) struct Operator {
     /// The table of each flow in the file.
     file: Vec<(Pair, Value)>,
     /// The commands that will undo the operator's pauses, limits and removals.
     undos: Vec<Command>,
-}
-
-/// The name by which the flow knows the topic.
-fn source_name(facts: &Facts, flow: Pair, topic: Topic) -> String {
-    if facts.setup.sites().contains(&flow.source) {
-        written_name(facts, flow.source, topic)
-    } else {
-        topic.to_string()
-    }
 }
 
 impl Operator {
@@ -202,44 +194,6 @@ async fn reload(stage: &mut Stage) -> Answer {
         answer = rest.post("config:reload", Value::Null).await;
     }
     answer.inspect_err(|problem| stage.tell_result(format_args!("error: {problem}")))
-}
-
-pub(super) async fn change_topic(
-    stage: &mut Stage,
-    flow: Pair,
-    topic: Topic,
-    command: TopicCommand,
-) -> (Answer, Option<Command>) {
-    use TopicCommand::*;
-    let (verb, body, undo) = match command {
-        Pause => ("pause", json!({}), Some(Resume)),
-        Resume => ("resume", json!({}), None),
-        Remove => ("remove", Value::Null, Some(Add)),
-        Add => ("add", Value::Null, None),
-        Limit => ("limit", json!({ "rate_limit_bytes": 50_000 }), None),
-        Recopy => ("recopy", Value::Null, None),
-        Prune => ("prune", Value::Null, None),
-        Skip => ("skip", json!({ "partition": 0 }), None),
-        ResetToEarliest => ("reset", json!({ "to": "earliest" }), None),
-        ResetToLatest => ("reset", json!({ "to": "latest" }), None),
-    };
-    let name = source_name(&stage.facts(), flow, topic);
-    let answer = stage.post(&format!("flows/{flow}/topics/{name}/{verb}"), body).await;
-    if !answer.as_ref().is_err_and(|problem| problem.starts_with('4')) {
-        let facts = &mut *stage.facts();
-        let (is_latest, is_deleted) = (facts.has(Circumstance::Latest), matches!(command, Recopy | Prune));
-        facts.circumstances.insert(if is_deleted || verb == "reset" || command == Skip {
-            Circumstance::Recopy
-        } else {
-            Circumstance::Edit
-        });
-        facts.each_record(Some(topic), |record| {
-            record.may_vanish |= is_deleted;
-            record.is_optional |= is_deleted && is_latest;
-            record.may_repeat |= command == ResetToEarliest;
-        });
-    }
-    (answer, undo.map(|command| Command::Topic { flow, topic, command }))
 }
 
 async fn interrupt_verification(stage: &mut Stage, flow: Pair) -> Answer {

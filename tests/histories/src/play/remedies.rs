@@ -9,9 +9,9 @@ use ureq::http::Method;
 
 use super::applications::Applications;
 use super::operations::run_move;
-use super::operator::change_topic;
 use super::stage::Stage;
-use crate::check::{Failure, Symptom, check_stop};
+use super::topic_commands::change_topic;
+use crate::check::{Circumstance, Failure, Symptom, check_stop, is_second_path};
 use crate::history::{Command, Move, Operation, Pair, Topic, TopicCommand};
 
 /// The states in which a partition waits for a person.
@@ -42,7 +42,7 @@ impl Remedies {
         stage: &mut Stage,
         applications: &mut Applications,
     ) -> Result<bool> {
-        let has_tried = self.follow_report(stage).await
+        let has_tried = self.follow_advice(stage).await
             || self.add_partitions(stage).await?
             || self.run_operation(stage, applications).await?
             || self.restart_partition(stage).await?;
@@ -52,15 +52,20 @@ impl Remedies {
         Ok(has_tried)
     }
 
-    async fn follow_report(&mut self, stage: &mut Stage) -> bool {
+    /// Changes the setting that the last report or a partition names.
+    async fn follow_advice(&mut self, stage: &mut Stage) -> bool {
         let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
-        let words = quoted_command(&summary, "strait flow update ").unwrap_or_default();
+        let details =
+            Vec::from_iter(stage.facts().status.partitions.iter().map(|(_, one)| one.detail.clone()));
+        let mut texts = [&summary].into_iter().chain(&details);
+        let words = texts.find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
         let [flow, setting] = words[..] else { return false };
         let (Some((key, value)), Some(false)) = (setting.split_once('='), self.attempt(words.join(" ")))
         else {
             return false;
         };
         update(stage, flow, key, value).await;
+        stage.note(Circumstance::Edit);
         true
     }
 
@@ -118,7 +123,13 @@ impl Remedies {
             ));
             let failure = check_stop(&stage.facts(), flow, &partition).filter(|_| state != "shifted");
             stage.fail(failure)?;
+            let is_second_path = is_second_path(&stage.facts(), flow, &partition);
             match (Topic::named(name), state) {
+                _ if is_second_path => {
+                    stage.tell(format_args!("$ strait flow topic remove {flow} {name}"));
+                    drop(stage.post(&format!("flows/{flow}/topics/{name}/remove"), Value::Null).await);
+                    stage.facts().refused_paths.insert((flow, name.clone()));
+                }
                 (_, "refused") => update(stage, &flow.to_string(), "on_refused", "skip").await,
                 (Some(topic), _) if is_second || state == "shifted" => {
                     stage.tell(Command::Topic { flow, topic, command: TopicCommand::Recopy });

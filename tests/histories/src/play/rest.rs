@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::{Method, Request};
@@ -68,6 +68,7 @@ impl Rest {
     /// The part of the answer at a JSON pointer, or `None` if the daemon does not give one. An answer of another shape is an error.
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str, pointer: &str) -> Result<Option<T>> {
         let Ok(mut body) = self.call(Method::GET, path, Value::Null).await else { return Ok(None) };
+        ensure!(body["next_page_token"].is_null(), "the answer to {path} has more than one page");
         let part = body
             .pointer_mut(pointer)
             .with_context(|| format!("the answer to {path} has no {pointer}"))?

@@ -13,7 +13,8 @@ use super::operator::Operator;
 use super::remedies::Remedies;
 use super::stage::Stage;
 use crate::check::{
-    Verification, can_be_held_up, check_copies, check_open_sides, check_protection, check_verification,
+    Failure, Symptom, Verification, can_be_held_up, check_copies, check_open_sides, check_protection,
+    check_verification,
 };
 use crate::history::{Disk, Pair, Records, Topic, Write};
 
@@ -113,7 +114,12 @@ async fn verify(stage: &mut Stage) -> Result<()> {
         .map(|(_, flow)| flow.pair())
         .collect();
     for flow in flows {
-        let Ok(started) = rest.post(&format!("flows/{flow}/verify"), json!({ "topics": Vec::from_iter(Topic::VARIANTS.iter().map(|topic| format!(".*{topic}.*"))) })).await else { continue };
+        let topics = Vec::from_iter(Topic::VARIANTS.iter().map(|topic| format!(".*{topic}.*")));
+        // A flow that has no topics, or whose earlier verification is still running, refuses with a reason. The story shows it.
+        let Ok(started) = stage.post(&format!("flows/{flow}/verify"), json!({ "topics": topics })).await
+        else {
+            continue;
+        };
         let mut verification: Verification = serde_json::from_value(started)?;
         let began = stage.now();
         while verification.state == "running" && stage.now() < began + PATIENCE {
@@ -127,6 +133,9 @@ async fn verify(stage: &mut Stage) -> Result<()> {
             stage.look().await?;
             let failure = check_verification(&stage.facts(), flow, &verification);
             stage.fail(failure)?;
+        } else {
+            let detail = format!("the verification of {flow} is {} after {PATIENCE:?}", verification.state);
+            stage.fail([Failure::new(Symptom::VerificationUnfinished, detail)])?;
         }
     }
     Ok(())

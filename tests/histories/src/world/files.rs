@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use serde_json::{Map, Value, json};
-use strait_replicator::current::configuration::Configuration;
+use strait_replicator::config::Configuration;
 use strum::VariantArray;
 
 use crate::history::{Authorizer, Setup, Site};

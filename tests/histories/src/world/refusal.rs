@@ -25,6 +25,7 @@ use strait_wire::message::describe_acls::DescribeAclsRequest;
 use strait_wire::message::describe_configs::DescribeConfigsRequest;
 use strait_wire::message::describe_groups::DescribeGroupsRequest;
 use strait_wire::message::describe_producers::DescribeProducersRequest;
+use strait_wire::message::describe_transactions::DescribeTransactionsRequest;
 use strait_wire::message::end_txn::EndTxnRequest;
 use strait_wire::message::fetch::FetchRequest;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
@@ -275,6 +276,7 @@ fn refuse(api: ApiKey, call: Call, in_force: Rc<InForce>) -> Result<Intercepted>
                 }
             }
         }),
+        ApiKey::METADATA if code == ErrorCode::TOPIC_AUTHORIZATION_FAILED.0 => hide_topics(call, in_force),
         ApiKey::METADATA => call.patch::<MetadataRequest>(move |response| {
             for topic in &mut response.topics {
                 let name = topic.name.as_deref().unwrap_or_default();
@@ -292,6 +294,21 @@ fn refuse(api: ApiKey, call: Call, in_force: Rc<InForce>) -> Result<Intercepted>
             refuse_coordinator_call(api, call, code)
         }
     }
+}
+
+/// Kafka leaves a topic that the client may not describe out of its list, and refuses it when it is asked for by name.
+fn hide_topics(call: Call, in_force: Rc<InForce>) -> Result<Intercepted> {
+    let lists_all = call.request::<MetadataRequest>()?.topics.is_none();
+    call.patch::<MetadataRequest>(move |response| {
+        response.topics.retain_mut(|topic| {
+            let is_hidden = in_force.refuses_named(topic.name.as_deref().unwrap_or_default(), 0);
+            if is_hidden {
+                (topic.error_code, topic.topic_id, topic.partitions) =
+                    (in_force.refusal.error_code, Uuid::default(), Vec::new());
+            }
+            !(is_hidden && lists_all)
+        });
+    })
 }
 
 fn refuse_produce(call: Call, in_force: &InForce, code: i16) -> Result<Intercepted> {
@@ -392,6 +409,9 @@ fn refuse_coordinator_call(api: ApiKey, call: Call, code: i16) -> Result<Interce
         ApiKey::OFFSET_FETCH => call.patch::<OffsetFetchRequest>(move |response| {
             (response.error_code, response.topics) = (if version < 8 { code } else { 0 }, Vec::new());
             response.groups.iter_mut().for_each(|one| (one.error_code, one.topics) = (code, Vec::new()));
+        }),
+        ApiKey::DESCRIBE_TRANSACTIONS => call.patch::<DescribeTransactionsRequest>(move |response| {
+            response.transaction_states.iter_mut().for_each(|one| one.error_code = code);
         }),
         ApiKey::DESCRIBE_GROUPS => call.answer::<DescribeGroupsRequest>(|request, response| {
             for group in request.groups {

@@ -10,8 +10,8 @@ use anyhow::{Context, Result, anyhow, ensure};
 use strait_broker::Settings;
 use strait_broker_log::Store;
 use strait_broker_log::store::faulty::FaultyStore;
-use strait_replicator::RunOptions;
 use strait_replicator::status::DaemonStatus;
+use strait_replicator::{DaemonOptions, ProcessLog};
 use tempfile::TempDir;
 use tokio::sync::Notify;
 
@@ -28,6 +28,27 @@ struct Image {
 impl Image {
     fn copy(&self) -> Self {
         Self { logs: self.logs.copy(), folder: self.folder.clone() }
+    }
+}
+
+/// All simulated processes write to one log, whose filter is that of `--log`. A daemon can therefore only pretend to change it.
+struct SharedLog;
+
+impl ProcessLog for SharedLog {
+    fn initial_filter(&self) -> String {
+        "info".to_owned()
+    }
+
+    fn check_filter(&self, filter: &str) -> Result<(), String> {
+        tracing_subscriber::EnvFilter::try_new(filter).map(drop).map_err(|error| error.to_string())
+    }
+
+    fn set_filter(&self, filter: &str) -> Result<(), String> {
+        self.check_filter(filter)
+    }
+
+    fn recent_lines(&self) -> Vec<String> {
+        Vec::new()
     }
 }
 
@@ -136,18 +157,13 @@ impl Machines for Simulated {
             )
         };
         let configuration = read(None).map_err(|problem| anyhow!(problem))?;
-        let mut options = RunOptions::default();
+        let mut options = DaemonOptions::default();
         options.reload = Some(Arc::new(read));
+        options.log = Some(Arc::new(SharedLog));
         self.spawn(Process::Daemon(number), |terminate| async move {
             let status = DaemonStatus::default();
-            Ok(strait_replicator::run_with_options(
-                configuration,
-                options,
-                status,
-                || {},
-                terminate.notified(),
-            )
-            .await?)
+            Ok(strait_replicator::replicate(configuration, options, status, || {}, terminate.notified())
+                .await?)
         });
         Ok(())
     }

@@ -1,0 +1,56 @@
+//! An operator's commands for one topic of a flow.
+
+use serde_json::{Value, json};
+
+use super::rest::Answer;
+use super::stage::Stage;
+use crate::check::{Circumstance, Facts, written_name};
+use crate::history::{Command, Pair, Topic, TopicCommand};
+
+/// The name by which the flow knows the topic.
+fn source_name(facts: &Facts, flow: Pair, topic: Topic) -> String {
+    if facts.setup.sites().contains(&flow.source) {
+        written_name(facts, flow.source, topic)
+    } else {
+        topic.to_string()
+    }
+}
+
+/// Also returns the command that undoes this one, if that is needed.
+pub(super) async fn change_topic(
+    stage: &mut Stage,
+    flow: Pair,
+    topic: Topic,
+    command: TopicCommand,
+) -> (Answer, Option<Command>) {
+    use TopicCommand::*;
+    let (verb, body, undo) = match command {
+        Pause => ("pause", json!({}), Some(Resume)),
+        Resume => ("resume", json!({}), None),
+        Remove => ("remove", Value::Null, Some(Add)),
+        Add => ("add", Value::Null, None),
+        Limit => ("limit", json!({ "rate_limit_bytes": 50_000 }), None),
+        Recopy => ("recopy", Value::Null, None),
+        Prune => ("prune", Value::Null, None),
+        Skip => ("skip", json!({ "partition": 0 }), None),
+        ResetToEarliest => ("reset", json!({ "to": "earliest" }), None),
+        ResetToLatest => ("reset", json!({ "to": "latest" }), None),
+    };
+    let name = source_name(&stage.facts(), flow, topic);
+    let answer = stage.post(&format!("flows/{flow}/topics/{name}/{verb}"), body).await;
+    if !answer.as_ref().is_err_and(|problem| problem.starts_with('4')) {
+        let facts = &mut *stage.facts();
+        let (is_latest, is_deleted) = (facts.has(Circumstance::Latest), matches!(command, Recopy | Prune));
+        facts.circumstances.insert(if is_deleted || verb == "reset" || command == Skip {
+            Circumstance::Recopy
+        } else {
+            Circumstance::Edit
+        });
+        facts.each_record(Some(topic), |record| {
+            record.may_vanish |= is_deleted;
+            record.is_optional |= is_deleted && is_latest;
+            record.may_repeat |= command == ResetToEarliest;
+        });
+    }
+    (answer, undo.map(|command| Command::Topic { flow, topic, command }))
+}
