@@ -263,7 +263,8 @@ impl Renewals {
     /// The lease of a new claim is renewed from now on; `view` is what the claim was made with.
     async fn add(&self, claim: Arc<Claim>, view: StateView) {
         let mut renewed = self.0.lock().await;
-        if renewed.claims.is_empty() {
+        // The view of an earlier run may be of a state topic that no longer exists.
+        if renewed.claims.iter().all(|claim| claim.is_released.load(Ordering::Relaxed)) {
             renewed.view = view;
         }
         renewed.claims.push(claim);
