@@ -98,6 +98,21 @@ fn is_one_cluster(configuration: &Configuration, flow: &Flow) -> bool {
     !addresses(&flow.source).is_disjoint(&addresses(&flow.target))
 }
 
+impl Flow {
+    /// Says how this flow can copy to a target that has no transactions.
+    pub fn advice_without_transactions(&self) -> String {
+        match kept_name(self) {
+            None => format!(
+                "To copy without transactions, run `strait flow update {} delivery=at_least_once`",
+                self.id()
+            ),
+            Some(kept) => format!(
+                "To copy without transactions, the flow needs delivery = \"at_least_once\" and a rule that renames {kept}"
+            ),
+        }
+    }
+}
+
 /// Which topics keep their names, in words; `None` when each gets another one.
 pub(crate) fn kept_name(flow: &Flow) -> Option<String> {
     match flow.rename {

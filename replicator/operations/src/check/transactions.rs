@@ -27,7 +27,7 @@ pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
             (cause, format!("Lower {REPLICATION_FACTOR} at the brokers. "))
         }
     };
-    let fix = format!("{remedy}To copy without transactions, set delivery = \"at_least_once\".");
+    let fix = format!("{remedy}{}.", flow.advice_without_transactions());
     Some(
         Finding::new(level, &flow.id(), "transactions", format!("{cause}, so {effect} copied")).with_fix(fix),
     )

@@ -330,9 +330,7 @@ impl CopyTask {
         };
         let mut shown = format!("{error}; {need}");
         if matches!(error, TransactionError::NotOffered | TransactionError::NoCoordinator) {
-            shown += &format!(
-                ". To copy without transactions, run `strait flow update {flow} delivery=at_least_once`"
-            );
+            shown += &format!(". {}", self.context.flow.advice_without_transactions());
         }
         let cause = if is_forbidden {
             cause_of(error)
