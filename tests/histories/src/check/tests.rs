@@ -241,6 +241,23 @@ fn a_report_counts_the_unsent_records_or_says_that_it_does_not_know() {
 }
 
 #[test]
+fn a_report_says_how_far_each_partition_is_copied() {
+    let facts = copied(Topic::Orders, &[0]);
+    let before = BeforeMove::new(&facts, Move::plain(Operation::Failover, FLOW));
+    let is_wrong = |copied_until: i64, end_offset: Option<i64>| {
+        let operation = json!({ "kind": "failover", "state": "done", "options": {} });
+        let account = json!({ "topic": "orders", "partition": 0, "copied_until": copied_until, "end_offset": end_offset });
+        let report =
+            json!({ "result": "passed", "operation": operation, "findings": { "partitions": [account] } });
+        let failures = before.check_report(&facts, &serde_json::from_value(report).expect("a report"));
+        failures.iter().any(|failure| failure.symptom == Symptom::WrongPartitionAccount)
+    };
+    assert!(!is_wrong(1, Some(3)) && !is_wrong(1, None));
+    assert!(is_wrong(2, Some(3)), "the second record was never copied");
+    assert!(is_wrong(1, Some(2)), "the source has a third record");
+}
+
+#[test]
 fn a_verification_agrees_with_the_logs() {
     let judge = |records, differences| {
         let done = json!({ "id": "1", "state": "done", "is_complete": true, "differences": differences, "differences_by_kind": {} });

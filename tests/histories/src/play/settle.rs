@@ -133,7 +133,7 @@ async fn verify(stage: &mut Stage) -> Result<()> {
             stage.look().await?;
             let failure = check_verification(&stage.facts(), flow, &verification);
             stage.fail(failure)?;
-        } else {
+        } else if verification.state == "running" || !stage.has_failure(Symptom::Stuck) {
             let detail = format!("the verification of {flow} is {} after {PATIENCE:?}", verification.state);
             stage.fail([Failure::new(Symptom::VerificationUnfinished, detail)])?;
         }

@@ -95,13 +95,17 @@ impl Stage {
     /// Returns an error if the history cannot usefully continue.
     pub(super) fn fail(&mut self, failures: impl IntoIterator<Item = Failure>) -> Result<()> {
         for failure in failures {
-            if self.failures.iter().all(|earlier| earlier.symptom != failure.symptom) {
+            if !self.has_failure(failure.symptom) {
                 self.tell(format_args!("FAILURE {}: {}", failure.symptom, failure.detail));
                 self.failures.push(failure);
             }
         }
         ensure!(!self.has_ended(), "the history has ended");
         Ok(())
+    }
+
+    pub(super) fn has_failure(&self, symptom: Symptom) -> bool {
+        self.failures.iter().any(|failure| failure.symptom == symptom)
     }
 
     pub(super) fn has_ended(&self) -> bool {
