@@ -489,7 +489,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::SameOffsets, Failure, "still being padded", "padding_rate_limit", |facts| {
             keep_offsets(facts, Some(Alignment { is_padding: true, ..Alignment::default() }));
         }),
-        (Check::SameOffsets, Failure, "filled with duplicate records", "segment.ms", |facts| {
+        (Check::SameOffsets, Failure, "filled with duplicate records", "max.compaction.lag.ms", |facts| {
             keep_offsets(facts, Some(Alignment { last_copy: Some(7), ..Alignment::default() }));
         }),
         (Check::OtherWriters, Warning, "1 h 0 min ago", "strait flow verify", |facts| {
