@@ -109,7 +109,14 @@ impl Provenance {
                 }
             }
         }
-        self.read_target().await?;
+        // A claim holds until the flow restarts, so a new producer of a known origin does not wait for the target.
+        let (route, target) = (self.producers.route(), &self.target_view.state);
+        if feeds
+            .keys()
+            .any(|feed| !feed.is_claimed(route, target) || feed.rivals(route, target).next().is_some())
+        {
+            self.read_target().await?;
+        }
         for (feed, _) in feeds.iter().filter(|(_, (_, takes_over))| *takes_over) {
             self.displace_rivals(feed).await?;
         }
