@@ -1,6 +1,8 @@
 //! Whether a flow's target has the transactions that old records and compacted topics need.
 
-use strait_client::Cluster;
+use std::time::Duration;
+
+use strait_client::{ClientConfig, Cluster, CoordinatorKey};
 use strait_replicator_flow::configuration::{Delivery, Flow};
 use strait_replicator_flow::flow::offers_transactions;
 
@@ -9,6 +11,7 @@ use super::report::{Finding, Level};
 
 const REPLICATION_FACTOR: &str = "transaction.state.log.replication.factor";
 const TRANSACTION_LOG: &str = "__transaction_state";
+const TIME_LIMIT: Duration = Duration::from_secs(3);
 
 pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
     let (level, effect) = match flow.delivery {
@@ -19,7 +22,7 @@ pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
     let (cause, remedy) = match offers_transactions(&target.connection) {
         false => (format!("{} does not offer transactions", flow.target), String::new()),
         true => {
-            let (wanted, brokers) = (missing_replicas(target).await?, target.brokers);
+            let (wanted, brokers) = (missing_replicas(flow, target).await?, target.brokers);
             let cause = format!(
                 "{} cannot create its transaction log, because {REPLICATION_FACTOR} is {wanted} and the number of brokers is {brokers}",
                 flow.target
@@ -34,9 +37,9 @@ pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
 }
 
 /// The replication factor of the transaction log, if the target is known to have neither that log nor enough brokers for it.
-async fn missing_replicas(target: &Connected) -> Option<usize> {
-    let cluster =
-        Cluster::connect(Some(target).filter(|target| target.is_complete)?.config.clone()).await.ok()?;
+async fn missing_replicas(flow: &Flow, target: &Connected) -> Option<usize> {
+    let config = Some(target).filter(|target| target.is_complete)?.config.clone();
+    let cluster = Cluster::connect(ClientConfig { operation_timeout: TIME_LIMIT, ..config }).await.ok()?;
     let metadata = cluster.refresh(Some(&[TRANSACTION_LOG.to_owned()])).await.ok()?;
     if metadata.topics.get(TRANSACTION_LOG).is_some_and(|topic| topic.error.is_ok()) {
         return None;
@@ -45,5 +48,8 @@ async fn missing_replicas(target: &Connected) -> Option<usize> {
         .describe_broker_configs(*metadata.brokers.keys().next()?, &[REPLICATION_FACTOR])
         .await
         .ok()?;
-    configs.get(REPLICATION_FACTOR)?.parse().ok().filter(|wanted| *wanted > target.brokers)
+    let wanted = configs.get(REPLICATION_FACTOR)?.parse().ok().filter(|wanted| *wanted > target.brokers)?;
+    // Some brokers, such as Strait's own, coordinate transactions without that log. Asking creates nothing, since brokers are lacking.
+    let key = CoordinatorKey::Transaction(format!("strait-{}-check", flow.id()));
+    cluster.find_coordinator(&key).await.is_err().then_some(wanted)
 }
