@@ -22,13 +22,13 @@ const MOST_CPU_SECONDS: u64 = 600;
 /// The messages of all panics. Tokio catches those of tasks, so a process may survive one.
 static PANICS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Begins each line of the log with the simulated process and its clock.
+/// Begins each line of the log with the time of the story and the simulated process.
 struct ProcessAndTime;
 
 impl FormatTime for ProcessAndTime {
     fn format_time(&self, writer: &mut Writer<'_>) -> std::fmt::Result {
-        tracing_subscriber::fmt::time::SystemTime.format_time(writer)?;
-        write!(writer, " {:>8}", strait_kernel::Process::current_name().unwrap_or_default())
+        let seconds = strait_kernel::time_of_run().unwrap_or_default().as_secs_f64();
+        write!(writer, "{seconds:>11.3} {:>8}", strait_kernel::Process::current_name().unwrap_or_default())
     }
 }
 

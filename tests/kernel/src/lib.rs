@@ -25,4 +25,4 @@ mod descriptors;
 mod scheduler;
 
 pub use machine::{Deadlock, run};
-pub use process::{Process, skip_time};
+pub use process::{Process, skip_time, time_of_run};

@@ -64,3 +64,8 @@ fn end(kernel: &mut Kernel, process: ProcessId) {
 pub fn skip_time(time: Duration) {
     with_kernel(|kernel| kernel.scheduler.skip(time));
 }
+
+/// The time since the run began, or `None` on a real thread. Unlike reading a clock, this takes no time, so it changes no run.
+pub fn time_of_run() -> Option<Duration> {
+    is_simulated().then(|| with_kernel(|kernel| kernel.scheduler.now()))
+}

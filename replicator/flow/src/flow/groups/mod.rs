@@ -173,7 +173,8 @@ impl GroupTask {
         match self.pass().await {
             Ok(groups) => {
                 self.last_failure.end();
-                debug!(flow = %self.context.flow.id(), groups, elapsed = ?started.elapsed(), "translated the offsets of consumer groups");
+                let elapsed = started.elapsed();
+                debug!(flow = %self.context.flow.id(), groups, ?elapsed, "translated the offsets of consumer groups");
             }
             Err(error) => self.say(&error),
         }
