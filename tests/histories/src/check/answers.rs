@@ -12,6 +12,7 @@ pub(crate) struct FlowStatus {
     pub(crate) last_error: Option<String>,
     pub(crate) inactive: Option<Inactive>,
     pub(crate) partition_count: u64,
+    pub(crate) lag_records: Option<i64>,
     pub(crate) repeated_records_total: u64,
 }
 

@@ -49,7 +49,8 @@ pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<
     {
         return Some(Failure::new(
             Symptom::Stuck,
-            format!("{}-{} of {pair} is {}: {}", one.topic, one.partition, one.state, one.detail),
+            format!("{}-{} of {pair} is {}: {}", one.topic, one.partition, one.state, one.detail)
+                .trim_end_matches([':', ' ']),
         ));
     }
     for (_, flow) in &facts.status.flows {
@@ -108,10 +109,8 @@ pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Opt
     else {
         return Ok(());
     };
-    let states = Vec::from_iter(
-        facts.status.flows.iter().map(|(_, flow)| format!("{} is {}", flow.pair(), flow.state)),
-    )
-    .join(", ");
+    let states = facts.status.flows.iter().map(|(_, flow)| format!("{} is {}", flow.pair(), flow.state));
+    let states = Vec::from_iter(BTreeSet::from_iter(states)).join(", ");
     let detail = format!(
         "new records of {} do not reach {}, and nothing needs attention ({states})",
         route.from, route.to.site

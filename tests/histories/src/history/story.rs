@@ -9,6 +9,15 @@ use super::*;
 
 impl Display for Setup {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let sites = Vec::from_iter(self.sites().iter().map(ToString::to_string)).join(", ");
+        writeln!(
+            f,
+            "The clusters are {sites}. Applications begin at east, which has the empty topics orders, prices and events."
+        )?;
+        writeln!(
+            f,
+            "They follow each move. \"The world of a story\" in tests/histories/README.md has the settings."
+        )?;
         for flow in &self.flows {
             write!(f, "The flow {} is configured", flow.pair)?;
             let keys = flow.keys();
@@ -208,7 +217,7 @@ impl Display for Fault {
                 match disk {
                     Disk::Whole => write!(f, "."),
                     Disk::Shorter => write!(f, " without some of the bytes that it had not flushed."),
-                    Disk::Snapshot => write!(f, " from its last snapshot."),
+                    Disk::Snapshot => write!(f, " from its last snapshot, or empty if none was taken."),
                     Disk::Without(topic) => write!(f, " without the records of {topic}."),
                     Disk::Empty => write!(f, " empty, with its cluster id."),
                     Disk::Rebuilt => write!(f, " empty, with a new cluster id."),

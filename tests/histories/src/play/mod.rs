@@ -81,6 +81,7 @@ impl Cast {
         for number in 0..history.setup.daemons {
             stage.world.run(Process::Daemon(number), Disk::Whole).await?;
         }
+        stage.catch_up().await?;
         self.take_steps(stage, &history.steps).await?;
         settle::settle(stage, &mut self.operator, &mut self.applications).await
     }
@@ -95,6 +96,9 @@ impl Cast {
                 Step::Wait { seconds } => stage.wait(Duration::from_secs(*seconds)).await?,
             }
             stage.look().await?;
+            if matches!(step, Step::Application(_)) {
+                stage.catch_up().await?;
+            }
         }
         Ok(())
     }

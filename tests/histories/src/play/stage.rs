@@ -19,6 +19,7 @@ use crate::world::World;
 
 /// The longest time between two looks at the clusters.
 const LOOK_INTERVAL: Duration = Duration::from_secs(12);
+const CATCH_UP_POLL: Duration = Duration::from_secs(1);
 
 pub(super) struct Stage {
     pub(super) world: World,
@@ -129,6 +130,28 @@ impl Stage {
             time -= LOOK_INTERVAL;
         }
         self.pause(time).await
+    }
+
+    /// Lets real daemons get as far as simulated ones do at once. Otherwise the next step of a shrunk history, which has lost its
+    /// waits, would meet another state.
+    pub(super) async fn catch_up(&mut self) -> Result<()> {
+        let deadline = Instant::now() + self.world.slowness();
+        let is_level = |flow: &check::FlowStatus| match flow.state.as_str() {
+            "running" => flow.partition_count > 0 && flow.lag_records == Some(0),
+            state => state == "standby" || flow.is_resting(),
+        };
+        while Instant::now() < deadline
+            && self.world.stopped().is_empty()
+            && !self.world.lines.are_disturbed()
+        {
+            self.pause(CATCH_UP_POLL).await?;
+            self.look().await?;
+            let flows = &self.facts().status.flows;
+            if !flows.is_empty() && flows.iter().all(|(_, flow)| is_level(flow)) {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Brings the facts up to date, and checks what must hold at all times.

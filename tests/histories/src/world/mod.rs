@@ -38,6 +38,10 @@ pub(crate) trait Machines {
     /// Replaces the daemon's configuration file.
     fn write_file(&mut self, number: usize, text: &str) -> Result<()>;
     fn skip_time(&mut self, time: Duration) -> Result<()>;
+    /// How much longer than in the simulation, where computing takes no time, the daemons may need to catch up with a step.
+    fn slowness(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -97,6 +101,10 @@ impl World {
 
     pub(crate) fn admins(&self) -> &BTreeMap<Site, Cluster> {
         &self.admins
+    }
+
+    pub(crate) fn slowness(&self) -> Duration {
+        self.machines.slowness()
     }
 
     pub(crate) fn running_daemons(&self) -> Vec<usize> {
