@@ -122,7 +122,7 @@ fn a_recreated_source_topic_is_no_deletion() {
 
     // To follow this deletion would remove the only copy of the old topic.
     admin::delete_records(&bridge.east, "orders", 0, 120).expect("deleted");
-    wait_for_error(&mut strait, ["east.orders-0", "the source has lost records"]);
+    wait_for_error(&mut strait, ["east.orders-0", "a log has lost records"]);
     strait.stop(wait::HANG).expect("stopped");
     strait.restart().expect("started again");
     outlast_the_delay(&bridge, &mut strait);
