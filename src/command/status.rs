@@ -96,7 +96,12 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
                 format!("{id} is paused until {end}.")
             }));
         }
-        let is_ready = ready.map_or("unknown", |ready| if ready["is_ready"] == true { "yes" } else { "no" });
+        let is_ready = match ready.map(|ready| ready["is_ready"] == true) {
+            Some(false) => "no",
+            // A standby does not see what the owner's copy lacks.
+            Some(true) if state != "standby" => "yes",
+            _ => "unknown",
+        };
         rows.push(json!({
             "flow": id, "state": state, "partitions": flow["partition_count"], "records_per_second": flow["records_per_second"],
             "lag_records": flow["lag_records"], "lag_seconds": flow["lag_seconds"], "clients_at": word(&active, "cluster"),

@@ -227,7 +227,11 @@ impl FlowStatus {
         merged.forget_lag_if_resting();
         merged.errors.sort_by_key(|error| error.subject);
         merged.last_error = merged.errors.first().map(|error| error.error.clone());
-        merged.last_error = merged.last_error.or_else(|| problem_of(&merged.not_copied));
+        if let Some(problem) = problem_of(&merged.not_copied) {
+            // Nothing measures the lag of a topic that cannot be copied.
+            merged.lag_records.take_if(|records| *records == 0);
+            merged.last_error.get_or_insert(problem);
+        }
         merged.last_error_at_ms = merged.errors.first().map(|error| error.at_ms);
         merged
     }
@@ -365,6 +369,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+    use crate::status::{TopicNotCopied, TopicState};
 
     #[test]
     fn an_answer_that_does_not_name_a_partition_confirms_its_end() {
@@ -382,6 +387,23 @@ mod tests {
         let shown = status.flow("a--b").expect("the flow").partitions;
         let measured: Vec<_> = shown.iter().map(|one| (one.end.map(|end| end.at), one.level_at)).collect();
         assert_eq!(measured, [(Some(at(60)), at(60)), (Some(begun), begun)]);
+    }
+
+    #[test]
+    fn the_lag_is_unknown_while_a_topic_is_refused() {
+        let (status, now) = (DaemonStatus::default(), Instant::now());
+        status.add("a--b", "a", "b");
+        let end = Some(SourceEnd { offset: 5, at: now });
+        let level = PartitionStatus::new(("orders", 0), "a.orders", Some(5), end, now);
+        status.update_shard(&Shard::whole("a--b"), |shard| {
+            shard.show_partitions(vec![level], StateName::Running)
+        });
+        for (state, lag) in [(TopicState::Excluded, Some(0)), (TopicState::Refused, None)] {
+            let (topic, remote_topic, reason) = Default::default();
+            let not_copied = Arc::new(vec![TopicNotCopied { topic, remote_topic, state, reason }]);
+            status.update("a--b", |flow| flow.not_copied = not_copied);
+            assert_eq!(status.flow("a--b").expect("the flow").lag_records, lag, "{state:?}");
+        }
     }
 
     #[test]
