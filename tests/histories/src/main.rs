@@ -18,11 +18,11 @@ use std::num::NonZero;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Parser;
 
 use crate::check::{Failure, Symptom};
-use crate::history::History;
+use crate::history::{CatchUp, History, Setup, Site};
 use crate::play::Outcome;
 use crate::world::Addresses;
 
@@ -168,7 +168,16 @@ fn load(seed_or_file: &str) -> Result<History> {
     }
     let text = std::fs::read_to_string(seed_or_file)
         .with_context(|| format!("{seed_or_file} is neither a seed nor a readable file"))?;
-    serde_json::from_str(&text).with_context(|| format!("{seed_or_file} is not a history"))
+    let history: History =
+        serde_json::from_str(&text).with_context(|| format!("{seed_or_file} is not a history"))?;
+    let Setup { daemons, flows, .. } = &history.setup;
+    ensure!((1..=3).contains(daemons), "{seed_or_file} has daemons = {daemons}; 1 to 3 are allowed");
+    ensure!(
+        history.setup.sites().contains(&Site::East),
+        "{seed_or_file} has {} flows, and none of them uses east",
+        flows.len()
+    );
+    Ok(history)
 }
 
 fn symptoms(outcome: &Outcome) -> String {
@@ -218,6 +227,9 @@ fn shrink(history: History, symptom: Option<Symptom>, containing: &str, save: Op
     );
     println!("{}{}", shrunk.setup, outcome.story.join("\n"));
     print_verdict(&outcome);
+    if shrunk.setup.catch_up < CatchUp::AfterEachStep {
+        println!("This failure is a race: it disappears if the flows catch up after each step.");
+    }
     if let Some(file) = save {
         std::fs::write(&file, serde_json::to_string_pretty(&shrunk)? + "\n")
             .with_context(|| format!("failed to write {}", file.display()))?;
@@ -229,9 +241,20 @@ fn replay(history: &History, strait: PathBuf, port: u16, shows_logs: bool) -> Re
     if let Some(step) = history.prelude.iter().chain(&history.steps).find(|step| !step.can_be_real()) {
         bail!("only the simulation can play this step: {step}");
     }
-    let simulated = symptoms(&run::simulate_apart(history)?);
+    ensure!(strait.is_file(), "--strait {} is not a file; name the executable `strait`", strait.display());
+    let in_simulation = run::simulate_apart(history)?;
     print!("{}", history.setup);
-    let real = symptoms(&run::play_on_kafka(history, strait, port, shows_logs)?);
+    let on_kafka = run::play_on_kafka(history, strait, port, shows_logs)?;
+    print_verdict(&on_kafka);
+    let (simulated, real) = (symptoms(&in_simulation), symptoms(&on_kafka));
+    if simulated != real {
+        println!("\nFor comparison, the story of the simulation:\n{}", in_simulation.story.join("\n"));
+    }
     println!("\nIn the simulation: {simulated}\nOn Apache Kafka:   {real}");
+    if simulated != real && history.setup.catch_up < CatchUp::AfterEachStep {
+        println!(
+            "The steps follow each other at once, so the result may depend on a race. `shrink` takes races out where it can."
+        );
+    }
     Ok(simulated == real)
 }

@@ -8,7 +8,7 @@ use strait_client::Acl;
 use super::*;
 use crate::history::Site::{East, West};
 use crate::history::{
-    Authorizer, Flow, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic, User,
+    Authorizer, CatchUp, Flow, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic, User,
 };
 
 const FLOW: Pair = Pair { source: East, target: West };
@@ -36,6 +36,7 @@ fn healthy(topic: Topic) -> Facts {
         authorizer,
         has_acl_for_all: false,
         missing_calls,
+        catch_up: CatchUp::Never,
     });
     facts.note_created(topic, Duration::ZERO);
     for &id in ALL {

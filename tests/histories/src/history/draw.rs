@@ -162,6 +162,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
     );
     let missing = (pick(random, &[East, West]), pick(random, &[Calls::Acls, Calls::Transactions]));
     Setup {
+        catch_up: CatchUp::Never,
         flows,
         daemons: weighted(random, &[(15, 1), (4, 2), (1, 3)]),
         are_workers: random.u8(..3) == 0,

@@ -8,7 +8,9 @@ mod story;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use setup::{Authorizer, Calls, Delivery, Flow, Naming, Offsets, Pair, Setup, Site, Topic, User};
+pub(crate) use setup::{
+    Authorizer, Calls, CatchUp, Delivery, Flow, Naming, Offsets, Pair, Setup, Site, Topic, User,
+};
 pub(crate) use shrink::shrink;
 pub(crate) use step::{
     Action, Command, Disk, Edit, Fault, Group, MISTYPED_PATTERN, Move, Operation, Process, Records, Refusal,
@@ -16,6 +18,7 @@ pub(crate) use step::{
 };
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct History {
     /// Decides what the steps leave open: the order of threads, and every random number of the processes.
     pub(crate) seed: u64,

@@ -132,6 +132,7 @@ pub(crate) enum Delivery {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Flow {
     pub(crate) pair: Pair,
     pub(crate) naming: Naming,
@@ -217,6 +218,7 @@ pub(crate) enum Calls {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Setup {
     pub(crate) flows: Vec<Flow>,
     pub(crate) daemons: usize,
@@ -226,6 +228,19 @@ pub(crate) struct Setup {
     /// Whether `app` has an ACL for all operations, instead of one each for reading and writing.
     pub(crate) has_acl_for_all: bool,
     pub(crate) missing_calls: Option<(Site, Calls)>,
+    #[serde(default)]
+    pub(crate) catch_up: CatchUp,
+}
+
+/// When the flows get time to catch up. Shrinking chooses the most that keeps the failure, because people and real processes are too
+/// slow to repeat a race.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CatchUp {
+    #[default]
+    Never,
+    AfterStart,
+    AfterEachStep,
 }
 
 impl Setup {

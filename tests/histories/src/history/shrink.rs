@@ -44,6 +44,8 @@ fn remove_chunks(history: &mut History, chunk: usize, fails: &mut impl FnMut(&Hi
 }
 
 const SIMPLIFICATIONS: &[fn(&mut History)] = &[
+    |history| history.setup.catch_up = CatchUp::AfterEachStep,
+    |history| history.setup.catch_up = history.setup.catch_up.max(CatchUp::AfterStart),
     |history| history.setup.flows.truncate(1),
     |history| history.setup.flows.truncate(history.setup.flows.len().max(2) - 1),
     |history| (history.setup.daemons, history.setup.are_workers) = (1, false),
@@ -102,6 +104,7 @@ mod tests {
             let flow = Flow { has_filter: true, ..Flow::with_defaults(history.setup.flows[0].pair) };
             let History { setup, prelude, steps, .. } = shrink(history, fails);
             assert_eq!((prelude, steps), (vec![first.clone()], vec![second.clone()]));
+            assert_eq!(setup.catch_up, CatchUp::AfterEachStep);
             assert_eq!((setup.flows, setup.daemons, setup.authorizer), (vec![flow], 1, Authorizer::None));
         }
     }

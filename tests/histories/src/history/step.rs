@@ -90,6 +90,7 @@ pub(crate) enum Unsent {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Move {
     pub(crate) operation: Operation,
     pub(crate) flow: Pair,
@@ -173,6 +174,7 @@ pub(crate) enum TopicConfig {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Write {
     pub(crate) topic: Topic,
     pub(crate) count: usize,
@@ -228,6 +230,7 @@ pub(crate) enum Disk {
 
 /// An error with which a broker answers the daemons.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Refusal {
     pub(crate) api_key: i16,
     pub(crate) error_code: i16,

@@ -34,9 +34,14 @@ impl Display for Setup {
         match (self.daemons, self.are_workers) {
             (1, false) => {}
             (count, false) => {
-                writeln!(f, "{count} daemons have the same file, so that all but one are standbys.")?
+                writeln!(f, "{count} daemons have the same flows, so that all but one are standbys.")?
             }
             (count, true) => writeln!(f, "The daemons form a worker group of {count}.")?,
+        }
+        match self.catch_up {
+            CatchUp::Never => {}
+            CatchUp::AfterStart => writeln!(f, "After the start, the flows get time to catch up.")?,
+            CatchUp::AfterEachStep => writeln!(f, "After each step, the flows get time to catch up.")?,
         }
         let operations = if self.has_acl_for_all { "all operations" } else { "Read and Write" };
         if self.authorizer != Authorizer::None {

@@ -32,6 +32,9 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
             // The next look finds out whether this disturbs all topics.
             return Ok(());
         }
+        Fault::Stop(process, _) | Fault::Start(process, _) if !stage.world.has(process) => {
+            stage.tell_result("(not possible now)");
+        }
         Fault::Stop(process, signal) => stage.world.stop(process, signal).await?,
         Fault::Start(process, disk) => start(stage, process, disk).await?,
         Fault::Cut { site, daemon } => lines.cut(site, daemon),

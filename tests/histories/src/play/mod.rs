@@ -24,7 +24,7 @@ use self::applications::Applications;
 use self::operator::Operator;
 use self::stage::Stage;
 use crate::check::{Circumstance, Failure, Symptom};
-use crate::history::{Disk, History, Process, Step};
+use crate::history::{CatchUp, Disk, History, Process, Step};
 use crate::world::{Addresses, Machines, World};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -81,7 +81,7 @@ impl Cast {
         for number in 0..history.setup.daemons {
             stage.world.run(Process::Daemon(number), Disk::Whole).await?;
         }
-        stage.catch_up().await?;
+        stage.catch_up(CatchUp::AfterStart).await?;
         self.take_steps(stage, &history.steps).await?;
         settle::settle(stage, &mut self.operator, &mut self.applications).await
     }
@@ -96,8 +96,8 @@ impl Cast {
                 Step::Wait { seconds } => stage.wait(Duration::from_secs(*seconds)).await?,
             }
             stage.look().await?;
-            if matches!(step, Step::Application(_)) {
-                stage.catch_up().await?;
+            if !matches!(step, Step::Wait { .. }) {
+                stage.catch_up(CatchUp::AfterEachStep).await?;
             }
         }
         Ok(())

@@ -14,12 +14,13 @@ use super::Outcome;
 use super::observer::Observer;
 use super::rest::{Answer, Rest};
 use crate::check::{self, Circumstance, Facts, Failure, Symptom};
-use crate::history::{Setup, Topic};
+use crate::history::{CatchUp, Setup, Topic};
 use crate::world::World;
 
 /// The longest time between two looks at the clusters.
 const LOOK_INTERVAL: Duration = Duration::from_secs(12);
-const CATCH_UP_POLL: Duration = Duration::from_secs(1);
+const CATCH_UP_POLL: Duration = Duration::from_secs(3);
+const CATCH_UP_LIMIT: Duration = Duration::from_secs(20);
 
 pub(super) struct Stage {
     pub(super) world: World,
@@ -132,10 +133,12 @@ impl Stage {
         self.pause(time).await
     }
 
-    /// Lets real daemons get as far as simulated ones do at once. Otherwise the next step of a shrunk history, which has lost its
-    /// waits, would meet another state.
-    pub(super) async fn catch_up(&mut self) -> Result<()> {
-        let deadline = Instant::now() + self.world.slowness();
+    /// If the history asks for it at this `moment`, waits until the flows have copied everything, unless a fault keeps them from that.
+    pub(super) async fn catch_up(&mut self, moment: CatchUp) -> Result<()> {
+        if self.facts().setup.catch_up < moment || self.world.running_daemons().is_empty() {
+            return Ok(());
+        }
+        let deadline = Instant::now() + CATCH_UP_LIMIT;
         let is_level = |flow: &check::FlowStatus| match flow.state.as_str() {
             "running" => flow.partition_count > 0 && flow.lag_records == Some(0),
             state => state == "standby" || flow.is_resting(),

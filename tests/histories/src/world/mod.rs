@@ -38,10 +38,6 @@ pub(crate) trait Machines {
     /// Replaces the daemon's configuration file.
     fn write_file(&mut self, number: usize, text: &str) -> Result<()>;
     fn skip_time(&mut self, time: Duration) -> Result<()>;
-    /// How much longer than in the simulation, where computing takes no time, the daemons may need to catch up with a step.
-    fn slowness(&self) -> Duration {
-        Duration::ZERO
-    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -103,8 +99,8 @@ impl World {
         &self.admins
     }
 
-    pub(crate) fn slowness(&self) -> Duration {
-        self.machines.slowness()
+    pub(crate) fn has(&self, process: Process) -> bool {
+        self.states.contains_key(&process)
     }
 
     pub(crate) fn running_daemons(&self) -> Vec<usize> {

@@ -197,10 +197,6 @@ impl Machines for Real {
     fn skip_time(&mut self, _: Duration) -> Result<()> {
         bail!("days can pass only in the simulation")
     }
-
-    fn slowness(&self) -> Duration {
-        Duration::from_secs(20)
-    }
 }
 
 impl Drop for Real {
