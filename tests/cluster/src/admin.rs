@@ -43,7 +43,12 @@ pub fn create(kafka: &Kafka, topic: &str, partitions: i32, configs: &[&str]) -> 
 
 /// Makes a topic of one partition that only this broker has.
 pub fn create_at(kafka: &Kafka, topic: &str, broker: i32) -> Result<()> {
-    create_as(kafka, NewTopic::new(topic, 1, TopicReplication::Variable(&[&[broker]])), &[])
+    create_on(kafka, topic, &[broker], &[])
+}
+
+/// Makes a topic of one partition with replicas on these brokers.
+pub fn create_on(kafka: &Kafka, topic: &str, brokers: &[i32], configs: &[&str]) -> Result<()> {
+    create_as(kafka, NewTopic::new(topic, 1, TopicReplication::Variable(&[brokers])), configs)
 }
 
 fn create_as<'a>(kafka: &Kafka, mut wanted: NewTopic<'a>, configs: &[&'a str]) -> Result<()> {

@@ -1,5 +1,6 @@
 //! Produces samples with librdkafka: fixed partitions, exact timestamps, idempotent so that the source itself holds none twice.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
@@ -85,6 +86,26 @@ pub fn all(load: Load, count: u64) -> Result<()> {
 /// The same with records of this age.
 pub fn all_aged(load: Load, count: u64, age: Duration) -> Result<()> {
     finish(Source::open_aged(load, age)?, count)
+}
+
+/// Hands over records of this age that each have a key of their own, so that a compacted topic accepts and keeps them all.
+/// Record N goes to partition N modulo `partitions`.
+pub fn send_keyed(
+    writer: &mut Writer,
+    (topic, partitions): (&str, i32),
+    numbers: Range<u64>,
+    age: Duration,
+) -> Result<()> {
+    let time = (SystemTime::now() - age).duration_since(SystemTime::UNIX_EPOCH)?;
+    let timestamp = i64::try_from(time.as_millis())?;
+    for number in numbers {
+        let (key, value) = (number.to_string(), corpus::sample(number, 0).value.unwrap_or_default());
+        let partition = i32::try_from(number % u64::from(partitions.unsigned_abs()))?;
+        writer.send(
+            BaseRecord::to(topic).partition(partition).key(&key).payload(&value).timestamp(timestamp),
+        )?;
+    }
+    Ok(())
 }
 
 fn finish(mut source: Source, count: u64) -> Result<()> {

@@ -16,12 +16,28 @@ use crate::{topic, wait};
 const SILENCE: Duration = Duration::from_secs(60);
 
 /// Shows each record to `visit`, in order within its partition, and gives the topic's partitions.
-pub fn every(kafka: &Kafka, topic: &str, mut visit: impl FnMut(&BorrowedMessage<'_>)) -> Result<Vec<i32>> {
+pub fn every(kafka: &Kafka, topic: &str, visit: impl FnMut(&BorrowedMessage<'_>)) -> Result<Vec<i32>> {
+    read(kafka, topic, "read_committed", visit)
+}
+
+/// Counts the records of a topic, including those of aborted and open transactions.
+pub fn count_written(kafka: &Kafka, topic: &str) -> Result<usize> {
+    let mut count = 0;
+    read(kafka, topic, "read_uncommitted", |_| count += 1)?;
+    Ok(count)
+}
+
+fn read(
+    kafka: &Kafka,
+    topic: &str,
+    isolation: &str,
+    mut visit: impl FnMut(&BorrowedMessage<'_>),
+) -> Result<Vec<i32>> {
     let consumer: BaseConsumer = topic::client(&kafka.address())
         .set("group.id", "strait-tests")
         .set("enable.auto.commit", "false")
         .set("enable.auto.offset.store", "false")
-        .set("isolation.level", "read_committed")
+        .set("isolation.level", isolation)
         .set("enable.partition.eof", "true")
         .set("check.crcs", "true")
         .set("fetch.message.max.bytes", "4194304")

@@ -75,7 +75,7 @@ fn fill(bridge: &Bridge, name: &str, codec: &'static str, records: u64) {
     produce::all_aged(load, records, Duration::from_secs(60)).expect("produced");
 }
 
-fn set_quota(address: &str, bytes_per_second: f64) -> anyhow::Result<()> {
+pub(crate) fn set_quota(address: &str, bytes_per_second: f64) -> anyhow::Result<()> {
     let entity = [("client-id".to_owned(), Some("strait".to_owned()))].into();
     let change =
         ClientQuotaChange { entity, key: "producer_byte_rate".to_owned(), value: Some(bytes_per_second) };

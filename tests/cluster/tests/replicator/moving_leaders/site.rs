@@ -66,25 +66,33 @@ impl Site {
         self.cluster.broker(1)
     }
 
-    pub(super) fn far_address(&self) -> String {
+    pub(crate) fn set_round_trip(&self, round_trip: Duration) {
+        self.lines.iter().for_each(|line| line.set_round_trip(round_trip));
+    }
+
+    pub(crate) fn far_address(&self) -> String {
         format!("127.0.0.1:{}", self.lines[0].port())
     }
 
     pub(super) fn create_topic(&self, name: &str, configs: &[(&str, &str)]) {
+        self.create_topic_with(name, PARTITIONS as i32, configs);
+    }
+
+    pub(crate) fn create_topic_with(&self, name: &str, partitions: i32, configs: &[(&str, &str)]) {
         let config = |(name, value): &(&str, &str)| CreatableTopicConfig {
             name: (*name).to_owned(),
             value: Some((*value).to_owned()),
         };
         let topic = CreatableTopic {
             name: name.to_owned(),
-            num_partitions: PARTITIONS as i32,
+            num_partitions: partitions,
             replication_factor: BROKERS as i16,
             assignments: Vec::new(),
             configs: configs.iter().map(config).collect(),
         };
         let created = self.ask_controller(&CreateTopicsRequest { topics: vec![topic], ..Default::default() });
         assert_eq!(created.expect("an answer").topics[0].error_code, 0, "{name}");
-        topic::wait_for_partitions(self.broker(), name, PARTITIONS as i32).expect("leaders");
+        topic::wait_for_partitions(self.broker(), name, partitions).expect("leaders");
     }
 
     /// The sum of a topic's end offsets, or 0 while it does not exist.

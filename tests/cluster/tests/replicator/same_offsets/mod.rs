@@ -1,5 +1,6 @@
 //! `offsets = "same"`: librdkafka reads the same record at the same offset of both clusters, or Strait says where it does not.
 
+mod cleaner;
 mod failover;
 mod faults;
 mod frameworks;
