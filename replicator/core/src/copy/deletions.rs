@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 
 use super::ledger::PartitionLedger;
+use super::position::Position;
 use super::state_name::StateName;
 
 /// A partition remembers about this many deletions. One that follows another too closely is noted a little later.
@@ -56,16 +57,18 @@ impl PendingDeletions {
     }
 }
 
-/// Why no records of this partition are deleted at the target.
-pub fn deletion_obstacle(ledger: &PartitionLedger) -> Option<&'static str> {
+/// Why no records of this partition are deleted at the target. The ledger alone does not tell: it has no entry for a loss that an
+/// operator has answered with a reset, and a later entry can replace one.
+pub fn deletion_obstacle(position: &Position, ledger: &PartitionLedger) -> Option<&'static str> {
     let of_lost_log = [StateName::Truncated, StateName::Diverged, StateName::Recreated];
-    ledger.losses().any(|loss| of_lost_log.contains(&loss.reason)).then_some(
-        "the ledger says that a log has lost records, so the remote partition may hold the only copy of some",
-    )
+    (position.outlives_source || ledger.losses().any(|loss| of_lost_log.contains(&loss.reason)))
+        .then_some("a log has lost records, so the remote partition may hold the only copy of some")
 }
 
 #[cfg(test)]
 mod tests {
+    use strait_wire::ids::Uuid;
+
     use super::*;
     use crate::copy::Loss;
 
@@ -113,6 +116,7 @@ mod tests {
 
     #[test]
     fn a_lost_log_is_no_deletion() {
+        let position = Position::beginning_at(Uuid::ZERO, 0);
         for (reason, is_obstacle) in [
             (StateName::RetentionGap, false),
             (StateName::Refused, false),
@@ -122,7 +126,7 @@ mod tests {
         ] {
             let mut ledger = PartitionLedger::default();
             ledger.add(Loss::new(reason, (5, 9)), 0);
-            assert_eq!(deletion_obstacle(&ledger).is_some(), is_obstacle, "{reason}");
+            assert_eq!(deletion_obstacle(&position, &ledger).is_some(), is_obstacle, "{reason}");
         }
     }
 }

@@ -186,6 +186,7 @@ impl LossRules<'_> {
         };
         let known_first = if kind == TruncationKind::ReplacedEarlier { -1 } else { first_offset };
         let loss = Loss::new(reason, (known_first, last_offset));
+        self.replicator.note_lost_source();
         if policy == LossPolicy::Stop {
             self.replicator.stop(stopped_for(loss));
             return vec![LossAction::ReportStop("the source lost records that were already copied")];

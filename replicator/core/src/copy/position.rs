@@ -108,6 +108,8 @@ pub struct Position {
     pub marker_follows: bool,
     /// Records that would need a transaction may follow without one, as long as their source offsets are consecutive.
     pub continues_by_sequence: bool,
+    /// The source has lost records that were copied, so the remote partition may hold their only copy.
+    pub outlives_source: bool,
     /// Set if the partition is copied with `offsets = "same"`.
     pub alignment: Option<Alignment>,
     /// The newest part of the offset map, where the position is stored or was.
@@ -128,6 +130,7 @@ impl Position {
             target_offset: 0,
             marker_follows: false,
             continues_by_sequence: false,
+            outlives_source: false,
             alignment: None,
             map: Bytes::new(),
         }

@@ -128,3 +128,29 @@ fn a_recreated_source_topic_is_no_deletion() {
     outlast_the_delay(&bridge, &mut strait);
     assert_eq!(values(&bridge.west, "east.orders").expect("the copy"), all);
 }
+
+#[test]
+fn a_reset_after_a_truncation_does_not_give_up_the_only_copy() {
+    let bridge = filled(&["orders"]);
+    let mut strait = bridge.strait("orders", "orders", FOLLOW);
+    let saved = bridge.folder("source-data");
+    bridge.east.save_data(&saved).expect("saved");
+    fill(&bridge.east, "orders", "old", 100..150);
+    wait_for_values(&bridge, &mut strait, "orders", &expected("old", 0..150));
+    bridge.east.stop().and_then(|()| bridge.east.load_data(&saved)).expect("put back");
+    bridge.east.restart().expect("started");
+    let partitions = format!("/v1/flows/{FLOW}/partitions?topic=orders");
+    strait
+        .wait_answer(&partitions, |answer| answer["partitions"][0]["state"] == "truncated")
+        .expect("stopped");
+
+    let reset = format!("/v1/flows/{FLOW}/topics/orders/reset");
+    strait.change("POST", &reset, &serde_json::json!({ "to": 100 })).expect("reset");
+    fill(&bridge.east, "orders", "new", 0..20);
+    let all = [expected("old", 0..150), expected("new", 0..20)].concat();
+    wait_for_values(&bridge, &mut strait, "orders", &all);
+    strait.stop(wait::HANG).and_then(|_| strait.restart()).expect("started again");
+    admin::delete_records(&bridge.east, "orders", 0, 110).expect("deleted");
+    wait_for_error(&mut strait, ["east.orders-0", "a log has lost records"]);
+    assert_eq!(values(&bridge.west, "east.orders").expect("the copy"), all);
+}

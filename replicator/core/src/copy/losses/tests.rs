@@ -117,6 +117,8 @@ fn a_partition_that_stopped_names_the_range_and_continues_when_the_policy_change
     assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_)]));
     let stopped = PartitionState::Truncated { side: Side::Source, first_offset: 120, last_offset: 139 };
     assert_eq!(partition.replicator.state(), &stopped);
+    let (to_store, _) = partition.replicator.take_changed_position().expect("a changed position");
+    assert!(to_store.outlives_source, "no deletion may be followed, although the ledger has no entry yet");
     assert_eq!(partition.apply(|rules| rules.on_policies_changed()), []);
     partition.policy = LossPolicy::Continue;
     partition.apply(|rules| rules.on_policies_changed());

@@ -11,6 +11,7 @@ const SEQUENCE_SHIFT: &str = "#shift";
 const FILTER_HASH: &str = "#filter";
 const MARKER_FOLLOWS: &str = "#marker";
 const CONTINUES_BY_SEQUENCE: &str = "#stretch";
+const OUTLIVES_SOURCE: &str = "#outlives";
 const REMOTE_TOPIC: &str = "#to:";
 
 impl Position {
@@ -24,6 +25,7 @@ impl Position {
             (FILTER_HASH, self.filter_hash),
             (MARKER_FOLLOWS, self.marker_follows.into()),
             (CONTINUES_BY_SEQUENCE, self.continues_by_sequence.into()),
+            (OUTLIVES_SOURCE, self.outlives_source.into()),
         ];
         let added = added.into_iter().filter(|(_, value)| *value != 0);
         let alignment = self.alignment.iter().flat_map(Alignment::to_names).map(|name| (name, 1));
@@ -62,6 +64,7 @@ impl Position {
             target_offset: stored.target_offset,
             marker_follows: added(MARKER_FOLLOWS) != 0,
             continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
+            outlives_source: added(OUTLIVES_SOURCE) != 0,
             alignment: stored.alignment(),
             map: stored.map.clone(),
         }
@@ -100,6 +103,7 @@ mod tests {
                 remote_topic: marker_follows.then(|| "east.orders".into()),
                 marker_follows,
                 continues_by_sequence,
+                outlives_source: marker_follows,
                 ..Position::beginning_at(Uuid::ZERO, offset)
             };
             let restored = Position::from_stored(&position.to_stored(&origins(), 1), &origins());

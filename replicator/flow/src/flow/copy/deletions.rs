@@ -132,7 +132,11 @@ impl CopyTask {
         };
         let Some(copied) = self.copied[index].as_mut().filter(is_unchanged) else { return Ok(None) };
         let name = &copied.assignment.name;
-        self.context.losses.with_ledger(name, deletion_obstacle).map_or(Ok(()), Err)?;
+        let position = copied.replicator.position();
+        self.context
+            .losses
+            .with_ledger(name, |ledger| deletion_obstacle(position, ledger))
+            .map_or(Ok(()), Err)?;
         let Some(delay_ms) = self.context.flow.deletion_delay_ms(&name.topic) else { return Ok(None) };
         // The offset map begins behind the log start if the copy did, and then the remote partition has nothing to delete yet.
         let is_empty_before = copied.replicator.map().begin().target == 0

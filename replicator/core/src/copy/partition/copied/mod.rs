@@ -139,6 +139,10 @@ impl Copied {
         self.position = position;
     }
 
+    pub(super) fn note_lost_source(&mut self) {
+        (self.position.outlives_source, self.is_changed) = (true, true);
+    }
+
     pub(super) fn break_map(&mut self) {
         self.is_map_broken = true;
     }

@@ -275,6 +275,11 @@ impl PartitionReplicator {
         is_drained
     }
 
+    /// The source has lost records that were copied. The position remembers that, whatever happens to the partition next.
+    pub(in crate::copy) fn note_lost_source(&mut self) {
+        self.copied.note_lost_source();
+    }
+
     /// Copies nothing, as it is unknown how far the partition was copied.
     pub fn hold(&mut self, state: PartitionState) {
         self.copied.hold();

@@ -83,7 +83,8 @@ impl Coordinator {
         Ok(identity)
     }
 
-    /// Makes sure that no earlier instance can still commit under this id. The transaction of a blocked id is decided already.
+    /// Ends what an earlier instance left open under this id, and fences that instance. A blocked id keeps its epoch: its transaction
+    /// is decided already, and only the lease keeps the earlier instance from beginning another one.
     pub(super) async fn fence(&self) -> Result<(), TransactionError> {
         match self.initialize().await {
             Ok(_) | Err(TransactionError::Blocked(_)) => Ok(()),
