@@ -168,6 +168,12 @@ impl DataFolder {
         Ok(stray)
     }
 
+    /// Whether the folder of a partition is missing, so that opening its log would create an empty one.
+    pub fn lacks_log(&self, (topic, partition): (&str, i32)) -> bool {
+        let listed = self.store.list(&self.path.join(names::partition_folder(topic, partition)));
+        listed.is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound)
+    }
+
     /// Opens the log of a partition with its checkpoints; creates it when it is missing.
     pub fn open_log(
         &self,

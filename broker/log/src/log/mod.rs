@@ -40,6 +40,7 @@ use crate::buffers::ReadBuffers;
 use crate::config::LogConfig;
 use crate::damage::Damage;
 use crate::epochs::{EpochStart, LeaderEpochs};
+use crate::error::LogError;
 use crate::recent_batches::RecentBatches;
 use crate::segment::Segment;
 use crate::store::Store;
@@ -197,6 +198,11 @@ impl PartitionLog {
     pub fn assign_epoch(&mut self, epoch: i32, start_offset: i64) {
         self.note_new_names();
         self.epochs.assign(epoch, start_offset);
+    }
+
+    /// Writes the leader epochs now, without waiting for the next append.
+    pub fn store_epochs(&mut self) -> Result<(), LogError> {
+        self.epochs.persist()
     }
 
     /// The newest leader epoch, also where a power loss took all records of it.

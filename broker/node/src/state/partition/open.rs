@@ -49,6 +49,13 @@ pub(crate) enum OpenError {
     OtherTopic { found: Uuid },
 }
 
+/// A single node keeps a partition's leader epoch only in its log. If that log is lost, the seconds since 2025 exceed every earlier
+/// epoch, because a broker starts less than once a second.
+fn epoch_above_all(now_ms: i64) -> i32 {
+    const YEAR_2025_SECONDS: i64 = 1_735_689_600;
+    i32::try_from((now_ms / 1_000 - YEAR_2025_SECONDS).max(0)).unwrap_or(i32::MAX)
+}
+
 impl Partition {
     /// Opens the log, created when missing. After a stop that was not clean records may be missing at its end, so the
     /// leader's epoch grows and clients notice.
@@ -56,15 +63,21 @@ impl Partition {
         let Opening { topic, topic_id, index, rules, now_ms, is_new, .. } = opening;
         let mut recovery = Recovery::new(now_ms, opening.producer_expiration_ms);
         let mut observer = |recovered: Recovered<'_>| recovery.observe(recovered);
+        let is_lost = !is_new && folder.lacks_log((topic, index));
         let mut log = match is_new {
             true => folder.create_log((topic, index), rules.log.clone(), now_ms, &mut observer)?,
             false => folder.open_log((topic, index), rules.log.clone(), now_ms, &mut observer)?,
         };
-        let known = log.latest_epoch();
-        let grows = known.is_some() && !folder.is_clean();
+        let known = if is_lost { Some(epoch_above_all(now_ms)) } else { log.latest_epoch() };
+        // A log that is empty after a crash may have had records.
+        let grows = is_lost || !is_new && !folder.is_clean();
         let leader_epoch = known.unwrap_or(0).saturating_add(i32::from(grows));
         if grows {
             log.assign_epoch(leader_epoch, log.end_offset());
+        }
+        if is_lost {
+            // Clients ignore a lower epoch, which the next start would otherwise choose.
+            log.store_epochs()?;
         }
         let state = State::opened(folder, opening, log, recovery)?;
         Ok(Self::new((topic, index), topic_id, leader_epoch, state))
