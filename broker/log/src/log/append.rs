@@ -158,6 +158,19 @@ impl PartitionLog {
         Ok(bytes)
     }
 
+    /// Begins a new segment if appending this batch would. Returns its base offset.
+    pub fn roll_if_due(&mut self, header: &BatchHeader, now_ms: i64) -> Result<Option<i64>, LogError> {
+        self.ensure_online()?;
+        match header
+            .total_size()
+            .map(|bytes| bytes as u64)
+            .filter(|bytes| *bytes <= u64::from(self.config.segment_bytes))
+        {
+            Some(bytes) => self.roll_for(header, bytes, now_ms),
+            None => Ok(None),
+        }
+    }
+
     fn roll_for(&mut self, header: &BatchHeader, bytes: u64, now_ms: i64) -> Result<Option<i64>, LogError> {
         let Self { segments, config, .. } = self;
         let active = segments.last_mut().expect("a log has an active segment");

@@ -197,7 +197,17 @@ impl State {
             return Ok(Vec::new());
         };
         let after = |last_offset: i64| LogEnd { offset: last_offset.saturating_add(1), leader_epoch };
-        if let Admission::Duplicate(before) = self.producers.admit(first, *append)? {
+        let admission = self.producers.admit(first, *append);
+        if admission.is_err() {
+            // Kafka rolls before it checks the producer, and the replicator relies on that to have an idle partition compacted.
+            let rolled = log.roll_if_due(first, now_ms);
+            if let Some(rolled_at) =
+                rolled.inspect_err(|error| report_write_failure(self.replicated.as_deref(), error))?
+            {
+                keep_snapshot(log, &self.producers, rolled_at);
+            }
+        }
+        if let Admission::Duplicate(before) = admission? {
             let duplicate_timestamp = Some(before.timestamp);
             // It may still wait for its flush.
             let flush_to = (log.stored_end() < log.end_offset()).then_some(log.end_offset());
