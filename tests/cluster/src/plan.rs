@@ -1,5 +1,6 @@
 //! The configuration file of a run. `STRAIT_SHARES` splits all flows into so many shares, by hand.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -12,6 +13,8 @@ use crate::settings;
 pub struct Plan {
     /// Name and bootstrap address of each cluster.
     pub clusters: Vec<(String, String)>,
+    /// More lines of TOML in the table of a cluster, by its name.
+    pub cluster_lines: BTreeMap<String, String>,
     /// The flows.
     pub flows: Vec<Flow>,
     /// Name of the instance; empty leaves it to Strait.
@@ -75,6 +78,7 @@ impl Plan {
         )?;
         for (name, address) in &self.clusters {
             writeln!(text, "[clusters.{}]\nbootstrap = [{}]", quoted(name), quoted(address))?;
+            writeln!(text, "{}", self.cluster_lines.get(name).map_or("", String::as_str))?;
         }
         for flow in &self.flows {
             let topics: Vec<_> = flow.topics.iter().map(|topic| quoted(topic)).collect();

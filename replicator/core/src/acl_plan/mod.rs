@@ -3,6 +3,7 @@
 //! An ACL that the flow did not create at the target is never removed.
 
 mod acl;
+mod own_access;
 mod renaming;
 mod restriction;
 mod subnet;
@@ -10,6 +11,8 @@ mod subnet;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use acl::{ANY_HOST, EVERY_TOPIC, EVERYBODY, Operation, PatternType, Permission, TopicAcl, TopicPattern};
+use own_access::Patterns;
+pub use own_access::{AccessTest, OwnAccess};
 pub use restriction::Restriction;
 use restriction::{Restrictions, is_placeholder};
 pub use subnet::{Subnet, SubnetSupport};
@@ -115,7 +118,14 @@ impl AclRules {
         }
         let wanted: BTreeSet<&TopicAcl> = plan.wanted.values().collect();
         let (mut remove, mut forget) = (BTreeSet::new(), BTreeSet::new());
+        let (of_others, mut missing_own) = (Patterns::of_others(sides, plan.create.keys()), Vec::new());
         for (remote, origin) in sides.made {
+            // Strait's own ACL goes last, in the pass after the others.
+            if remote.is_for_own_access() && of_others.overlap(&remote.topics) {
+                missing_own
+                    .extend((!sides.target.contains(remote)).then(|| (remote.clone(), origin.clone())));
+                continue;
+            }
             // An ACL whose topics are no longer selected, or have another name now, still guards what was copied.
             if wanted.contains(remote)
                 || !replaced.contains(remote) && origin.is_still_at(sides.source, remote)
@@ -131,6 +141,7 @@ impl AclRules {
             let gone = if sides.target.contains(remote) { &mut remove } else { &mut forget };
             gone.insert(remote.clone());
         }
+        plan.create.extend(missing_own);
         AclPlan { remove, forget, ..plan }
     }
 

@@ -13,6 +13,10 @@ impl AclRules {
         sides: &AclSides<'_>,
     ) -> Option<Result<TopicAcl, LeftOut>> {
         let topics = self.topics_at_target(&acl.topics, sides.topics)?;
+        if acl.is_for_own_access() && sides.copied_to_source.contains_key(acl) {
+            // Another flow has created it for itself.
+            return None;
+        }
         if sides.copied_to_source.get(acl) == Some(&self.target_cluster_id) {
             return Some(Err(LeftOut::FromTarget));
         }

@@ -6,7 +6,7 @@ use super::subnet::{Subnet, SubnetSupport, hosts_overlap};
 use super::{AclRules, EVERYBODY, Operation, Permission, TopicAcl};
 
 /// The unspecified address, from which no client connects. A DENY for it denies nothing, but its topics count as having an ACL.
-const NO_HOST: &str = "0.0.0.0";
+pub(super) const NO_HOST: &str = "0.0.0.0";
 
 /// Whether an ACL of the target only keeps its topics closed in place of a withheld ALLOW.
 pub(super) fn is_placeholder(acl: &TopicAcl) -> bool {
@@ -28,6 +28,12 @@ pub enum Restriction {
         .deny.operation, .deny.principal, .deny.host, .deny.topics.kind.name(), .deny.topics.name
     )]
     Withheld { deny: TopicAcl },
+    #[error(
+        "this ACL is withheld from the target, because it would lock Strait out. The target lets everybody use a topic that has no ACL \
+         (allow.everyone.if.no.acl.found). Give Strait an ACL for the same topics there. Strait does that itself if `principal` of the \
+         target names its principal, and no other ACL applies to these topics"
+    )]
+    WouldLockOut,
 }
 
 /// Decides which ACLs of one source lose their meaning at the target.

@@ -121,6 +121,70 @@ fn outcome(
 }
 
 #[test]
+fn straits_own_acl_comes_with_the_first_acl_of_a_topic_and_goes_after_the_last() {
+    let (rules, read) = (rules(identity()), allow(literal("orders"), Operation::READ));
+    let own = TopicAcl { principal: "User:strait".to_owned(), ..allow(literal("orders"), Operation::ALL) };
+    let mut world = World::new(&["orders"], std::slice::from_ref(&read));
+    let planned = |world: &World, access: OwnAccess| {
+        let mut plan = world.plan(&rules);
+        rules.keep_access(&mut plan, &world.target, &world.made, &access);
+        plan
+    };
+    assert_eq!(
+        Vec::from_iter(planned(&world, OwnAccess::Unaffected).create.into_keys()),
+        std::slice::from_ref(&read)
+    );
+    let withheld = planned(&world, OwnAccess::NeedsUnknownPrincipal);
+    assert_eq!(
+        (withheld.create.len(), withheld.restricted.get(&read)),
+        (0, Some(&Restriction::WouldLockOut))
+    );
+
+    world.apply(&planned(&world, OwnAccess::NeedsAclFor(own.principal.clone())));
+    assert_eq!(world.target, BTreeSet::from([read, own.clone()]));
+    assert!(world.plan(&rules).is_settled());
+    world.target.remove(&own);
+    world.settle(&rules);
+    assert!(world.target.contains(&own), "it is created again");
+    world.source.clear();
+    for left in [BTreeSet::from([own]), BTreeSet::new()] {
+        world.settle(&rules);
+        assert_eq!(world.target, left);
+    }
+}
+
+#[test]
+fn strait_gives_itself_no_prefix_that_covers_somebody_elses_acl() {
+    let (rules, mut world) =
+        (rules(identity()), World::new(&["orders"], &[allow(prefixed("or"), Operation::READ)]));
+    world.target.insert(allow(literal("organs"), Operation::READ));
+    let mut plan = world.plan(&rules);
+    rules.keep_access(
+        &mut plan,
+        &world.target,
+        &world.made,
+        &OwnAccess::NeedsAclFor("User:strait".to_owned()),
+    );
+    assert_eq!(
+        (plan.create.len(), Vec::from_iter(plan.restricted.into_values())),
+        (0, vec![Restriction::WouldLockOut])
+    );
+}
+
+#[test]
+fn an_acl_is_the_first_only_if_none_covers_all_its_topics() {
+    let world = World::new(
+        &["orders"],
+        &[allow(literal("orders"), Operation::READ), allow(prefixed("or"), Operation::READ)],
+    );
+    let first =
+        |present| world.plan(&rules(identity())).first_acls(&BTreeSet::from([allow(present, DESCRIBE)]));
+    assert_eq!(first(literal("*")), BTreeSet::new());
+    assert_eq!(first(prefixed("ord")), BTreeSet::from([prefixed("or")]));
+    assert_eq!(first(literal("audit")).len(), 2);
+}
+
+#[test]
 fn mirror_maker_2_rules() {
     let default = ReplicationPolicy::mirror_maker_default;
     let remote = || literal("a.orders");

@@ -39,6 +39,8 @@ keys! {
         "Connection" {
             /// Client id of Strait in the brokers' logs, metrics and quotas.
             client_id: String = "strait".to_owned(), allowed: "text", example: "\"strait-east\"";
+            /// Strait's principal in the cluster's ACLs. The default is the SASL user name, so set it for certificates, OAuth and Kerberos.
+            principal: Option<String> = None, allowed: "TYPE:NAME", example: "\"User:CN=strait\"";
             /// Timeout for the response to a request.
             request_timeout_ms: u64 = 30_000, range: 0..=i64::MAX, allowed: "milliseconds", example: "60000";
             /// Timeout for establishing a connection.
@@ -85,6 +87,24 @@ impl Cluster {
         }
     }
 
+    /// The principal that Strait has at the cluster, if the configuration shows it. Brokers derive that of a certificate, a token or a
+    /// ticket by rules of their own.
+    pub fn own_principal(&self) -> Option<String> {
+        self.principal.clone().or_else(|| match &self.sasl {
+            Some(sasl) => sasl.user().map(|name| format!("User:{name}")),
+            None => self
+                .tls
+                .as_ref()
+                .is_none_or(|tls| !tls.has_certificate())
+                .then(|| "User:ANONYMOUS".to_owned()),
+        })
+    }
+
+    /// An ACL for `User:ANONYMOUS` applies to every client without a login, so Strait creates one only if `principal` says so.
+    pub(crate) fn grantable_principal(&self) -> Option<String> {
+        self.own_principal().filter(|_| self.principal.is_some() || self.sasl.is_some())
+    }
+
     fn security(&self) -> Security {
         Security { tls: self.tls.as_ref().map(Tls::client), sasl: self.sasl.as_ref().and_then(Sasl::client) }
     }
@@ -98,6 +118,16 @@ impl Cluster {
             if !is_address(address, 1) {
                 problems.push(problem(&format!("{key}.bootstrap[{index}]"), address, "host:port"));
             }
+        }
+        let is_principal = |text: &str| {
+            text.split_once(':').is_some_and(|(kind, name)| !kind.is_empty() && !["", "*"].contains(&name))
+        };
+        if let Some(principal) = self.principal.as_deref().filter(|text| !is_principal(text)) {
+            problems.push(problem(
+                &format!("{key}.principal"),
+                principal,
+                "one principal with its type, such as User:CN=strait",
+            ));
         }
         if let Some(registry) = &self.schema_registry {
             registry.validate(&mut Keys { table: format!("{key}.schema_registry"), problems });

@@ -22,6 +22,8 @@ pub(super) enum SyncError {
     SourceState(StateError),
     #[error(transparent)]
     State(#[from] StateError),
+    #[error("target: failed to test whether the new ACLs would lock Strait out: {0}")]
+    AccessTest(String),
     #[error("another instance runs the flow")]
     NotOwner,
 }
@@ -38,7 +40,7 @@ impl SyncError {
             Self::Target(error) => status.count_error(&flow.target, error.kind()),
             Self::SourceState(_) => status.count_error(&flow.source, "state_topic"),
             Self::State(_) => status.count_error(&flow.target, "state_topic"),
-            Self::NotOwner => {}
+            Self::AccessTest(_) | Self::NotOwner => {}
         }
     }
 
@@ -47,7 +49,7 @@ impl SyncError {
         match self {
             Self::Source(error) | Self::Target(error) => error.is_unauthorized(),
             Self::SourceState(error) | Self::State(error) => error.is_unauthorized(),
-            Self::NotOwner => false,
+            Self::AccessTest(_) | Self::NotOwner => false,
         }
     }
 }

@@ -178,13 +178,5 @@ fn own_topics(listing: &Listing) -> TopicNames {
 
 /// A broker derives the principal of a certificate or a token by rules of its own, so these get a placeholder.
 fn principal(cluster: &Cluster) -> String {
-    let has_certificate = cluster.tls.as_ref().is_some_and(|tls| {
-        tls.certificate_file.is_some() || tls.certificate_pem.is_some() || tls.keystore_file.is_some()
-    });
-    let name = match &cluster.sasl {
-        Some(sasl) => sasl.user().unwrap_or("PRINCIPAL"),
-        None if has_certificate => "PRINCIPAL",
-        None => "ANONYMOUS",
-    };
-    format!("User:{name}")
+    cluster.own_principal().unwrap_or_else(|| "User:PRINCIPAL".to_owned())
 }

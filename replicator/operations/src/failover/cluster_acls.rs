@@ -63,12 +63,7 @@ pub(super) fn open_to_iam(alias: &str, cluster: Option<&configuration::Cluster>)
 
 /// The principal that Strait has at a cluster, if its configuration shows it.
 pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
-    let cluster = configuration.clusters.get(alias)?;
-    match &cluster.sasl {
-        Some(sasl) => sasl.user().map(|name| format!("User:{name}")),
-        // With TLS, a client certificate may name it.
-        None => cluster.tls.is_none().then(|| "User:ANONYMOUS".to_owned()),
-    }
+    configuration.clusters.get(alias)?.own_principal()
 }
 
 #[cfg(test)]

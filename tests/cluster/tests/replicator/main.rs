@@ -25,6 +25,7 @@ mod moving_leaders;
 mod offsets;
 mod old_cache;
 mod old_data;
+mod open_target;
 mod operating;
 mod peers;
 mod readiness;

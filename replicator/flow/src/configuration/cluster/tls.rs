@@ -58,6 +58,11 @@ keys! {
 }
 
 impl Tls {
+    /// Whether Strait presents a client certificate.
+    pub(super) fn has_certificate(&self) -> bool {
+        self.certificate_file.is_some() || self.certificate_pem.is_some() || self.keystore_file.is_some()
+    }
+
     pub(super) fn files(&self) -> Vec<(&'static str, Option<&PathBuf>)> {
         let named = [
             ("ca_file", self.ca_file.as_ref()),

@@ -3,6 +3,7 @@
 
 use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, TopicAcl};
 use strait_replicator_core::state_record::{Key, Value};
+use strait_wire::error_code::ErrorCode;
 use tracing::info;
 
 use super::clusters::as_request;
@@ -15,8 +16,16 @@ impl AclTask {
     /// Does what the plan says; where it says nothing, nothing is sent.
     pub(super) async fn apply(&mut self, plan: &AclPlan) -> Result<Refused, SyncError> {
         let mut refused = Refused::new();
-        let create: Vec<_> = plan.create.iter().map(|(acl, origin)| (acl.clone(), origin.clone())).collect();
-        for rules in create.chunks(RULES_AT_ONCE) {
+        let create = plan.create.iter().map(|(acl, origin)| (acl.clone(), origin.clone()));
+        let (own, mut copied): (Vec<_>, Vec<_>) = create.partition(|(acl, _)| acl.is_for_own_access());
+        for rules in own.chunks(RULES_AT_ONCE) {
+            self.create(rules, &mut refused).await?;
+        }
+        if let Some(error) = refused.values().next().cloned() {
+            // The others would lock Strait out.
+            refused.extend(copied.drain(..).map(|(acl, _)| (acl, error.clone())));
+        }
+        for rules in copied.chunks(RULES_AT_ONCE) {
             self.create(rules, &mut refused).await?;
         }
         let remove: Vec<TopicAcl> = plan.remove.iter().cloned().collect();
@@ -48,8 +57,12 @@ impl AclTask {
                     self.say_done("created an ACL at the target", acl);
                 }
                 Err(error) => {
+                    // After these two errors the ACL may exist.
+                    if ![ErrorCode::REQUEST_TIMED_OUT, ErrorCode::UNKNOWN_SERVER_ERROR].contains(&error.code)
+                    {
+                        not_made.push(acl.clone());
+                    }
                     refused.insert(acl.clone(), error);
-                    not_made.push(acl.clone());
                 }
             }
         }

@@ -14,7 +14,7 @@ use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::Isolation;
 
 /// Kafka's code for what a rule is about.
-const TOPIC: i8 = 2;
+pub(super) const TOPIC: i8 = 2;
 const METADATA_VERSION: &str = "metadata.version";
 
 /// All rules about topics of a cluster, but for kinds that Kafka does not have yet.

@@ -5,26 +5,32 @@
 mod changes;
 // ACLs and topics of both clusters.
 mod clusters;
+// Whether Strait's own access outlasts the first ACL of a topic.
+mod own_access;
 // What is shown of it.
 mod status;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::{BrokerError, ClientError, Cluster};
-use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, AclRules, AclSides, TopicAcl};
+use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, AclRules, AclSides, OwnAccess, TopicAcl};
 use strait_replicator_core::copy::Side;
 use strait_wire::error_code::ErrorCode;
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::ownership::Lease;
 use super::sync_error::{SyncError, must_own};
 use crate::configuration::Flow;
 use crate::state_topic::{StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
+use own_access::AccessTestError;
 
 pub use clusters::{as_request as acl_as_request, subnet_support, topic_acls};
+
+/// The test of Strait's own access changes ACLs, so its result is kept for this long.
+const ACCESS_KNOWN_FOR: Duration = Duration::from_secs(300);
 
 /// Rules that the flow made at the target, as the state topic has them.
 pub(super) type MadeAcls = BTreeMap<TopicAcl, AclOrigin>;
@@ -37,6 +43,8 @@ pub(super) struct AclContext {
     pub(super) rules: AclRules,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
+    /// The principal to which Strait may grant access at the target.
+    pub(super) principal: Option<String>,
     pub(super) state: StateTopic,
     pub(super) made: MadeAcls,
     pub(super) lease: watch::Receiver<Lease>,
@@ -63,6 +71,8 @@ pub(super) struct AclTask {
     /// What flows left at the source; read when there is something to make.
     source_state: StateTopic,
     source_view: StateView,
+    /// With the time of the test.
+    own_access: Option<(Instant, OwnAccess)>,
     created: u64,
     removed: u64,
     /// What was logged last.
@@ -72,7 +82,7 @@ pub(super) struct AclTask {
 impl AclTask {
     pub(super) fn new(context: AclContext) -> Self {
         let (source_state, source_view) = (StateTopic::of(context.source.clone()), StateView::default());
-        Self { context, source_state, source_view, created: 0, removed: 0, said: None }
+        Self { context, source_state, source_view, own_access: None, created: 0, removed: 0, said: None }
     }
 
     /// Compares the rules of both sides and brings the target's in line, forever.
@@ -128,8 +138,34 @@ impl AclTask {
             let copied_to_source = self.copied_to_source().await?;
             planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
         }
-        let refused = self.apply(&planned).await?;
+        let (first, mut refused) = (planned.first_acls(&target), Refused::new());
+        if !first.is_empty() {
+            self.must_own()?;
+            match self.own_access(&target).await {
+                Ok(access) => {
+                    self.context.rules.keep_access(&mut planned, &target, &self.context.made, &access)
+                }
+                Err(AccessTestError::Refused(error)) => {
+                    let untested = planned.create.extract_if(.., |acl, _| first.contains(&acl.topics));
+                    refused.extend(untested.map(|(acl, _)| (acl, error.clone())));
+                }
+                Err(AccessTestError::Client(error)) => return Err(SyncError::Target(error)),
+                Err(error) => return Err(SyncError::AccessTest(error.to_string())),
+            }
+        }
+        refused.extend(self.apply(&planned).await?);
         Ok((planned, refused))
+    }
+
+    async fn own_access(&mut self, acls: &BTreeSet<TopicAcl>) -> Result<OwnAccess, AccessTestError> {
+        if let Some((_, access)) = self.own_access.as_ref().filter(|(at, _)| at.elapsed() < ACCESS_KNOWN_FOR)
+        {
+            return Ok(access.clone());
+        }
+        let AclContext { flow, target, principal, .. } = &self.context;
+        let access = own_access::test_own_access(target, &flow.id(), acls, principal.as_deref()).await?;
+        self.own_access = Some((Instant::now(), access.clone()));
+        Ok(access)
     }
 
     fn must_own(&self) -> Result<(), SyncError> {

@@ -134,6 +134,7 @@ impl Once<'_> {
             },
             source,
             target,
+            principal: self.shared.context.target.grantable_principal(),
             state: self.shared.state.clone(),
             made,
             lease: self.shared.lease.clone(),
