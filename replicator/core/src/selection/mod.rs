@@ -16,6 +16,7 @@ use crate::rename::{ReplicationPolicy, canary_topic, is_canary_topic};
 
 pub use cost::{MAX_TOTAL_PATTERN_COST, pattern_cost};
 pub use impossible::impossible_part;
+pub use named::IdlePattern;
 
 /// What MirrorMaker 2 excludes by default, since 4.0.
 pub const DEFAULT_EXCLUDES: [&str; 3] = [r"mm2.*\.internal", r".*\.replica", "__.*"];

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_core::selection::IdlePattern;
 
 use crate::permissions::MissingAcl;
 use crate::report::DrillResult;
@@ -72,6 +73,7 @@ pub struct SelectionFacts {
     pub has_topics: bool,
     /// Topics that are named in full and that the source does not list.
     pub missing_topics: Vec<String>,
+    pub idle_patterns: Vec<IdlePattern>,
 }
 
 /// What the ACLs of both clusters mean for applications that move.

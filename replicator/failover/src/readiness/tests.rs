@@ -71,7 +71,7 @@ fn well() -> Facts {
         }),
         unknown_configs: Vec::new(),
         not_copied: Vec::new(),
-        selection: Ok(SelectionFacts { has_topics: true, missing_topics: Vec::new() }),
+        selection: Ok(SelectionFacts { has_topics: true, ..SelectionFacts::default() }),
         schemas: None,
         is_synced_elsewhere: false,
         access: AccessFacts {

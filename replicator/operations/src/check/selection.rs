@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::rename::is_canary_topic;
-use strait_replicator_core::selection::TopicFilter;
+use strait_replicator_core::selection::{IdlePattern, TopicFilter};
 use strait_replicator_flow::configuration::Flow;
 
 use super::needs::{Name, ResourceType, Selected};
@@ -24,6 +24,7 @@ pub(super) struct Matches {
     pub(super) topics: Vec<MatchingTopic>,
     /// Topics that the flow names in full and the source does not list.
     unlisted: Vec<String>,
+    idle_patterns: Vec<IdlePattern>,
     pub(super) selected: Selected,
 }
 
@@ -52,7 +53,7 @@ pub(super) fn select(flow: &Flow, source: &Listing) -> Matches {
     let groups = source.groups.iter().filter(|group| group_filter.includes(group));
     let selected =
         Selected { topics: with_samples(names, &flow.topics), groups: with_samples(groups, &flow.groups) };
-    Matches { topics, unlisted, selected }
+    Matches { topics, unlisted, idle_patterns: selection.idle_patterns(&listed), selected }
 }
 
 /// Kafka hides what the principal may not describe, so an empty list may mean that permissions are missing.
@@ -81,6 +82,10 @@ impl Matches {
                 .with_fix("Correct the name in `topics`, or create the topic.".to_owned())
         });
         let mut findings: Vec<Finding> = missing.collect();
+        findings.extend(self.idle_patterns.iter().map(|idle| {
+            finding(Level::Warning, idle.problem(&flow.source))
+                .with_fix(format!("In the flow, {}.", idle.fix()))
+        }));
         let names: Vec<&str> = self.topics.iter().map(|one| one.topic.as_str()).collect();
         findings.extend(flow.unused_topic_settings(&names).map(|patterns| {
             let found = format!(

@@ -147,9 +147,65 @@ pub(super) fn topics(source: &Metadata, before: Option<&Flow>, after: Option<&Fl
     Topics { added: only_in(&after, &before), removed: only_in(&before, &after) }
 }
 
+/// Says what a change does to the flow's topics that its author may not expect.
+pub(super) fn warnings(
+    source: &Metadata,
+    before: Option<&Flow>,
+    after: Option<&Flow>,
+    topics: &Topics,
+) -> Vec<String> {
+    let Some(after) = after else { return Vec::new() };
+    let mut warnings = Vec::from_iter(topics.renaming(&after.target));
+    let selection = after.policy().ok().and_then(|policy| after.selection(policy).ok());
+    if let Some(selection) = selection.filter(|_| before.is_none_or(|before| before.topics != after.topics)) {
+        let idle = selection.idle_patterns(&source.topics.keys().map(String::as_str).collect());
+        warnings.extend(idle.iter().map(|idle| format!("{}; {}", idle.problem(&after.source), idle.fix())));
+    }
+    warnings
+}
+
+impl Topics {
+    /// Says what happens to the topics that get another remote name.
+    fn renaming(&self, target: &str) -> Option<String> {
+        let mut renamed = self.added.iter().filter_map(|new| {
+            let at = self.removed.binary_search_by(|old| old.topic.cmp(&new.topic)).ok()?;
+            Some((&self.removed[at].remote_topic, new))
+        });
+        let (old, TopicNames { topic, remote_topic }) = renamed.next()?;
+        let others = match renamed.count() {
+            0 => String::new(),
+            1 => " The same applies to 1 more topic.".to_owned(),
+            count => format!(" The same applies to {count} more topics."),
+        };
+        Some(format!(
+            "{topic} gets the remote name {remote_topic}, so Strait copies it again. If {target} already has {remote_topic}, Strait \
+             continues a copy that it finds there, and otherwise writes after the records of that topic. {old} stays at {target}, and \
+             gets no more records.{others}"
+        ))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_remote_name_is_warned_of() {
+        let names = |topic: &str, remote: &str| TopicNames {
+            topic: topic.to_owned(),
+            remote_topic: remote.to_owned(),
+        };
+        let mut topics =
+            Topics { added: vec![names("audit", "audit")], removed: vec![names("orders", "east.orders")] };
+        assert_eq!(topics.renaming("west"), None);
+        topics.added.push(names("orders", "orders"));
+        let warning = topics.renaming("west").expect("a renamed topic");
+        assert!(
+            warning.starts_with("orders gets the remote name orders, so Strait copies it again"),
+            "{warning}"
+        );
+        assert!(warning.ends_with("east.orders stays at west, and gets no more records."), "{warning}");
+    }
 
     #[test]
     fn a_change_names_what_differs() {

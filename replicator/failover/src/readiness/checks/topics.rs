@@ -16,6 +16,9 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
                 let fix = "create the topic, correct its name in `topics`, or grant Strait's principal Describe and Read on it";
                 findings.failure(found, fix);
             }
+            for idle in &selection.idle_patterns {
+                findings.warning(idle.problem(&facts.source.alias), idle.fix());
+            }
         }
         Err(reason) => findings.unknown("whether the source has all topics of the flow is", reason),
     }

@@ -20,7 +20,7 @@ pub enum ResetTo {
 }
 
 impl Control {
-    /// Adds which topics a change takes in or leaves out, if the source tells.
+    /// Adds which topics a change takes in or leaves out, and the warnings about them, if the source answers.
     pub(in crate::control) async fn add_topics(
         &self,
         configuration: &Configuration,
@@ -34,8 +34,14 @@ impl Control {
             && let Ok(Ok(metadata)) = timeout(SOURCE_LIMIT, source.refresh(None)).await
         {
             let (before, after) = (before.cloned(), after.cloned());
-            change.topics =
-                spawn_blocking(move || plan::topics(&metadata, before.as_ref(), after.as_ref())).await.ok();
+            let compare = move || {
+                let topics = plan::topics(&metadata, before.as_ref(), after.as_ref());
+                (plan::warnings(&metadata, before.as_ref(), after.as_ref(), &topics), topics)
+            };
+            if let Ok((warnings, topics)) = spawn_blocking(compare).await {
+                change.warnings.extend(warnings);
+                change.topics = Some(topics);
+            }
         }
     }
 

@@ -39,17 +39,18 @@ pub(super) async fn look(
     copied: &BTreeSet<&str>,
 ) -> Known<SelectionFacts> {
     let selection = selection.as_ref().map_err(String::clone)?;
-    if !copied.is_empty() && selection.named_topics_missing_from(copied).is_empty() {
-        return Ok(SelectionFacts { has_topics: true, missing_topics: Vec::new() });
+    let among = |topics: &BTreeSet<&str>| SelectionFacts {
+        has_topics: topics.iter().any(|topic| is_of_applications(selection, topic)),
+        missing_topics: selection.named_topics_missing_from(topics),
+        idle_patterns: selection.idle_patterns(topics),
+    };
+    let found = among(copied);
+    if found.has_topics && found.missing_topics.is_empty() && found.idle_patterns.is_empty() {
+        return Ok(found);
     }
     let all = async |cluster: strait_client::Cluster| {
         cluster.refresh(None).await.map_err(|error| error.to_string())
     };
     let metadata = clusters.ask(source, all).await?;
-    let listed: BTreeSet<&str> =
-        selected_topics(selection, &metadata).map(|topic| topic.name.as_str()).collect();
-    Ok(SelectionFacts {
-        has_topics: listed.iter().any(|topic| is_of_applications(selection, topic)),
-        missing_topics: selection.named_topics_missing_from(&listed),
-    })
+    Ok(among(&selected_topics(selection, &metadata).map(|topic| topic.name.as_str()).collect()))
 }
