@@ -8,8 +8,11 @@ mod checkpoints;
 mod selection;
 // What is committed at the target, and why not.
 mod sync;
+// Records that applications wrote at the target.
+mod target_records;
 
 pub use by_partition::{ByPartition, each};
 pub use checkpoints::{CheckpointLog, PublishedTopic};
 pub use selection::{GroupChoice, GroupKind, GroupSelection, NotSyncedReason};
 pub use sync::{GroupOutcome, GroupState, PartitionSync, TargetGroup, Translated, sync_group};
+pub use target_records::{TargetRecords, is_in_ring};

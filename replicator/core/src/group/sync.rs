@@ -135,6 +135,8 @@ pub struct GroupOutcome {
     pub state: GroupState,
     /// For a person.
     pub reason: String,
+    /// In some partition, the group's offset cannot be translated and the target has none.
+    pub lacks_offsets: bool,
     /// By topic of the target.
     pub partitions: ByPartition<PartitionSync>,
 }
@@ -157,7 +159,7 @@ pub fn sync_group<'a, Partitions>(
 where
     Partitions: Iterator<Item = (i32, Translated)>,
 {
-    let (mut partitions, mut counts) = (ByPartition::new(), Counts::default());
+    let (mut partitions, mut counts, mut lacks_offsets) = (ByPartition::new(), Counts::default(), false);
     for (topic, places) in wanted {
         let committed = match target {
             TargetGroup::Idle { committed } => Some(committed.get(topic)),
@@ -167,12 +169,14 @@ where
             let committed = committed.map(|of_topic| of_topic.and_then(|of_topic| of_topic.get(&partition)));
             let sync = sync_partition(translated, committed);
             counts.add(translated, sync);
+            lacks_offsets |=
+                sync == PartitionSync::NoMapping && committed.flatten().is_none_or(|offset| *offset < 0);
             (partition, sync)
         };
         partitions.insert(topic.to_owned(), places.map(sync).collect());
     }
     let (state, reason) = judge(&counts, target);
-    GroupOutcome { state, reason, partitions }
+    GroupOutcome { state, reason, lacks_offsets, partitions }
 }
 
 /// Partitions of a group.
@@ -250,7 +254,7 @@ fn judge(counts: &Counts, target: &TargetGroup) -> (GroupState, String) {
             GroupState::NoMapping,
             format!(
                 "the group's offsets in {without_mapping} partitions cannot be translated, because those records \
-                 were never copied, or were copied before Strait began to track offsets"
+                 were never copied, were copied before Strait began to track offsets, or go round a ring of flows"
             ),
         ),
         TargetGroup::Idle { .. } if behind > 0 => because(
@@ -339,6 +343,14 @@ mod tests {
         ] {
             assert_eq!(translated.not_beyond(from_target), expected, "{translated:?} {from_target:?}");
         }
+    }
+
+    #[test]
+    fn a_group_without_a_translation_lacks_an_offset_only_if_the_target_has_none() {
+        let lacks = |target| {
+            sync_group([(TOPIC, [(0, Translated::NoMapping)].into_iter())].into_iter(), &target).lacks_offsets
+        };
+        assert_eq!([idle(&[]), idle(&[(0, -1)]), idle(&[(0, 4)])].map(lacks), [true, true, false]);
     }
 
     #[test]

@@ -226,6 +226,8 @@ pub struct GroupFacts {
     pub state: GroupState,
     /// Why it is in this state; may be empty.
     pub reason: String,
+    /// In some partition, its offset cannot be translated and the target has none.
+    pub lacks_offsets: bool,
     /// By its last two committed offsets; nothing where only one is known.
     pub read_per_second: Option<f64>,
 }

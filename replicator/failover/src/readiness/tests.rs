@@ -44,7 +44,13 @@ fn partition() -> PartitionFacts {
 }
 
 fn group(state: GroupState) -> GroupFacts {
-    GroupFacts { id: "billing".to_owned(), state, reason: String::new(), read_per_second: Some(100.0) }
+    GroupFacts {
+        id: "billing".to_owned(),
+        state,
+        reason: String::new(),
+        lacks_offsets: true,
+        read_per_second: Some(100.0),
+    }
 }
 
 /// A flow of which nothing is wrong.

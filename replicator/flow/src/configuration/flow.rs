@@ -48,6 +48,11 @@ impl Flow {
         format!("{}--{}", self.source, self.target)
     }
 
+    /// Takes the place of a flow's id in the state topic for what concerns both directions.
+    pub fn pair_id(&self) -> String {
+        format!("pair/{}/{}", (&self.source).min(&self.target), (&self.source).max(&self.target))
+    }
+
     /// A flow in the other direction, with defaults.
     pub fn reversed(&self) -> Self {
         Self::new(self.target.clone(), self.source.clone())

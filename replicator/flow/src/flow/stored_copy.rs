@@ -1,11 +1,11 @@
 //! What a flow's copy is by the target's own topics, whichever daemon runs the flow, or none: for who looks at both sides from outside.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Cluster;
 use strait_replicator_core::copy::FlowProducers;
-use strait_replicator_core::group::ByPartition;
+use strait_replicator_core::group::{ByPartition, TargetRecords};
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::sync::Mutex;
@@ -72,6 +72,15 @@ impl StoredCopy {
         asks_target: bool,
     ) -> Result<InTurn, StateError> {
         self.translator.copied_from(offsets, asks_target).await
+    }
+
+    /// See [`PeerOffsets::records_of_source`].
+    pub(in crate::flow) async fn records_of_source(
+        &self,
+        flow: &Flow,
+        topics: impl Iterator<Item = &String>,
+    ) -> BTreeMap<String, TargetRecords> {
+        self.offsets.records_of_source(flow, topics).await
     }
 
     pub async fn other_producers(&self) -> Result<OtherProducers, StateError> {

@@ -11,12 +11,6 @@ use crate::control::ControlError;
 pub(super) const OPERATION: &str = "operation";
 const ACTIVE: &str = "active";
 
-/// Takes the place of a flow id in the state topic, and is the same for both directions.
-fn pair_id(flow: &Flow) -> String {
-    let (first, second) = ((&flow.source).min(&flow.target), (&flow.source).max(&flow.target));
-    format!("pair/{first}/{second}")
-}
-
 impl FailoverContext {
     /// Where the clients of a flow's clusters work. `None` means that no operation has ever moved them.
     pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, UnknownSide> {
@@ -52,7 +46,7 @@ impl FailoverContext {
         let record = ActiveRecord::of(operation, (&flow.source, &flow.target), before.as_ref());
         match self.stored_record(flow, &flow.target) {
             StoredRecord::Present(stored) if stored.agrees_with(&record) => Ok(()),
-            _ => self.control.write_document_at(&flow.target, &pair_id(flow), ACTIVE, &record).await,
+            _ => self.control.write_document_at(&flow.target, &flow.pair_id(), ACTIVE, &record).await,
         }
     }
 
@@ -64,12 +58,12 @@ impl FailoverContext {
     ) -> Result<(), ControlError> {
         match self.stored_record(flow, &record.source) {
             StoredRecord::Present(stored) if stored.generation >= record.generation => Ok(()),
-            _ => self.control.write_document_at(&record.source, &pair_id(flow), ACTIVE, record).await,
+            _ => self.control.write_document_at(&record.source, &flow.pair_id(), ACTIVE, record).await,
         }
     }
 
     fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {
-        match self.control.document_at(alias, &pair_id(flow), ACTIVE) {
+        match self.control.document_at(alias, &flow.pair_id(), ACTIVE) {
             None => StoredRecord::Unread,
             Some(None) => StoredRecord::Absent,
             Some(Some(text)) => {

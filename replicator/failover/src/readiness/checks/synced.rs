@@ -69,6 +69,10 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
             "stop the group's consumers at the target: Strait cannot sync its offsets while \
              they run, and a group must not consume on both clusters",
         ),
+        GroupState::NoMapping if !group.lacks_offsets => findings.warning(
+            format!("group {id} keeps the offsets that it has at the target{because}"),
+            "make sure that the group can process records twice",
+        ),
         GroupState::NoMapping => findings.failure(
             format!("group {id} has no offset at the target{because}"),
             format!("commit an offset at the target with `strait group reset`, or add the group to groups_exclude of {flow}"),

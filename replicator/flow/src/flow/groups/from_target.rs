@@ -1,33 +1,95 @@
-//! Records of the source that the reverse flow brought from the target. A group must not be moved beyond those that it has not read.
+//! Gathers what the core's [`TargetRecords`] needs to keep a group from skipping records that applications wrote at the target.
 
-use strait_replicator_core::group::ByPartition;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{GroupTask, SyncError};
+use strait_replicator_core::group::{ByPartition, TargetRecords, Translated, each, is_in_ring};
+
+use super::{Direction, GroupTask, SyncError};
 use crate::flow::offsets::translator::InTurn;
 use crate::flow::stored_copy::StoredCopy;
 
+/// What the opposite flow knows of some offsets of the source. Everything is listed by the source's topic.
+#[derive(Default)]
+pub(super) struct FromTarget {
+    records: BTreeMap<String, TargetRecords>,
+    opposite: InTurn,
+    /// The partitions in which this flow wrote the record at the end of the opposite flow's copy.
+    own_copies: BTreeMap<String, BTreeSet<i32>>,
+}
+
+impl FromTarget {
+    /// Corrects the translation of the partition's next offset, in the order in which they were asked about.
+    pub(super) fn limit_next(&mut self, topic: &str, partition: i32, own: Translated) -> Translated {
+        let opposite = self.opposite.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
+        let is_own_copy =
+            self.own_copies.get(topic).is_some_and(|partitions| partitions.contains(&partition));
+        self.records
+            .get(topic)
+            .map_or(own, |records| records.limit(own, opposite.unwrap_or(Translated::NotCopied), is_own_copy))
+    }
+}
+
 impl GroupTask {
-    /// For offsets of the source where at the target the next record is that the reverse flow copied. A source that is gone is not asked: what was
-    /// read of it last counts.
+    /// Unless it `asks_source`, it goes by what was last read of the source's state topic.
     pub(super) async fn copied_from_target(
         &self,
         offsets: &ByPartition<Vec<i64>>,
         asks_source: bool,
-    ) -> Result<InTurn, SyncError> {
-        let flow = &self.context.flow;
+    ) -> Result<FromTarget, SyncError> {
+        let (flow, opposite_flow) = (&self.context.flow, self.context.flow.reversed());
         let mut reverse = self.reverse.lock().await;
         if reverse.is_none() && asks_source {
             let (source, target) = (&self.context.target, &self.context.source);
-            *reverse = StoredCopy::find(&flow.reversed(), source, target).await?;
+            *reverse = StoredCopy::find(&opposite_flow, source, target).await?;
         }
-        let Some(reverse) = &*reverse else { return Ok(InTurn::new()) };
-        // The reverse flow knows each topic by its name at our target.
+        let Some(reverse) = &*reverse else { return Ok(FromTarget::default()) };
+        // The opposite flow knows each topic by its name at our target.
         let remote = |topic: &str| self.policy.remote_topic(flow.name_of_source(), topic);
         let asked = offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();
         let mut answers = reverse.copied_from(&asked, asks_source).await?;
-        Ok(offsets
+        let opposite = offsets
             .keys()
             .filter_map(|topic| Some((topic.clone(), answers.remove(&remote(topic))?)))
-            .collect())
+            .collect();
+        let mut records = reverse.records_of_source(&opposite_flow, offsets.keys()).await;
+        let flows = self.context.status.directions();
+        let is_configured =
+            flows.iter().any(|(source, target)| (source, target) == (&flow.target, &flow.source));
+        let is_in_ring = is_in_ring(&flow.source, &flow.target, &flows);
+        for (topic, records) in &mut records {
+            records.is_opposite_at_work |= is_configured;
+            // Under another name, what has come around ends in another topic.
+            records.come_around = (records.come_around || is_in_ring) && remote(topic) == *topic;
+        }
+        let own_copies = self.own_copies(&opposite).await?;
+        Ok(FromTarget { records, opposite, own_copies })
     }
+
+    /// An offset of the target holds a copy of ours if it is the translation of its own translation.
+    async fn own_copies(&self, opposite: &InTurn) -> Result<BTreeMap<String, BTreeSet<i32>>, SyncError> {
+        let end =
+            |answer: &Translated| if let Translated::NotYetCopied(end) = answer { Some(*end) } else { None };
+        let ends = one_each(opposite, |answers| answers.iter().find_map(end));
+        let at_source = self.context.translator.translate(Direction::ToSource, ends.clone()).await?;
+        let at_source = one_each(&at_source, |answers| answers.first()?.exact());
+        let again = self.context.translator.translate(Direction::ToTarget, at_source).await?;
+        let mut own_copies = BTreeMap::<String, BTreeSet<i32>>::new();
+        for (topic, partition, offsets) in each(&one_each(&again, |answers| answers.first()?.exact())) {
+            if ends.get(topic).and_then(|ends| ends.get(&partition)) == Some(offsets) {
+                own_copies.entry(topic.to_owned()).or_default().insert(partition);
+            }
+        }
+        Ok(own_copies)
+    }
+}
+
+/// A question with the one offset that `choose` takes from each partition's answers.
+fn one_each(answers: &InTurn, choose: impl Fn(&[Translated]) -> Option<i64>) -> ByPartition<Vec<i64>> {
+    let mut chosen = ByPartition::new();
+    for (topic, partition, answers) in each(answers) {
+        if let Some(offset) = choose(answers.as_slice()) {
+            chosen.entry(topic.to_owned()).or_default().insert(partition, vec![offset]);
+        }
+    }
+    chosen
 }

@@ -2,8 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
-use strait_client::{ClientError, Cluster, CommittedOffset, CommittedOffsets, GroupListing};
+use strait_client::{
+    ClientError, Cluster, CommittedOffset, CommittedOffsets, GroupListing, IsolationLevel, ListOffsetsAt,
+};
 use strait_replicator_core::group::{
     ByPartition, GroupChoice, GroupKind, GroupState, NotSyncedReason, Translated,
 };
@@ -41,7 +44,7 @@ impl SourceGroup {
     pub(super) fn known(group: &TranslatedGroup) -> Self {
         let topics = group.topics.values().map(|topic| {
             let partitions = topic.partitions.iter().map(|(partition, known)| {
-                let (offset, metadata) = (known.source_offset, known.metadata.clone());
+                let (offset, metadata) = (known.readable_offset, known.metadata.clone());
                 (*partition, CommittedOffset { offset, leader_epoch: -1, metadata })
             });
             (topic.source.to_string(), partitions.collect())
@@ -52,6 +55,19 @@ impl SourceGroup {
 
 /// Kafka's word for a committed offset that says there is none.
 const NO_OFFSET: i64 = -1;
+/// A partition without a leader must not hold the round up for longer.
+const LOG_START_LIMIT: Duration = Duration::from_secs(2);
+
+/// Each with its source topic and its index.
+fn partitions_of(
+    groups: &mut [TranslatedGroup],
+) -> impl Iterator<Item = (&str, i32, &mut TranslatedPartition)> {
+    let topics = groups.iter_mut().flat_map(|group| group.topics.values_mut());
+    topics.flat_map(|TranslatedTopic { source, partitions }| {
+        let source: &str = source;
+        partitions.iter_mut().map(move |(partition, one)| (source, *partition, one))
+    })
+}
 
 impl GroupTask {
     /// Lists the groups of one side that are asked about.
@@ -145,6 +161,47 @@ impl GroupTask {
         groups: Vec<SourceGroup>,
         asks_source: bool,
     ) -> Result<Vec<TranslatedGroup>, SyncError> {
+        let mut groups = self.translate_by_maps(groups, asks_source).await?;
+        if asks_source && self.pass_deleted_records(&mut groups).await {
+            let again = self.translate_by_maps(groups.iter().map(SourceGroup::known).collect(), true).await?;
+            for ((_, _, first), (_, _, second)) in
+                partitions_of(&mut groups).zip(partitions_of(&mut { again }))
+            {
+                first.translated = second.translated;
+            }
+        }
+        Ok(groups)
+    }
+
+    /// An offset has no translation if the source deleted its record before the copy began. The next record that the group can read is
+    /// then the one at the log start. Returns whether there is such an offset.
+    async fn pass_deleted_records(&self, groups: &mut [TranslatedGroup]) -> bool {
+        let untranslated = partitions_of(groups).filter(|(.., one)| one.translated == Translated::NoMapping);
+        let untranslated =
+            Vec::from_iter(untranslated.map(|(topic, partition, one)| ((topic.to_owned(), partition), one)));
+        let places = Vec::from_iter(BTreeSet::from_iter(untranslated.iter().map(|(place, _)| place.clone())));
+        if places.is_empty() {
+            return false;
+        }
+        let (at, isolation) = (ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted);
+        let starts = self.context.source.list_offsets_within(LOG_START_LIMIT, &places, at, isolation).await;
+        let starts = BTreeMap::from_iter(
+            starts.into_iter().flatten().filter_map(|(place, start)| Some((place, start.ok()?.offset))),
+        );
+        let mut has_passed = false;
+        for (place, one) in untranslated {
+            if let Some(&start) = starts.get(&place).filter(|start| **start > one.readable_offset) {
+                (one.readable_offset, has_passed) = (start, true);
+            }
+        }
+        has_passed
+    }
+
+    async fn translate_by_maps(
+        &self,
+        groups: Vec<SourceGroup>,
+        asks_source: bool,
+    ) -> Result<Vec<TranslatedGroup>, SyncError> {
         let mut asked: ByPartition<Vec<i64>> = ByPartition::new();
         for (topic, partitions) in groups.iter().flat_map(|group| &group.offsets) {
             let of_topic = asked.entry(topic.clone()).or_default();
@@ -163,16 +220,21 @@ impl GroupTask {
             let topics = group.offsets.into_iter().filter_map(|(topic, partitions)| {
                 let (source, remote) = names.get(&topic)?;
                 let mut of_topic = answers.get_mut(&topic);
-                let mut unread = from_target.get_mut(&topic);
                 let partitions = partitions.into_iter().map(|(partition, committed)| {
                     let answers = of_topic.as_mut().and_then(|of_topic| of_topic.get_mut(&partition));
                     let answer = answers.and_then(Iterator::next).unwrap_or(Translated::NotCopied);
-                    let unread = unread.as_mut().and_then(|unread| unread.get_mut(&partition));
-                    let answer =
-                        answer.not_beyond(unread.and_then(Iterator::next).and_then(Translated::exact));
+                    let answer = from_target.limit_next(&topic, partition, answer);
                     let translated = self.judge(answer, &topic, partition, committed.offset);
                     let (source_offset, metadata) = (committed.offset, committed.metadata);
-                    (partition, TranslatedPartition { source_offset, metadata, translated })
+                    (
+                        partition,
+                        TranslatedPartition {
+                            source_offset,
+                            readable_offset: source_offset,
+                            metadata,
+                            translated,
+                        },
+                    )
                 });
                 let partitions = partitions.collect();
                 Some((Arc::clone(remote), TranslatedTopic { source: Arc::clone(source), partitions }))

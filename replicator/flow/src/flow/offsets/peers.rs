@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{Cluster, Metadata};
-use strait_replicator_core::copy::StateName;
-use strait_replicator_core::group::Translated;
+use strait_replicator_core::copy::{StateName, feeds_of};
+use strait_replicator_core::group::{TargetRecords, Translated};
 use strait_replicator_core::offset_map::{Bound, Located, OffsetMap, StoredChunk, Translation};
+use strait_replicator_core::ownership::living_owner;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -18,6 +19,9 @@ use tracing::warn;
 
 use super::chunk_topic::{ChunkTopic, StoredChunks};
 use super::question::{Answer, Asked, Direction, Location, answer};
+use crate::configuration::Flow;
+use crate::flow::ownership::liveness::OwnerLiveness;
+use crate::flow::planner::has_operation_between;
 use crate::flow::provenance::FlowClusters;
 use crate::flow::refill::Refill;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
@@ -58,6 +62,7 @@ pub struct CopiedPartition {
 #[derive(Default)]
 struct Known {
     view: StateView,
+    liveness: OwnerLiveness,
     chunks: StoredChunks,
     chunks_read_at: Option<Instant>,
 }
@@ -211,14 +216,50 @@ impl PeerOffsets {
     ) -> Result<Vec<Vec<Answer>>, StateError> {
         let mut known = self.known.lock().await;
         if asks_target {
+            let looked_at = Instant::now();
             self.follow(&mut known).await?;
+            known.liveness.look(&known.view.state, looked_at);
         }
         // The copy can begin in the middle of the target's log, after records that applications wrote there.
         let locate = |map: &OffsetMap, offset: i64| match offset.max(map.translates_from().target) {
             offset if offset < map.end().target => Direction::ToSource.locate(map, offset),
             _ => Located::Known(Translation::NotYetReplicated(map.end().source)),
         };
-        Ok(self.look_up(&mut known, Direction::ToSource, asked, locate).await)
+        let mut answers = self.look_up(&mut known, Direction::ToSource, asked, locate).await;
+        for ((name, _), answers) in asked.iter().zip(&mut answers) {
+            // The position is that of a deleted topic, so nothing of the present one is copied yet.
+            if self.position(&known.view.state, name).is_some() {
+                let of_old_topic = answers
+                    .iter_mut()
+                    .filter(|answer| matches!(answer, Answer::Known(Translated::NotCopied)));
+                of_old_topic.for_each(|answer| *answer = Answer::Known(Translated::NotYetCopied(0)));
+            }
+        }
+        Ok(answers)
+    }
+
+    /// What the last read says about the records that were first produced to the flow's source, in each of these topics of its target.
+    pub(in crate::flow) async fn records_of_source(
+        &self,
+        flow: &Flow,
+        topics: impl Iterator<Item = &String>,
+    ) -> BTreeMap<String, TargetRecords> {
+        let Known { view: StateView { state, .. }, liveness, .. } = &*self.known.lock().await;
+        let mut records = TargetRecords::default();
+        records.have_clients_moved = has_operation_between(state, flow);
+        records.is_opposite_at_work =
+            living_owner(state, &self.shard, "", |shard, owner| liveness.is_abandoned(shard, owner))
+                .is_some();
+        let comes_around = |key: &Key| {
+            matches!(key, Key::Feed { origin_cluster_id, source_cluster_id, .. }
+                if *origin_cluster_id == self.source_cluster_id && source_cluster_id != origin_cluster_id)
+        };
+        let of_topic = |topic: &String| {
+            let mut records = records;
+            records.come_around = feeds_of(state, topic).any(|(key, _)| comes_around(key));
+            (topic.clone(), records)
+        };
+        topics.map(of_topic).collect()
     }
 
     async fn look_up(

@@ -1,9 +1,11 @@
 //! With equal offsets, the holes of a compacted topic hold copies until the target's log cleaner removes them, and no move can begin
 //! before that. By default the cleaner may take a week, so such a remote topic gets a short `max.compaction.lag.ms` meanwhile.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use strait_client::ListOffsetsAt;
+use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use strait_replicator_core::topic_plan::{ConfigEntry, ConfigOrigin};
 use tokio::time::Instant;
 

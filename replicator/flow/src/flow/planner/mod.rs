@@ -72,6 +72,7 @@ use latest::LatestEnds;
 use listing::Listing;
 pub use listing::Listings;
 use notes::Notes;
+pub(super) use notes::has_operation_between;
 use requests::TopicRequests;
 use succession::Succession;
 use tombstones::TombstoneWatches;

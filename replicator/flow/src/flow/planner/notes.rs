@@ -10,6 +10,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
 
 use crate::clock::unix_ms;
+use crate::configuration::Flow;
 use crate::flow::refill::Refill;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
@@ -59,6 +60,16 @@ impl Notes {
         });
         notes.collect()
     }
+}
+
+/// Whether an operation has ever moved clients between the clusters of a flow, by the state topic of either cluster.
+pub(in crate::flow) fn has_operation_between(state: &State, flow: &Flow) -> bool {
+    let documents = [
+        key(&flow.pair_id(), "active"),
+        key(&flow.id(), "operation"),
+        key(&flow.reversed().id(), "operation"),
+    ];
+    documents.iter().any(|document| state.get(document).is_some())
 }
 
 pub(super) fn key(flow: &str, name: &str) -> Key {

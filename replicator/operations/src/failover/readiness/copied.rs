@@ -162,7 +162,8 @@ pub(super) fn groups_facts(status: &FlowStatus, flow: &Flow, rates: &mut Rates) 
     let groups =
         status.groups.reasons().filter(|_| !status.is_synced_elsewhere).map(|(id, state, reason)| {
             let read_per_second = rates.read_per_second.get(id).copied();
-            GroupFacts { id: id.to_owned(), state, reason: reason.to_owned(), read_per_second }
+            let lacks_offsets = status.groups.outcomes.get(id).is_none_or(|outcome| outcome.lacks_offsets);
+            GroupFacts { id: id.to_owned(), state, reason: reason.to_owned(), lacks_offsets, read_per_second }
         });
     GroupsFacts {
         groups: groups.collect(),
