@@ -221,7 +221,7 @@ fn a_topic_must_not_be_copied_onto_itself() {
 }
 
 #[test]
-fn a_mode_of_delivery_is_one_of_three_and_knows_rings() {
+fn a_mode_of_delivery_is_one_of_three() {
     for mode in ["exactly_once", "transactions", "at_least_once"] {
         assert_accepted(&format!("{GOOD}delivery = \"{mode}\"\n"), &[]);
     }
@@ -231,10 +231,7 @@ fn a_mode_of_delivery_is_one_of_three_and_knows_rings() {
     );
     assert_refused(&format!("{GOOD}delivry = \"transactions\"\n"), &["delivry", "delivery"]);
     assert_accepted(&format!("{GOOD}delivery = \"transactions\"\nrename = \"identity\"\n"), &[]);
-    assert_refused(
-        &format!("{GOOD}delivery = \"at_least_once\"\nrename = \"identity\"\n"),
-        &["flows[0].delivery = at_least_once", "renames every topic"],
-    );
+    assert_accepted(&format!("{GOOD}delivery = \"at_least_once\"\nrename = \"identity\"\n"), &[]);
 }
 
 #[test]

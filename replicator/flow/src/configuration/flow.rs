@@ -240,7 +240,7 @@ impl Flow {
             let allowed = "exactly_once, because some topics have `offsets = \"same\"`";
             problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
         }
-        if self.may_follow_deletions() && self.delivery == Delivery::AtLeastOnce {
+        if self.may_follow_deletions() && !self.has_producer_id() {
             let allowed = "exactly_once or transactions, because `follow_deletions_after_ms` recognizes copies by their producer id";
             problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strait_replicator_core::copy;
 use strait_replicator_core::rename::ReplicationPolicy;
 use strait_replicator_core::selection::TopicFilter;
 
@@ -36,15 +37,6 @@ pub(super) fn validate(configuration: &Configuration, problems: &mut Vec<Problem
         {
             let allowed = format!("a rule that renames {kept}, as source and target are one cluster");
             problems.push(problem(&format!("{key}.rename"), flow.rename.name(), &allowed));
-        }
-        if flow.delivery == Delivery::AtLeastOnce
-            && let Some(kept) = kept_name(flow)
-        {
-            let allowed = format!(
-                "exactly_once, transactions, or a rule that renames {kept}: when topics keep their names, a flow in the \
-                 opposite direction recognizes copied records by their producer id, and at_least_once writes without one"
-            );
-            problems.push(problem(&format!("{key}.delivery"), "at_least_once", &allowed));
         }
     }
 }
@@ -101,15 +93,18 @@ fn is_one_cluster(configuration: &Configuration, flow: &Flow) -> bool {
 impl Flow {
     /// Says how this flow can copy to a target that has no transactions.
     pub fn advice_without_transactions(&self) -> String {
-        match kept_name(self) {
-            None => format!(
-                "To copy without transactions, run `strait flow update {} delivery=at_least_once`",
-                self.id()
-            ),
-            Some(kept) => format!(
-                "To copy without transactions, the flow needs delivery = \"at_least_once\" and a rule that renames {kept}"
-            ),
-        }
+        format!("To copy without transactions, run `strait flow update {} delivery=at_least_once`", self.id())
+    }
+
+    /// Whether the flow's batches carry its producer id. If topics keep their names, nothing else shows a flow in the opposite direction
+    /// which records are copies.
+    pub fn has_producer_id(&self) -> bool {
+        self.delivery != Delivery::AtLeastOnce || kept_name(self).is_some()
+    }
+
+    /// How the rules of the copy treat what the target holds beyond a position.
+    pub(crate) fn copy_delivery(&self) -> copy::Delivery {
+        if self.has_producer_id() { copy::Delivery::Once } else { copy::Delivery::AtLeastOnce }
     }
 }
 

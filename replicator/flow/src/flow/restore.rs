@@ -16,7 +16,7 @@ use super::acls::MadeAcls;
 use super::copy::Coordinator;
 use super::principals::MadePrincipals;
 use super::provenance::{FlowClusters, publish_producer_id};
-use crate::configuration::{Delivery, Flow};
+use crate::configuration::Flow;
 use crate::flow::offsets::chunk_topic::{ChunkTopic, StoredChunks};
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
@@ -79,7 +79,7 @@ async fn start_up(
     ends: &FlowClusters,
 ) -> Result<(Restored, StateView, Vec<TransactionalId>), StateError> {
     let (route, mut view, mut unfenced) = (ends.route(flow), StateView::default(), Vec::new());
-    let mut start = StartUp::new(route.clone(), shard.clone(), generation, flow.delivery.into());
+    let mut start = StartUp::new(route.clone(), shard.clone(), generation, flow.copy_delivery());
     loop {
         let step = start.next_step(&view.state);
         match step.map_err(|lost| StateError::Lost { topic: state.name(), reason: lost.to_string() })? {
@@ -187,7 +187,7 @@ fn check(view: &StateView, state: &StateTopic, flow: &Flow, shard: &Shard) -> Re
     let has = |is_so: fn(&Key) -> bool| view.state.iter().any(|(key, _)| of_part(&key) && is_so(key));
     let has_positions = has(|key| matches!(key, Key::Position { .. }));
     let has_producer = has(|key| matches!(key, Key::Producer { transactional: false, .. }));
-    let needs_producer = has_positions && flow.delivery != Delivery::AtLeastOnce;
+    let needs_producer = has_positions && flow.has_producer_id();
     if view.has_gap && needs_producer && !has_producer {
         let reason = "the producer id of the flow is gone, which its positions need".to_owned();
         return Err(StateError::Lost { topic: state.name(), reason });

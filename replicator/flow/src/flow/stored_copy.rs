@@ -53,7 +53,7 @@ impl StoredCopy {
         let source_cluster_id = ends.source_cluster_id.clone();
         let chunks = ChunkTopic::new(target.clone(), state.offset_map(), -1, id.clone(), source_cluster_id);
         let offsets = PeerOffsets::of_all(&Shard::whole(&id), &ends, state.clone(), chunks.clone());
-        let producers = FlowProducers::new(ends.route(flow), flow.delivery.into());
+        let producers = FlowProducers::new(ends.route(flow), flow.copy_delivery());
         let provenance = Mutex::new(Provenance::new(producers, ends, (state, StateView::of_producers())));
         let translator = Translator::of_stored(chunks, offsets.clone());
         Ok(Some(Self { offsets, translator, provenance }))

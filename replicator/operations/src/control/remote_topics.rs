@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Topic};
 use strait_replicator_core::copy::StateName;
-use strait_replicator_flow::configuration::{Delivery, Flow, OnLoss, Start};
+use strait_replicator_flow::configuration::{Flow, OnLoss, Start};
 use strait_replicator_flow::status::{FlowStatus, TopicState};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
@@ -146,7 +146,7 @@ impl Control {
                 "flow {id} does not copy a topic `{topic}` on this daemon"
             )));
         };
-        if flow.delivery == Delivery::AtLeastOnce && flow.on_truncated == OnLoss::Stop {
+        if !flow.has_producer_id() && flow.on_truncated == OnLoss::Stop {
             return conflict(
                 "with `delivery = \"at_least_once\"` the flow needs `on_truncated = \"continue\"` to write to an emptied topic",
             );

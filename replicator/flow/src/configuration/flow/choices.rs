@@ -62,7 +62,7 @@ choice! {
         ExactlyOnce = "exactly_once",
         /// Every batch goes in a transaction, together with its position.
         Transactions = "transactions",
-        /// Not at all: what was not acknowledged before a failure is written again, and no batch carries a producer.
+        /// Never by transactions, and by sequences only if topics keep their names. Records can be written again after a failure.
         AtLeastOnce = "at_least_once",
     }
 }

@@ -60,7 +60,7 @@ impl CopyTask {
     /// A partition that was here before continues where it was, or tells where the old one of its name ended.
     fn unpark(&mut self, assignment: Assignment) -> Assignment {
         let Some(parked) = self.parked.remove(&assignment.name) else { return assignment };
-        match Beginning::resumed(parked, assignment.source.topic_id, self.context.flow.delivery.into()) {
+        match Beginning::resumed(parked, assignment.source.topic_id, self.context.flow.copy_delivery()) {
             Ok(Beginning { position, adopt_sequences, .. }) => {
                 Assignment { position, adopt_sequences, ..assignment }
             }

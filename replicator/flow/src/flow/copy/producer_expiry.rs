@@ -6,7 +6,7 @@ use strait_client::{ClientError, Cluster};
 use strait_replicator_core::copy::{self, DEFAULT_PRODUCER_EXPIRATION_MS};
 use tracing::{debug, warn};
 
-use crate::configuration::{Delivery, Flow};
+use crate::configuration::Flow;
 
 /// Since Kafka 3.4; before, producers were forgotten with transactional ids.
 const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
@@ -25,7 +25,7 @@ enum ProbeError {
 /// The age in milliseconds from which on sequences no longer protect a record, by the shortest expiration of any broker.
 /// A flow that copies at least once has no producer id, and gets 0.
 pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 {
-    if flow.delivery == Delivery::AtLeastOnce {
+    if !flow.has_producer_id() {
         return 0;
     }
     let flow = flow.id();

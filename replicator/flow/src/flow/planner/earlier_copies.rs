@@ -23,7 +23,7 @@ use super::listing::Listing;
 use super::pacing::PATIENCE;
 use super::positions::Fresh;
 use super::{PlanError, Planner};
-use crate::configuration::{Delivery, Timestamps};
+use crate::configuration::Timestamps;
 use crate::flow::copy_end;
 use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
 use crate::flow::mm2::take_over::TakeOverError;
@@ -313,7 +313,7 @@ impl Planner {
                 Err(PartitionState::Diverged { detail })
             }
             Ok(CopyEnd::Hidden { from }) => Err(PartitionState::BehindTransaction { first_offset: from }),
-            Err(error) if error.is_unauthorized() && self.context.flow.delivery == Delivery::AtLeastOnce => {
+            Err(error) if error.is_unauthorized() && !self.context.flow.has_producer_id() => {
                 warn!(
                     flow, topic, partition, %error,
                     "Strait is not authorized to read the target partition and cannot tell which records are already copied; records may \

@@ -14,7 +14,7 @@ use super::listing::Listing;
 use super::pacing::PATIENCE;
 use super::{PlanError, Planner, Selected};
 use crate::clock::unix_ms;
-use crate::configuration::{Delivery, Start};
+use crate::configuration::Start;
 use crate::flow::copy_end::Resumed;
 
 /// A partition without a position of its own topic.
@@ -65,7 +65,7 @@ impl Planner {
 
     /// What is copied at least once leaves no sequences, so that no later start counts by those of before.
     async fn forget_sequences(&mut self) -> Result<(), PlanError> {
-        if self.context.flow.delivery != Delivery::AtLeastOnce {
+        if self.context.flow.has_producer_id() {
             return Ok(());
         }
         let mut names = Vec::new();
@@ -98,7 +98,7 @@ impl Planner {
         let Some(position) = stored.filter(|_| !self.succession.is_continued(&remote)).cloned() else {
             return Ok(Some(Fresh { topic_id, recreated_at: None }));
         };
-        let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.delivery.into()) {
+        let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.copy_delivery()) {
             Ok(beginning) => {
                 self.begun.insert(name.clone(), beginning);
                 return Ok(None);
@@ -111,7 +111,7 @@ impl Planner {
 
     /// For a partition that is shown and not copied.
     pub(super) fn held_beginning(&self, topic_id: Uuid, offset: i64) -> Beginning {
-        Beginning::first(Position::beginning_at(topic_id, offset), self.context.flow.delivery.into(), None)
+        Beginning::first(Position::beginning_at(topic_id, offset), self.context.flow.copy_delivery(), None)
     }
 
     async fn record_recreated(&self, name: &TopicPartition, first_offset: i64) -> Result<(), PlanError> {
@@ -147,7 +147,7 @@ impl Planner {
                 None => Position::beginning_at(found.topic_id, offset),
             };
             let position = Position { remote_topic: Some(self.remote(&name).0.into()), ..position };
-            let beginning = Beginning::first(position, self.context.flow.delivery.into(), found.recreated_at);
+            let beginning = Beginning::first(position, self.context.flow.copy_delivery(), found.recreated_at);
             if !self.was_begun(&name, &fresh) {
                 records.push(self.record(&name, &beginning.position));
             }

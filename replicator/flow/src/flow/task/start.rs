@@ -143,7 +143,7 @@ impl Shared {
                 window: bounds.requests_in_flight.raised_to(MOST_IN_FLIGHT),
                 queue_bytes: limits.partition_fetch_bytes.saturating_mul(2),
                 decompression_limit: DECOMPRESSION_LIMIT,
-                delivery: flow.delivery.into(),
+                delivery: flow.copy_delivery(),
             },
             route: producers.route().clone(),
             identities: producers.identities().clone(),

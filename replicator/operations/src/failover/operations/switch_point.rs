@@ -9,7 +9,6 @@ use strait_failover::report::Findings;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::copy::Alignment;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
-use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::flow::Refill;
 
 use super::outcome::NotDone;
@@ -109,7 +108,7 @@ impl Steps {
         let (flow, generation) = (back.flow.id(), back.next_generation().await?);
         let source_cluster_id = back.source.cluster_id().unwrap_or_default();
         // The reverse flow cannot recognize copies without a producer id, so it has to begin after them.
-        let has_anonymous_copies = forward.flow.delivery == Delivery::AtLeastOnce;
+        let has_anonymous_copies = !forward.flow.has_producer_id();
         let (mut records, mut refills) = (Vec::new(), BTreeMap::<String, Refill>::new());
         for (place, copied) in forward.newest_stored().await? {
             let remote = (forward.remote_topic(&place.0), place.1);

@@ -7,7 +7,7 @@ use strait_failover::readiness::facts::{
     CopyFacts, GroupFacts, GroupsFacts, PartitionFacts, SameOffsetsFacts, SyncState, SyncedFacts,
 };
 use strait_replicator_core::copy::StateName;
-use strait_replicator_flow::configuration::{Delivery, Flow};
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{
     AclsState, FlowStatus, PartitionStatus, PrincipalsState, PrincipalsStatus, Rpo,
 };
@@ -93,7 +93,7 @@ pub(super) fn copied_topics(status: &FlowStatus) -> Copied {
 }
 
 pub(super) fn remote_partitions(status: &FlowStatus, flow: &Flow) -> Vec<RemotePartition> {
-    let has_producer_id = flow.delivery != Delivery::AtLeastOnce;
+    let has_producer_id = flow.has_producer_id();
     let partitions = status.partitions.iter().map(|partition| RemotePartition {
         place: (partition.remote_topic.clone(), partition.partition),
         end: partition.target_offset.filter(|_| has_producer_id && partition.has_reached_known_end()),

@@ -7,7 +7,7 @@ use strait_failover::verification::{Known, PartitionProgress, PartitionVerificat
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
-use strait_replicator_flow::configuration::{Delivery, Flow, Isolation, Start, Timestamps};
+use strait_replicator_flow::configuration::{Flow, Isolation, Start, Timestamps};
 use strait_replicator_flow::flow::{
     CopiedPartition, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
 };
@@ -198,7 +198,7 @@ impl Sides {
 
     /// The producer ids under which the flow writes to the target; `None` if it writes without one.
     pub(super) fn own_producers(&self) -> Option<BTreeSet<i64>> {
-        (self.flow.delivery != Delivery::AtLeastOnce).then(|| self.others.own.clone())
+        self.flow.has_producer_id().then(|| self.others.own.clone())
     }
 
     /// Producers whose records are no part of the copy.
