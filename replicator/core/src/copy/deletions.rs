@@ -24,10 +24,14 @@ pub struct PendingDeletions {
 impl PendingDeletions {
     /// Whether the source's log start is to be translated now, for [`Self::on_translated`].
     pub fn needs_translation(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
+        let is_due = self.pending.front().is_some_and(|(at_ms, _)| now_ms - at_ms >= delay_ms);
+        self.is_to_be_noted(log_start, delay_ms, now_ms) || is_due
+    }
+
+    fn is_to_be_noted(&self, log_start: i64, delay_ms: u64, now_ms: u64) -> bool {
         let is_spaced =
             self.pending.back().is_none_or(|(at_ms, _)| now_ms - at_ms >= delay_ms / MOST_PENDING);
-        let is_due = self.pending.front().is_some_and(|(at_ms, _)| now_ms - at_ms >= delay_ms);
-        log_start > self.noted_start && is_spaced || is_due
+        log_start > self.noted_start && is_spaced
     }
 
     /// The source's log starts at `log_start`, whose record is at `target_offset`. Returns the offset below which the target's records are
@@ -42,9 +46,7 @@ impl PendingDeletions {
         // The newest of these stays until it has been carried out.
         self.pending.drain(..due.saturating_sub(1));
         let below = self.pending.front().filter(|_| due > 0).map(|(_, below)| target_offset.min(*below));
-        let is_spaced =
-            self.pending.back().is_none_or(|(at_ms, _)| now_ms - at_ms >= delay_ms / MOST_PENDING);
-        if log_start > self.noted_start && is_spaced {
+        if self.is_to_be_noted(log_start, delay_ms, now_ms) {
             self.noted_start = log_start;
             self.pending.push_back((now_ms, target_offset));
         }
@@ -61,8 +63,9 @@ impl PendingDeletions {
 /// operator has answered with a reset, and a later entry can replace one.
 pub fn deletion_obstacle(position: &Position, ledger: &PartitionLedger) -> Option<&'static str> {
     let of_lost_log = [StateName::Truncated, StateName::Diverged, StateName::Recreated];
-    (position.outlives_source || ledger.losses().any(|loss| of_lost_log.contains(&loss.reason)))
-        .then_some("a log has lost records, so the remote partition may hold the only copy of some")
+    (position.outlives_source || ledger.losses().any(|loss| of_lost_log.contains(&loss.reason))).then_some(
+        "a log has lost records, or may have, so the remote partition may hold the only copy of some",
+    )
 }
 
 #[cfg(test)]

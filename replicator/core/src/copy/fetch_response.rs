@@ -55,13 +55,17 @@ impl SourceLog {
         Self { begin: 0, end: position, high_watermark: position }
     }
 
-    /// Returns whether the response's end was taken. Only one that `is_current` can move the end back, as others may have been overtaken.
+    /// Returns whether the response's end was taken. Only one that `is_current` can move the start or the end back, as others may have been overtaken.
     pub fn on_response(&mut self, data: &PartitionData, rules: &RewriteRules, is_current: bool) -> bool {
         let end = match rules.read_committed && data.last_stable_offset >= 0 {
             true => data.last_stable_offset,
             false => data.high_watermark,
         };
-        self.begin = self.begin.max(data.log_start_offset);
+        self.begin = if is_current && data.log_start_offset >= 0 {
+            data.log_start_offset
+        } else {
+            self.begin.max(data.log_start_offset)
+        };
         let is_taken = is_current || end >= self.end;
         if is_taken {
             (self.end, self.high_watermark) = (end, data.high_watermark);

@@ -108,7 +108,7 @@ pub struct Position {
     pub marker_follows: bool,
     /// Records that would need a transaction may follow without one, as long as their source offsets are consecutive.
     pub continues_by_sequence: bool,
-    /// The source has lost records that were copied, so the remote partition may hold their only copy.
+    /// The source has, or may have, lost records that were copied, so the remote partition may hold their only copy.
     pub outlives_source: bool,
     /// Set if the partition is copied with `offsets = "same"`.
     pub alignment: Option<Alignment>,

@@ -154,3 +154,27 @@ fn a_reset_after_a_truncation_does_not_give_up_the_only_copy() {
     wait_for_error(&mut strait, ["east.orders-0", "a log has lost records"]);
     assert_eq!(values(&bridge.west, "east.orders").expect("the copy"), all);
 }
+
+#[test]
+fn a_lost_log_that_starts_beyond_the_position_is_no_deletion() {
+    let bridge = filled(&["orders"]);
+    let mut strait = bridge.strait("orders", "orders", FOLLOW);
+    let saved = bridge.folder("source-data");
+    bridge.east.save_data(&saved).expect("saved");
+    fill(&bridge.east, "orders", "old", 100..150);
+    wait_for_values(&bridge, &mut strait, "orders", &expected("old", 0..150));
+    strait.stop(wait::HANG).expect("stopped");
+    bridge.east.stop().and_then(|()| bridge.east.load_data(&saved)).expect("put back");
+    bridge.east.restart().expect("started");
+    fill(&bridge.east, "orders", "new", 0..100);
+    admin::delete_records(&bridge.east, "orders", 0, 180).expect("deleted");
+
+    strait.restart().expect("started again");
+    wait_for_error(&mut strait, ["east.orders-0", "a log has lost records"]);
+    wait_for_values(
+        &bridge,
+        &mut strait,
+        "orders",
+        &[expected("old", 0..150), expected("new", 80..100)].concat(),
+    );
+}

@@ -72,6 +72,13 @@ impl Position {
 }
 
 impl StoredPosition {
+    /// This position, which replaces `earlier` and must not forget [`Position::outlives_source`].
+    pub fn replacing(mut self, earlier: Option<&Self>) -> Self {
+        let names = earlier.into_iter().flat_map(|earlier| &earlier.sequences);
+        self.sequences.extend(names.filter(|(name, _)| name == OUTLIVES_SOURCE).cloned());
+        self
+    }
+
     /// See [`Position::remote_topic`].
     pub fn remote_topic(&self) -> Option<&str> {
         self.sequences.iter().find_map(|(name, _)| name.strip_prefix(REMOTE_TOPIC))

@@ -125,11 +125,16 @@ impl CopyTask {
 
     /// Shows an error, and asks the planner to look at the clusters again.
     pub(super) fn report(&mut self, error: impl Display) {
-        self.failed_at_ms = Some(self.now_ms());
-        if let Some(error) = self.context.status.report(&self.context.shard, Subject::Copy, &error) {
+        if let Some(error) = self.show_error(error) {
             warn!(flow = %self.context.flow.id(), error, "replication hit an error, retrying");
         }
         self.context.refresh.notify_one();
+    }
+
+    /// Returns the error's text if it is to be logged.
+    pub(super) fn show_error(&mut self, error: impl Display) -> Option<String> {
+        self.failed_at_ms = Some(self.now_ms());
+        self.context.status.report(&self.context.shard, Subject::Copy, &error)
     }
 }
 

@@ -9,7 +9,7 @@ use strait_replicator_core::copy::{PartitionState, deletion_obstacle};
 use strait_replicator_core::group::{ByPartition, Translated};
 use strait_wire::batch::{Entry, closed_batches};
 use tokio::sync::Mutex;
-use tracing::info;
+use tracing::{info, warn};
 
 use super::partition::CopiedPartition;
 use super::{CopyTask, Event};
@@ -168,9 +168,12 @@ impl CopyTask {
     fn report_undeleted(&mut self, index: usize, reason: &str) {
         let Some(assignment) = self.copied[index].as_ref().map(|copied| &copied.assignment) else { return };
         let (topic, partition) = (&assignment.target.topic, assignment.name.partition);
-        self.report(format!(
+        let error = format!(
             "records that the source has deleted stay in {topic}-{partition} at the target, because {reason}"
-        ));
+        );
+        if let Some(error) = self.show_error(error) {
+            warn!(flow = %self.context.flow.id(), error, "failed to follow a deletion");
+        }
     }
 }
 

@@ -145,6 +145,12 @@ impl CopyTask {
                 }
                 let leader_epoch =
                     self.copied[index].as_ref().map_or(-1, |copied| copied.assignment.source.leader_epoch);
+                if let Some(copied) = self.copied[index].as_mut().filter(|_| log_start > fetch_offset) {
+                    let continued_in = std::mem::replace(&mut copied.continued_in_epoch, leader_epoch);
+                    if self.context.flow.deletion_delay_ms(&copied.assignment.name.topic).is_some() {
+                        copied.replicator.on_gap_after_epoch(continued_in, leader_epoch);
+                    }
+                }
                 let rejected = RejectedFetch { fetch_offset, epoch_end, log_start, log_end, leader_epoch };
                 self.apply_loss_rules(index, |rules| rules.on_rejected_fetch(rejected));
             }

@@ -61,6 +61,8 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) is_asking: bool,
     pub(super) awaited: Option<Awaited>,
     pub(super) deletions: PendingDeletions,
+    /// The newest leader epoch in which the source's log is known to have continued what was copied.
+    pub(super) continued_in_epoch: i32,
     /// What happens when records of it are lost or refused.
     pub(in crate::flow) policies: LossPolicies,
     /// The table of `topic_settings` that limits its rate.
@@ -126,6 +128,7 @@ impl CopiedPartition {
             source: SourceLog::reaching(position.source_offset),
             told_at_ms: None,
             is_end_followed: false,
+            continued_in_epoch: replicator.position().leader_epoch,
             rewriter,
             replicator,
             ready: false,
@@ -239,6 +242,9 @@ impl CopiedPartition {
     pub(super) fn on_source_ends(&mut self, data: &PartitionData, is_current: bool, now_ms: u64) {
         if self.source.on_response(data, self.rewriter.rules(), is_current) {
             (self.told_at_ms, self.is_end_followed) = (Some(now_ms), true);
+            if is_current {
+                self.continued_in_epoch = self.assignment.source.leader_epoch;
+            }
         }
     }
 

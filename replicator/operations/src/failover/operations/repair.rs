@@ -123,7 +123,7 @@ impl Steps {
         let metadata = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
         let (source_cluster_id, generation) = (leg.source_id().await?, leg.next_generation().await?);
         let is_moved = |topic: &str| leg.selection().selects(topic).is_selected();
-        let (mut written, mut removed) = (Vec::new(), Vec::new());
+        let (earlier, mut written, mut removed) = (leg.stored().await?, Vec::new(), Vec::new());
         for (place, damage) in repair.places().filter(|((topic, _), _)| is_moved(topic)) {
             let Some(topic) = metadata.topics.get(&place.0) else { continue };
             let position = StoredPosition {
@@ -133,7 +133,8 @@ impl Steps {
                 source_offset: damage.lost_from,
                 target_offset: leg.target_reader(&place).uncommitted_end().await.map_err(NotDone::not_yet)?,
                 ..StoredPosition::default()
-            };
+            }
+            .replacing(earlier.get(&place));
             let (flow, source_cluster_id, (topic, partition)) =
                 (self.id.clone(), source_cluster_id.clone(), place);
             written.push((

@@ -138,7 +138,8 @@ impl Steps {
                 target_offset: home_ends.get(&place).copied().unwrap_or(0),
                 sequences: if back.flow.keeps_offsets(&remote.0) { equal_offsets() } else { Vec::new() },
                 ..StoredPosition::default()
-            };
+            }
+            .replacing(begun.get(&remote));
             let (flow, source_cluster_id, (topic, partition)) =
                 (flow.clone(), source_cluster_id.clone(), remote);
             records.push((

@@ -163,8 +163,9 @@ impl Copied {
         self.is_changed = true;
     }
 
-    /// Moves the target offset behind the marker of the last commit, once the target's end shows it.
+    /// Moves the target offset behind the marker of the last commit, once the target's end shows it. An empty target outlives nothing.
     pub(super) fn on_log_end(&mut self, log_end: i64) {
+        self.position.outlives_source &= log_end > 0;
         if self.position.marker_follows && log_end > self.position.target_offset {
             self.position.target_offset += 1;
             self.position.marker_follows = false;

@@ -90,6 +90,17 @@ impl PartitionReplicator {
         })
     }
 
+    /// The source's log starts beyond the fetch offset, so it cannot show whether it continues what was copied. If it has had another
+    /// leader epoch since it last did, it may have been lost and written again, and no deletion is followed.
+    pub fn on_gap_after_epoch(&mut self, continued_in_epoch: i32, leader_epoch: i32) {
+        if continued_in_epoch != leader_epoch
+            && self.position().leader_epoch.max(continued_in_epoch) >= 0
+            && self.position().target_offset > 0
+        {
+            self.note_lost_source();
+        }
+    }
+
     /// Resumes at another source offset, back or forward; the caller reports the range between. If the partition is not idle, the
     /// caller must follow this with [`Self::resume`], which drops what was fetched for the old offset.
     pub fn move_to(&mut self, source_offset: i64) {
