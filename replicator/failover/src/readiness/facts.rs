@@ -160,6 +160,8 @@ pub struct CopyFacts {
     pub partitions: Vec<PartitionFacts>,
     /// The partitions with `offsets = "same"`.
     pub same_offsets: Vec<SameOffsetsFacts>,
+    /// The transactions that flows have open in remote partitions.
+    pub open_at_target: Vec<OpenTransaction>,
     /// Some of `partitions` belong to topics of applications, as opposed to heartbeats and canaries.
     pub has_application_topics: bool,
     /// Other workers or an active instance may copy partitions that this instance does not know of.
@@ -197,6 +199,15 @@ pub struct PartitionFacts {
     pub blocked_since_ms: Option<i64>,
     pub measured_at_ms: Option<i64>,
     pub lag_seconds: Option<f64>,
+}
+
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct OpenTransaction {
+    pub remote_topic: String,
+    pub partition: i32,
+    pub first_offset: i64,
+    pub since_ms: i64,
 }
 
 /// A partition that is to keep its offsets.
@@ -279,7 +290,7 @@ pub struct OtherWriter {
     pub producer_id: Option<i64>,
     /// By the time of its last record.
     pub at_ms: i64,
-    /// The reverse flow copies what it writes.
+    /// The reverse flow, or a ring of flows, brings what it writes to the source.
     pub is_copied_back: bool,
 }
 

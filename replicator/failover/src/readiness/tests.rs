@@ -86,6 +86,7 @@ fn well() -> Facts {
             cannot_alter_acls: Vec::new(),
         },
         copy: CopyFacts {
+            open_at_target: Vec::new(),
             same_offsets: Vec::new(),
             partitions: vec![partition()],
             has_application_topics: true,
@@ -412,6 +413,21 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             "kafka-transactions.sh",
             |facts| {
                 facts.copy.partitions[0].blocked_since_ms = Some(NOW_MS - 61_000);
+            },
+        ),
+        (
+            Check::Transactions,
+            Failure,
+            "open in east.orders-0 at the target for 1 min 1 s",
+            "--start-offset 257",
+            |facts| {
+                let (remote_topic, since_ms) = ("east.orders".to_owned(), NOW_MS - 61_000);
+                facts.copy.open_at_target.push(OpenTransaction {
+                    remote_topic,
+                    partition: 0,
+                    first_offset: 257,
+                    since_ms,
+                });
             },
         ),
         (Check::Verification, Warning, "never verified", "strait flow verify east--west", |facts| {

@@ -28,7 +28,7 @@ pub(super) fn other_writers(facts: &Facts, findings: &mut Findings) -> String {
         let place = format!("{}-{}", writer.remote_topic, writer.partition);
         let found = format!("{who} wrote to {place}, {} ago", between(writer.at_ms, facts.now_ms));
         if writer.is_copied_back {
-            findings.warning(found, "nothing, if applications are meant to write to both clusters: the reverse flow copies those records back");
+            findings.warning(found, "nothing, if applications are meant to write to both clusters: other flows copy those records to the source");
         } else if facts.now_ms - writer.at_ms < RECENT_MS {
             findings.failure(
                 found,

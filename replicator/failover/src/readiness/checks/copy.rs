@@ -3,11 +3,13 @@
 use strait_replicator_core::copy::StateName;
 
 use super::Findings;
-use crate::readiness::facts::{Facts, PartitionFacts};
+use crate::readiness::facts::{Facts, OpenTransaction, PartitionFacts};
 use crate::readiness::text::{between, counted, seconds};
 
 /// A partition that waits for longer is held up by something.
 const WAITING_SECONDS: f64 = 60.0;
+/// Three times the timeout of a flow's transactions.
+const HANGING_MS: i64 = 60_000;
 
 pub(super) fn lag(facts: &Facts, findings: &mut Findings) -> String {
     let (flow, allowed) = (&facts.flow, facts.rpo_target_seconds);
@@ -157,6 +159,24 @@ pub(super) fn transactions(facts: &Facts, findings: &mut Findings) -> String {
             true => findings.failure(found, fix),
             false => findings.warning(found, fix),
         }
+    }
+    let is_hanging =
+        |open: &&OpenTransaction| facts.now_ms - open.since_ms > HANGING_MS && facts.target.answers();
+    for OpenTransaction { remote_topic, partition, first_offset, since_ms, .. } in
+        facts.copy.open_at_target.iter().filter(is_hanging)
+    {
+        findings.failure(
+            format!(
+                "a transaction of Strait has been open in {remote_topic}-{partition} at the target for {}, so consumers with read_committed \
+                 get nothing from offset {first_offset} on",
+                between(*since_ms, facts.now_ms)
+            ),
+            format!(
+                "if the partition has a leader and enough in-sync replicas, the broker has lost the transaction's marker: abort it with \
+                 kafka-transactions.sh (abort --start-offset {first_offset}), and then run `strait flow verify {}`",
+                facts.flow
+            ),
+        );
     }
     "no open transaction holds a partition back".to_owned()
 }

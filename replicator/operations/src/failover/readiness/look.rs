@@ -86,6 +86,19 @@ impl Looker {
             selection::look(clusters, source, rules, &of_applications),
             self.access.look(clusters, &configured, flow, &of_applications),
         );
+        let other_writers = other_writers.map(|found| {
+            let mut found = since_clients_left(context, flow, found);
+            for (topic, remote) in &copied {
+                let mut writers = found
+                    .iter_mut()
+                    .filter(|one| !one.is_copied_back && one.remote_topic == *remote)
+                    .peekable();
+                if writers.peek().is_some() && reverse::comes_around(&configured.flows, flow, topic, remote) {
+                    writers.for_each(|writer| writer.is_copied_back = true);
+                }
+            }
+            found
+        });
         let now_ms = unix_ms();
         let mut unknown_configs = Vec::new();
         let source_topics =
@@ -122,7 +135,7 @@ impl Looker {
             verification: context.control.document(id, verification::SUMMARY),
             drill: context.control.document(id, LAST_DRILL),
             disks,
-            other_writers: other_writers.map(|found| since_clients_left(context, flow, found)),
+            other_writers,
             reverse,
             next_step_if_inactive: status
                 .inactive
@@ -132,6 +145,7 @@ impl Looker {
             copy: CopyFacts {
                 has_application_topics: !of_applications.is_empty(),
                 is_shared,
+                open_at_target: self.writers.open_transactions(),
                 same_offsets: super::copied::same_offsets_facts(&status, flow),
                 ..copy_facts(status, &mut self.rates, kept, now_ms)
             },

@@ -8,7 +8,7 @@ use strait_client::{
     TopicPartition,
 };
 use strait_failover::operation::{OperationKind, OperationState};
-use strait_failover::readiness::facts::{Known, OtherWriter};
+use strait_failover::readiness::facts::{Known, OpenTransaction, OtherWriter};
 use strait_failover::report::Report;
 use strait_replicator_core::copy::Identity;
 use strait_replicator_core::state_record::Value;
@@ -43,6 +43,8 @@ pub(super) struct Writers {
     next: usize,
     /// By partition, then producer id; -1 is one without.
     found: BTreeMap<TopicPartition, BTreeMap<i64, OtherWriter>>,
+    /// For each partition in which a flow has a transaction open: its first offset, and when it was first seen.
+    open: BTreeMap<TopicPartition, (i64, i64)>,
 }
 
 impl Writers {
@@ -55,6 +57,7 @@ impl Writers {
     ) -> Known<Vec<OtherWriter>> {
         let names: BTreeSet<&TopicPartition> = partitions.iter().map(|partition| &partition.place).collect();
         self.found.retain(|place, _| names.contains(place));
+        self.open.retain(|place, _| names.contains(place));
         let begin = if self.next < partitions.len() { self.next } else { 0 };
         let asked = partitions.get(begin..).unwrap_or_default();
         let asked = asked.get(..MOST_PARTITIONS).unwrap_or(asked);
@@ -78,6 +81,17 @@ impl Writers {
         Ok(found)
     }
 
+    /// The transactions of flows that were open at the last look.
+    pub(super) fn open_transactions(&self) -> Vec<OpenTransaction> {
+        let open = self.open.iter().map(|((topic, partition), &(first_offset, since_ms))| {
+            let mut open = OpenTransaction::default();
+            (open.remote_topic, open.partition, open.first_offset, open.since_ms) =
+                (topic.clone(), *partition, first_offset, since_ms);
+            open
+        });
+        open.collect()
+    }
+
     /// Takes in the producers that leaders know.
     fn see_producers(&mut self, described: PartitionResults<Vec<ActiveProducer>>) -> Known<()> {
         for (place, producers) in described {
@@ -87,6 +101,13 @@ impl Writers {
                 // It is asked again.
                 Err(_) => continue,
             };
+            let own = producers.iter().filter(|producer| self.own.contains(&producer.producer_id));
+            match (own.filter_map(|producer| producer.transaction_start_offset).min(), self.open.get(&place))
+            {
+                (None, _) => drop(self.open.remove(&place)),
+                (Some(offset), Some((known, _))) if offset == *known => {}
+                (Some(offset), _) => drop(self.open.insert(place.clone(), (offset, unix_ms()))),
+            }
             let known = self.found.entry(place.clone()).or_default();
             known.retain(|producer_id, _| *producer_id < 0);
             let is_ours =
