@@ -146,7 +146,9 @@ fn problem_of(flow: &Value, readiness: Option<&Value>) -> Option<String> {
     const WITHOUT_PROBLEM: [&str; 7] =
         ["running", "padding", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
     let (id, state) = (word(flow, "id"), word(flow, "state"));
-    if let Some(error) = flow["last_error"].as_str() {
+    // A standby names the flow's owner in place of an error.
+    let names_owner = state == "standby" && list(&flow["errors"]).all(|error| error["subject"] == "owner");
+    if let Some(error) = flow["last_error"].as_str().filter(|_| !names_owner) {
         return Some(format!("{id} is {state}: {error}. See `strait flow describe {id}`."));
     }
     if !WITHOUT_PROBLEM.contains(&state) {
@@ -191,6 +193,14 @@ fn text(status: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_standby_needs_no_attention_for_naming_the_owner() {
+        let flow = |state, subject| json!({ "id": "east--west", "state": state, "last_error": "text", "errors": [{ "subject": subject }] });
+        assert_eq!(problem_of(&flow("standby", "owner"), None), None);
+        assert!(problem_of(&flow("standby", "start"), None).is_some());
+        assert!(problem_of(&flow("running", "owner"), None).is_some());
+    }
 
     #[test]
     fn a_running_flow_needs_attention_while_its_registry_fails() {

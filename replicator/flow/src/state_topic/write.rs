@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use strait_client::{ProduceOutcome, ProducerIdentity, TRANSACTIONAL_PRODUCE_VERSION};
+use strait_client::{ClientError, ProduceOutcome, ProducerIdentity, TRANSACTIONAL_PRODUCE_VERSION};
 use strait_replicator_core::copy::Sequence;
 use strait_replicator_core::state_record::{Key, Value};
 use strait_wire::batch::{ClosedBatch, Stamp};
@@ -145,9 +145,11 @@ impl StateTopic {
                 );
             }
             tokio::time::sleep(WRITE_BACKOFF).await;
-            if let Err(error) = self.find_leader().await
-                && let Some(error) = not_found.news(&error)
-            {
+            let Err(error) = self.find_leader().await else { continue };
+            if let StateError::Client(ClientError::OtherCluster { .. }) = error {
+                return Err(error);
+            }
+            if let Some(error) = not_found.news(&error) {
                 warn!(
                     topic = self.name(),
                     error, "failed to fetch the target's metadata to find the leader of the state topic"

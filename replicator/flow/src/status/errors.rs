@@ -68,11 +68,28 @@ impl Errors {
         self.0.remove(&subject);
     }
 
+    /// Ends the errors of all other subjects.
+    pub(crate) fn retain(&mut self, subject: Subject) {
+        self.0.retain(|of, _| *of == subject);
+    }
+
     /// It works again, unless there was an error after `at_ms`.
-    pub(crate) fn end_before(&mut self, subject: Subject, at_ms: i64) {
+    fn end_before(&mut self, subject: Subject, at_ms: i64) {
         if self.0.get(&subject).is_some_and(|(known, _)| known.at_ms < at_ms) {
             self.end(subject);
         }
+    }
+
+    /// The planner has listed both clusters, in a pass that began at this time.
+    pub(crate) fn end_of_planner(&mut self, begun_ms: i64) {
+        for subject in [Subject::Source, Subject::Target, Subject::Topics] {
+            self.end_before(subject, begun_ms);
+        }
+    }
+
+    /// Whether the address of one of the flow's clusters leads to another cluster now. The monitor reports all other errors of a cluster.
+    pub(super) fn has_replaced_cluster(&self) -> bool {
+        self.0.contains_key(&Subject::Source) || self.0.contains_key(&Subject::Target)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &ErrorStatus> {
@@ -86,11 +103,6 @@ impl DaemonStatus {
         let mut news = None;
         self.update_shard(shard, |shard| news = shard.errors.report(subject, error).map(str::to_owned));
         news
-    }
-
-    /// Unless there was an error after `at_ms`, what a part had an error with works again.
-    pub(crate) fn end_error_before(&self, shard: &Shard, subject: Subject, at_ms: i64) {
-        self.update_shard(shard, |shard| shard.errors.end_before(subject, at_ms));
     }
 
     /// What a part had an error with works again.

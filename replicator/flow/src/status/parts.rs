@@ -161,7 +161,11 @@ impl Shards {
     /// The most telling state. Nothing where no part runs. That some parts still start tells least.
     fn state(&self) -> Option<StateName> {
         let order = |state: &StateName| if *state == StateName::Waiting { u8::MAX } else { urgency(*state) };
-        self.running.values().map(|shard| shard.state).min_by_key(order)
+        let state = |shard: &ShardStatus| match shard.errors.has_replaced_cluster() && !is_held(shard.state) {
+            true => StateName::Unreachable,
+            false => shard.state,
+        };
+        self.running.values().map(state).min_by_key(order)
     }
 
     pub(super) fn partitions(&self) -> impl Iterator<Item = &PartitionStatus> {
@@ -274,22 +278,23 @@ impl FlowStatus {
     /// What needs a cluster that does not answer does not move, whatever it knows of that itself.
     fn see_clusters(&mut self, clusters: &Clusters) {
         for (subject, alias) in [(Subject::Source, &self.source), (Subject::Target, &self.target)] {
-            let Some(failure) = failure_of(clusters, alias) else { continue };
-            let error: ErrorStatus = failure.as_error(subject, alias);
-            if !is_held(self.state) {
-                self.state = failure.state;
+            let failure = failure_of(clusters, alias);
+            self.errors.extend(failure.map(|failure| failure.as_error(subject, alias)));
+            let error = self.errors.iter().rfind(|error| error.subject == subject);
+            if let Some(ErrorStatus { error, .. }) = error.filter(|_| !is_held(self.state)) {
+                self.state = failure.map_or(StateName::Unreachable, |failure| failure.state);
                 for partition in self.partitions.iter_mut().filter(|partition| partition.is_moving()) {
-                    partition.state = failure.state;
-                    partition.detail.clone_from(&error.error);
+                    partition.state = self.state;
+                    partition.detail.clone_from(error);
                 }
             }
-            self.errors.push(error);
         }
-        // Nobody knows what a source that does not answer has accepted since.
-        if failure_of(clusters, &self.source).is_some() {
+        // Nobody knows what a source that does not answer has accepted since, and the ends of another cluster say nothing.
+        let is_replaced = failure_of(clusters, &self.source).is_none();
+        if self.errors.iter().any(|error| error.subject == Subject::Source) {
             let lags = self.partitions.iter_mut().map(|partition| &mut partition.lag_records);
             for lag in lags.chain([&mut self.lag_records]) {
-                lag.take_if(|records| *records == 0);
+                lag.take_if(|records| *records == 0 || is_replaced);
             }
         }
     }
@@ -396,6 +401,28 @@ mod tests {
         let shown = status.flow("a--b").expect("the flow").partitions;
         let measured: Vec<_> = shown.iter().map(|one| (one.end.map(|end| end.at), one.level_at)).collect();
         assert_eq!(measured, [(Some(at(60)), at(60)), (Some(begun), begun)]);
+    }
+
+    #[test]
+    fn a_flow_whose_source_was_replaced_is_unreachable() {
+        let (status, shard, now) = (DaemonStatus::default(), Shard::whole("a--b"), Instant::now());
+        status.add("a--b", "a", "b");
+        let level = PartitionStatus::new(
+            ("orders", 0),
+            "a.orders",
+            Some(5),
+            Some(SourceEnd { offset: 5, at: now }),
+            now,
+        );
+        let level = level.in_state(StateName::Running, String::new());
+        status.update_shard(&shard, |shard| shard.show_partitions(vec![level], StateName::Running));
+        status.report(&shard, Subject::Source, &"another cluster");
+        let flow = status.flow("a--b").expect("the flow");
+        assert_eq!(
+            (flow.state, flow.partitions[0].state, flow.lag_records),
+            (StateName::Unreachable, StateName::Unreachable, None)
+        );
+        assert_eq!(status.states()["a--b"], StateName::Unreachable);
     }
 
     #[test]

@@ -241,7 +241,9 @@ impl Planner {
                     if has_changed {
                         complete_at = Instant::now();
                     }
-                    self.context.status.end_error_before(&self.context.shard, Subject::Topics, begun_ms);
+                    self.context
+                        .status
+                        .update_shard(&self.context.shard, |shard| shard.errors.end_of_planner(begun_ms));
                     self.watch_tombstones().await;
                 }
                 Err(PlanError::CopyTaskGone) => return,
@@ -289,7 +291,18 @@ impl Planner {
             PlanError::Target(error) => self.context.status.count_error(&flow.target, error.kind()),
             PlanError::State(_) | PlanError::SourceState(_) | PlanError::CopyTaskGone => {}
         }
-        if let Some(error) = self.context.status.report(shard, Subject::Topics, error) {
+        let replaced = |alias: &str| {
+            format!(
+                "{error}. Correct the address of {alias}. If you have replaced the cluster on purpose, run `strait flow restart {}`",
+                flow.id()
+            )
+        };
+        let (subject, text) = match error {
+            PlanError::Source(ClientError::OtherCluster { .. }) => (Subject::Source, replaced(&flow.source)),
+            PlanError::Target(ClientError::OtherCluster { .. }) => (Subject::Target, replaced(&flow.target)),
+            _ => (Subject::Topics, error.to_string()),
+        };
+        if let Some(error) = self.context.status.report(shard, subject, &text) {
             warn!(flow = %shard, error, "failed to refresh the flow's topics, retrying");
         }
     }

@@ -60,7 +60,9 @@ pub(super) async fn start(
     let take_over = TakeOver::read(&flow, &clusters.source, &clusters.target).await?.map(Rc::new);
     let losses = Losses::new(flow.id(), context.status.clone(), &loaded.losses);
     context.status.set_ledger(&shard, loaded.losses.into_iter().map(losses::shown).collect());
-    context.status.end_error(&shard, Subject::Start);
+    for subject in [Subject::Start, Subject::Source, Subject::Target] {
+        context.status.end_error(&shard, subject);
+    }
     // A copy task clears only the errors that it has reported itself.
     context.status.end_error(&shard, Subject::Copy);
     let provenance =
