@@ -173,11 +173,11 @@ pub struct TargetEnd {
     pub log_end: i64,
     /// Our batches beyond the position in the order of the log, as far as they were searched; `None` when they were not.
     pub batches: Option<Vec<WrittenBatch>>,
-    /// Only for a partition that keeps its offsets.
+    /// Only for a partition that keeps its offsets, or whose last look at the end was inconclusive.
     pub extent: Option<LogExtent>,
 }
 
-/// What a partition that keeps its offsets must also know of the remote partition.
+/// What a partition may also need to know of the remote partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogExtent {
     pub log_start: i64,

@@ -74,6 +74,15 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         {
             EndVerdict::truncated(position, position.target_offset - offset)
         }
+        // Not even the leader's log is long enough, so it accepted those records after it had lost others.
+        Ordering::Greater
+            if basis == SequenceBasis::Exact
+                && tail.batches.is_some()
+                && let Some(extent) =
+                    tail.extent.filter(|extent| extent.leader_end < position.target_offset + records) =>
+        {
+            EndVerdict::truncated(position, position.target_offset + records - extent.leader_end)
+        }
         // A leader knows of batches that its followers do not have yet, and that would be lost with it. Or the target skipped
         // sequences, which only its log shows.
         Ordering::Greater => EndVerdict::SearchLogLater,
@@ -120,7 +129,27 @@ mod tests {
     use strait_wire::ids::Uuid;
 
     use super::*;
-    use crate::copy::position::{Sequences, WrittenBatch};
+    use crate::copy::position::{LogExtent, Sequences, WrittenBatch};
+
+    #[test]
+    fn records_that_do_not_fit_into_the_leaders_log_show_a_truncation() {
+        let position = Position::resuming_at(Uuid::ZERO, 100, 40);
+        let verdict = |leader_end| {
+            let extent = Some(LogExtent { log_start: 0, leader_end, own_markers: None });
+            let tail = TargetEnd {
+                sequences: Sequences::beginning_at(101),
+                log_end: 40,
+                batches: Some(Vec::new()),
+                extent,
+            };
+            judge(&position, SequenceBasis::Exact, &tail)
+        };
+        assert!(matches!(verdict(41), EndVerdict::SearchLogLater), "the followers may lag");
+        assert!(matches!(
+            verdict(40),
+            EndVerdict::Stop(PartitionState::Truncated { first_offset: 99, last_offset: 99, .. })
+        ));
+    }
 
     #[test]
     fn each_end_has_its_verdict() {

@@ -30,7 +30,7 @@ impl PartitionReplicator {
             from: self.position().target_offset,
             needs_sequences: self.copied.has_left_position()
                 || !self.attempts.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
-            needs_extent: self.keeps_offsets(),
+            needs_extent: self.keeps_offsets() || std::mem::take(&mut self.attempts.doubts_log_end),
             needs_batches: self.searches_batches(),
         })
     }
@@ -124,7 +124,7 @@ impl PartitionReplicator {
                 self.phase.change(|in_flight| Phase::Recovering(Recovery::at(now_ms, in_flight)));
             }
             EndVerdict::SearchLogLater => {
-                self.attempts.searches_batches = true;
+                (self.attempts.searches_batches, self.attempts.doubts_log_end) = (true, true);
                 self.back_off(now_ms);
             }
             EndVerdict::AwaitReplicas => self.back_off(now_ms),

@@ -5,7 +5,7 @@ use strait_wire::batch::Record;
 use super::*;
 use crate::copy::testing::{batch, fetch};
 use crate::copy::{Alignment, LogExtent};
-use crate::offset_map::{Located, Translation};
+use crate::offset_map::{Located, OffsetMap, Translation};
 use crate::offsets::{Downstream, Upstream};
 
 fn started(position: Position, is_compacted: bool) -> PartitionReplicator {
@@ -228,4 +228,18 @@ fn a_retention_gap_is_not_translated_to_an_offset_before_records_that_were_passe
     partition.on_target_end(&TargetEnd { extent, ..target(3, 10) }, 0);
     assert_eq!(partition.on_retention_gap(150), Some((100, 149)));
     assert_eq!(partition.map().locate(Upstream::offset(120)), Located::Known(Translation::Forgotten));
+}
+
+#[test]
+fn equal_ends_do_not_prove_equal_offsets() {
+    // The source begins at offset 1, and a marker at the target makes up for that.
+    for (runs, is_stopped) in [([(1, 0, 98), (99, 99, 1)], true), ([(0, 0, 99), (99, 99, 1)], false)] {
+        let mut map = OffsetMap::new(runs[0].0, 0);
+        for (source_base, target_base, count) in runs {
+            map.push(source_base, target_base, count).expect("runs in order");
+        }
+        let mut partition = started(Position { alignment: None, map: map.open_part(), ..position() }, false);
+        partition.on_target_end(&target(0, 0), 0);
+        assert_eq!(partition.state().is_stopped(), is_stopped, "{:?}", partition.state());
+    }
 }
