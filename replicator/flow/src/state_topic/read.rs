@@ -80,6 +80,11 @@ impl StateView {
         Self { keeps: Some(is_producer), ..Self::default() }
     }
 
+    /// A view that has only positions, and the owners that decide which of them count.
+    pub(crate) fn of_positions() -> Self {
+        Self { keeps: Some(|key| matches!(key, Key::Position { .. } | Key::Owner { .. })), ..Self::default() }
+    }
+
     /// Reduces the view to one [of producers](Self::of_producers).
     pub(crate) fn into_producers(self) -> Self {
         let mut view = Self::of_producers();

@@ -324,7 +324,7 @@ impl Planner {
     /// Plans by the newest listing, unless that was done.
     async fn plan(&mut self, is_urgent: bool) -> Result<Progress, PlanError> {
         self.read_notes().await?;
-        let is_urgent = self.look_for_copies() || is_urgent;
+        let is_urgent = self.look_for_copies().await? || is_urgent;
         let mut listing = self.context.listings.get(&self.context, is_urgent).await?;
         self.show_hidden_topics(&listing).await?;
         let is_compared = !self.context.shard.is_first() || self.compared_version == Some(listing.version);
