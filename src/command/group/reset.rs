@@ -151,7 +151,7 @@ impl To {
                 (None, None) if self.to_earliest => *first,
                 (None, None) => by_time.get(partition).copied().filter(|offset| *offset >= 0).unwrap_or(*end),
             };
-            offsets.insert(partition.clone(), wanted.clamp(*first, *end));
+            offsets.insert(partition.clone(), wanted.min(*end).max(*first));
         }
         Ok(offsets)
     }

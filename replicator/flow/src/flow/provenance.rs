@@ -48,7 +48,7 @@ pub(super) struct Classified {
 }
 
 /// Producer ids whose records are no copies of a flow's, nor what it copies.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct WritersBeside {
     pub(super) at_source: Arc<BTreeSet<i64>>,
     pub(super) at_target: Arc<BTreeSet<i64>>,
@@ -224,8 +224,9 @@ impl Provenance {
 
     /// Gives an origin a producer id. Another shard may have published one before, which then counts.
     async fn publish(&mut self, cluster_id: &str) -> Result<(), StateError> {
-        publish_producer_id(self.producers.route(), cluster_id, &self.target, &self.target_state).await?;
-        self.read_target().await?;
+        let view = (&mut self.target_view, Isolation::OutsideTransactions);
+        publish_producer_id(self.producers.route(), cluster_id, &self.target, &self.target_state, view)
+            .await?;
         self.producers.learn_published(&self.target_view.state);
         if self.producers.is_full() {
             let flow = &self.producers.route().flow;
@@ -242,17 +243,21 @@ impl Provenance {
     }
 }
 
-/// Gets a new producer id from the target for the records of an origin, and writes it to the target's state topic.
+/// Gets a new producer id from the target for the records of an origin, writes it to the target's state topic, and reads that on.
+///
+/// If several shards publish an id, the first one counts, but compaction would keep the last. So the others write the first one again.
 pub(super) async fn publish_producer_id(
     route: &Route,
     origin_cluster_id: &str,
     target: &Cluster,
     state: &StateTopic,
+    (view, isolation): (&mut StateView, Isolation),
 ) -> Result<(), StateError> {
     let new = target.init_producer_id().await?;
     let allocated = Identity { producer_id: new.producer_id, producer_epoch: new.producer_epoch };
     let identity = allocated.set_apart(&route.target_cluster_id);
     state.write(vec![route.producer_record(origin_cluster_id, identity)]).await?;
     debug!(flow = %route.flow, producer_id = identity.producer_id, origin_cluster_id, "stored the flow's producer id in the state topic");
-    Ok(())
+    state.catch_up(view, isolation).await?;
+    state.write(view.state.contested(&route.flow)).await
 }

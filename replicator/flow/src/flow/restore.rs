@@ -96,8 +96,8 @@ async fn start_up(
                 unfenced = join_all(ids.into_iter().map(fence)).await.into_iter().flatten().collect();
             }
             StartStep::PublishProducerId => {
-                publish_producer_id(&route, &route.source_cluster_id, &ends.target, state).await?;
-                state.catch_up(&mut view, Isolation::Committed).await?;
+                let view = (&mut view, Isolation::Committed);
+                publish_producer_id(&route, &route.source_cluster_id, &ends.target, state, view).await?;
             }
             StartStep::Write(records) => state.write(records).await?,
             StartStep::Done(restored) => return Ok((restored, view, unfenced)),

@@ -68,7 +68,10 @@ pub enum StateError {
     Unreadable { topic: &'static str, offset: i64, source: Poison },
     #[error("state topic {topic}-{STATE_PARTITION} has lost records that Strait had already read: {reason}")]
     Lost { topic: &'static str, reason: String },
-    #[error("an open transaction has blocked the reading of Strait's state topic for {waited:?}")]
+    #[error(
+        "an open transaction has blocked the reading of Strait's state topic for {waited:?}. If the cluster has lost data, the transaction \
+         may never end; find and abort it with kafka-transactions.sh (find-hanging, abort)"
+    )]
     Blocked { waited: Duration },
     #[error(
         "state topic {topic} does not accept the record of {bytes} bytes for {key}: raise its max.message.bytes"

@@ -100,7 +100,12 @@ impl Control {
         let was_paused = sides.flow.paused_topics.iter().any(|name| name == topic);
         let set_paused =
             |is_paused| self.edit(id, Edit::PauseTopics { names: vec![topic.to_owned()], is_paused }, &step);
-        set_paused(true).await?;
+        set_paused(true).await.map_err(|error| match error {
+            ControlError::Target { .. } if !was_paused => ControlError::Unfinished(format!(
+                "the recopy has not begun: {error}. If the topic is paused now, run `strait flow topic resume {id} {topic}`"
+            )),
+            error => error,
+        })?;
         let deleted = async {
             self.wait_until_paused(id, topic).await?;
             delete(&sides, &planned, how).await
@@ -114,7 +119,15 @@ impl Control {
             })?;
         }
         if !was_paused {
-            set_paused(false).await?;
+            set_paused(false).await.map_err(|error| {
+                let result = deleted.as_ref().map_or_else(
+                    |error| format!("the recopy failed: {error}"),
+                    |()| format!("{remote} was deleted"),
+                );
+                ControlError::Unfinished(format!(
+                    "{result}. The topic stays paused: {error}. Run `strait flow topic resume {id} {topic}`"
+                ))
+            })?;
         }
         deleted.map(|()| planned)
     }

@@ -27,6 +27,8 @@ pub enum SettingsError {
     State(#[from] StateError),
     #[error("the target cluster did not answer within {LIMIT:?}")]
     Timeout(#[from] tokio::time::error::Elapsed),
+    #[error("the change is stored, and takes effect once Strait can read it back: {0}")]
+    Unread(Box<Self>),
 }
 
 impl SettingsError {
@@ -36,6 +38,7 @@ impl SettingsError {
             Self::Client(error) => error.is_unauthorized(),
             Self::State(error) => error.is_unauthorized(),
             Self::Timeout(_) => false,
+            Self::Unread(error) => return error.unreadable(),
         };
         Unreadable { reason: self.to_string(), is_unauthorized }
     }
@@ -125,7 +128,7 @@ impl KeptSettings {
             Ok::<_, StateError>(topic)
         };
         self.topic = Some(timeout(LIMIT, writing).await??);
-        self.read().await
+        self.read().await.map_err(|error| SettingsError::Unread(Box::new(error)))
     }
 
     pub(super) async fn connect(&mut self) -> Result<Cluster, ClientError> {

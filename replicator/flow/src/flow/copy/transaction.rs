@@ -173,7 +173,7 @@ impl CopyTask {
 
     /// Finds out which of the blocked ids have ended their transaction.
     pub(super) fn look_at_blocked_ids(&mut self) {
-        if !self.is_due(BLOCKED_TICKS) || self.transaction_client.is_looking_at_blocked {
+        if !self.is_due(BLOCKED_TICKS) || self.transaction_client.is_looking_at_blocked || !self.owns_flow() {
             return;
         }
         let id = |spare| TransactionalId { shard: self.context.shard.clone(), spare };
@@ -186,9 +186,11 @@ impl CopyTask {
         self.events.push(Box::pin(async move {
             let mut found = Vec::new();
             for coordinator in coordinators {
-                found.extend(
-                    coordinator.lacking_markers().await.map(|lacking| (coordinator.id.spare, lacking)),
-                );
+                let Ok(lacking) = coordinator.lacking_markers().await else { continue };
+                // An earlier owner could not be fenced under this id while it was blocked.
+                if lacking.is_some() || coordinator.fence().await.is_ok() {
+                    found.push((coordinator.id.spare, lacking));
+                }
             }
             Event::BlockedIds(found)
         }));

@@ -124,6 +124,11 @@ impl Planner {
         let comparisons =
             filled.into_iter().map(|(name, log)| self.compare(listing, (name, log), &beside, &view.state));
         let comparisons: Vec<_> = stream::iter(comparisons).buffer_unordered(AT_ONCE).collect().await;
+        if self.context.provenance.lock().await.writers_beside().await? != beside {
+            // Another flow has begun to write meanwhile, and its copies may have been taken for originals.
+            comparisons.iter().for_each(|comparison| _ = fresh.remove(&comparison.name));
+            return Ok(found);
+        }
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
             let Comparison { name, log, end, .. } = comparison;

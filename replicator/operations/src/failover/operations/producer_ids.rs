@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
 use strait_client::{Cluster, Connection, ErrorCode};
 use strait_failover::producer_ids::{blocks_of, ids_to_use_up};
 use strait_wire::message::init_producer_id::InitProducerIdRequest;
@@ -13,7 +13,8 @@ use super::progress::places_of;
 
 /// Producers are described for at most this many partitions.
 const MOST_PARTITIONS: usize = 2_000;
-const REQUESTS_AT_ONCE: i64 = 50;
+/// A whole block of ids for each round trip.
+const REQUESTS_AT_ONCE: i64 = 1_000;
 /// The side stays closed for at most this long.
 const LIMIT: Duration = Duration::from_secs(4);
 /// A broker refuses requests for a moment while it asks the controller for the next block.
@@ -34,8 +35,9 @@ pub(super) async fn use_up(cluster: &Cluster, blocks: &BTreeSet<i64>) -> Result<
         return Ok(());
     }
     let brokers = cluster.metadata().await.brokers.keys().copied().collect::<Vec<_>>();
-    let all = try_join_all(brokers.into_iter().map(async |broker| {
-        let connection = cluster.connection_to(broker).await.map_err(|error| error.to_string())?;
+    let all = join_all(brokers.into_iter().map(async |broker| {
+        // Requests that are still queued at the time limit must not delay those that open the side.
+        let connection = cluster.dedicated(broker).await.map_err(|error| error.to_string())?;
         let mut count = 1;
         while count > 0 {
             let ids = join_all((0..count.min(REQUESTS_AT_ONCE)).map(|_| next_id(&connection))).await;
@@ -46,7 +48,7 @@ pub(super) async fn use_up(cluster: &Cluster, blocks: &BTreeSet<i64>) -> Result<
         }
         Ok::<_, String>(())
     }));
-    timeout(LIMIT, all).await.map_err(|_| format!("it took longer than {LIMIT:?}"))?.map(drop)
+    timeout(LIMIT, all).await.map_err(|_| format!("it took longer than {LIMIT:?}"))?.into_iter().collect()
 }
 
 async fn next_id(connection: &Connection) -> Result<Option<i64>, String> {

@@ -146,7 +146,8 @@ impl MatchingOffsets<'_> {
         };
         let offset = log.offset(ListOffsetsAt::Timestamp(first.time_ms)).await?;
         let offset = if offset < 0 { within.start } else { offset - BEFORE };
-        Ok(offset.clamp(within.start, within.end)..within.end)
+        // `within` is empty if retention has passed its end.
+        Ok(offset.min(within.end).max(within.start)..within.end)
     }
 
     /// Looks for the first records of one log in the other. Gives the offsets of one that both have, that of `of` first.

@@ -116,14 +116,16 @@ impl CopyTask {
                 answered.extend(known.map(|(index, _)| index));
             }
             Err(error) => {
-                error!(
-                    code = "source_state_unreadable",
-                    flow = %self.context.flow.id(), %error,
-                    "failed to access Strait's state topic at the source or at the target; Strait needs both to tell whether a producer \
-                     is an application or another flow. Source partitions with records from new producers are not replicated until \
-                     that succeeds"
-                );
-                self.report(error);
+                if let Some(error) = self.show_error(error) {
+                    error!(
+                        code = "source_state_unreadable",
+                        flow = %self.context.flow.id(), %error,
+                        "failed to access Strait's state topic at the source or at the target; Strait needs both to tell whether a producer \
+                         is an application or another flow. Source partitions with records from new producers are not replicated until \
+                         that succeeds"
+                    );
+                }
+                self.context.refresh.notify_one();
                 answered.iter().for_each(|index| self.return_to_session(*index));
             }
         }
