@@ -92,13 +92,16 @@ impl Simulated {
         };
         let Image { logs, folder } = image.with_context(|| format!("{site} has no such disk"))?;
         match disk {
-            Disk::Shorter => logs.lose_power(),
+            // Kafka cuts a log at its first hole, whereas Strait's broker would keep the batches after it.
+            Disk::Shorter => logs.lose_ends(),
             Disk::Without(topic) => {
                 for entry in
                     logs.list(&folder)?.iter().filter(|entry| Topic::named(&entry.name) == Some(topic))
                 {
                     logs.remove_folder(&folder.join(&entry.name))?;
                 }
+                // Kafka begins such a log at offset 0 again, whereas Strait's broker would continue after its checkpoint.
+                drop(logs.remove(&folder.join("recovery-point-offset-checkpoint")));
             }
             _ => {}
         }

@@ -81,7 +81,12 @@ impl FaultyStore {
 
     /// Ends all open files. What was not flushed is lost, whole or in part, as the seed will have it.
     pub fn lose_power(&self) {
-        self.state().lose_power();
+        self.state().lose_power(true);
+    }
+
+    /// Like [`Self::lose_power`], but what survives of a file's appended bytes has no hole.
+    pub fn lose_ends(&self) {
+        self.state().lose_power(false);
     }
 }
 

@@ -168,7 +168,7 @@ impl State {
     pub(super) fn may_sync(&mut self) -> io::Result<()> {
         if let Some(left) = &mut self.syncs_left {
             let Some(fewer) = left.checked_sub(1) else {
-                self.lose_power();
+                self.lose_power(true);
                 return Err(io::Error::other("the power was lost"));
             };
             *left = fewer;
@@ -211,7 +211,7 @@ impl State {
     }
 
     /// Some flushes may have happened without a request.
-    pub(super) fn lose_power(&mut self) {
+    pub(super) fn lose_power(&mut self, leaves_holes: bool) {
         self.life += 1;
         self.syncs_left = None;
         let survived = self.random.below(self.journal.len() as u64 + 1) as usize;
@@ -219,18 +219,18 @@ impl State {
         self.sync_names();
         self.names.clone_from(&self.flushed_names);
         let inodes: Vec<Inode> = self.contents.keys().copied().collect();
-        inodes.into_iter().for_each(|inode| self.lose_bytes(inode));
+        inodes.into_iter().for_each(|inode| self.lose_bytes(inode, leaves_holes));
     }
 
     /// Of appended bytes a part survives, perhaps with zeros in it, and so it is with bytes over zeros; of other changes all
     /// or nothing.
-    fn lose_bytes(&mut self, inode: Inode) {
+    fn lose_bytes(&mut self, inode: Inode, leaves_holes: bool) {
         let Some(mut content) = self.contents.remove(&inode) else { return };
         if let Some(same) = content.filled_over() {
             let added = &content.bytes[same..];
             let kept = self.random.below(added.len() as u64 + 1) as usize;
             let mut added = added[..kept].to_vec();
-            if kept > 0 && self.random.below(3) == 0 {
+            if leaves_holes && kept > 0 && self.random.below(3) == 0 {
                 let hole = self.random.below(kept as u64) as usize;
                 let end = hole + self.random.below((kept - hole) as u64) as usize;
                 added[hole..end].fill(0);
