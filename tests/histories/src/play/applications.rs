@@ -266,7 +266,11 @@ impl Place {
             return Ok(());
         }
         self.revoke(stage, user).await?;
-        let acls = Vec::from_iter(operations.iter().map(|operation| allow(user, &self.name, *operation)));
+        let mut acls = Vec::from_iter(operations.iter().map(|operation| allow(user, &self.name, *operation)));
+        if stage.facts().setup.authorizer == Authorizer::OpenByDefault && self.site != Site::East {
+            // Whoever gives a topic its first ACL must think of its other users.
+            acls.insert(0, Acl { principal: "User:strait".to_owned(), ..allow(user, &self.name, acl::ALL) });
+        }
         self.admin.create_acls(&acls).await?.into_iter().collect::<Result<(), _>>()?;
         self.note_right(stage, user, operations);
         Ok(())

@@ -4,15 +4,19 @@ use std::collections::BTreeMap;
 
 use anyhow::Result;
 use serde_json::{Value, json};
-use strait_client::NewPartitions;
+use strait_client::{Cluster, NewPartitions, TopicPartition};
+use strait_wire::message::describe_producers::{DescribeProducersRequest, TopicRequest};
+use strait_wire::message::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
 use ureq::http::Method;
 
 use super::applications::Applications;
 use super::operations::run_move;
 use super::stage::Stage;
 use super::topic_commands::change_topic;
-use crate::check::{Circumstance, Failure, Symptom, check_stop, is_second_path};
-use crate::history::{Command, Move, Operation, Pair, Topic, TopicCommand};
+use crate::check::{Circumstance, Failure, FlowStatus, Symptom, check_stop, is_second_path};
+use crate::history::{Command, Disk, Move, Operation, Pair, Process, Signal, Topic, TopicCommand};
 
 /// The states in which a partition waits for a person.
 const STOPPED: [&str; 6] = ["retention_gap", "recreated", "truncated", "diverged", "refused", "shifted"];
@@ -42,7 +46,10 @@ impl Remedies {
         stage: &mut Stage,
         applications: &mut Applications,
     ) -> Result<bool> {
-        let has_tried = self.follow_advice(stage).await
+        let has_tried = self.restart_flow(stage).await
+            || self.restart_fenced_daemon(stage).await?
+            || !applications.are_at_work() && self.abort_hanging_transaction(stage).await?
+            || self.follow_advice(stage).await
             || self.add_partitions(stage).await?
             || self.run_operation(stage, applications).await?
             || self.restart_partition(stage).await?;
@@ -50,6 +57,76 @@ impl Remedies {
             stage.facts().disturb();
         }
         Ok(has_tried)
+    }
+
+    /// Accepts a cluster that was rebuilt with a new id.
+    async fn restart_flow(&mut self, stage: &mut Stage) -> bool {
+        let is_advised = |flow: &FlowStatus| {
+            flow.last_error.as_ref().is_some_and(|error| error.contains("`strait flow restart "))
+        };
+        let mut flows = Vec::from_iter(
+            stage
+                .facts()
+                .status
+                .flows
+                .iter()
+                .filter(|(_, flow)| is_advised(flow))
+                .map(|(_, flow)| flow.pair()),
+        );
+        flows.retain(|_| stage.facts().has(Circumstance::Damage));
+        let Some(flow) = flows.into_iter().find(|flow| self.attempt(format!("restart {flow}")).is_some())
+        else {
+            return false;
+        };
+        stage.tell(Command::Restart(flow));
+        drop(stage.post(&format!("flows/{flow}/restart"), Value::Null).await);
+        true
+    }
+
+    /// A daemon that has lost a flow to another one becomes its standby only after a restart.
+    async fn restart_fenced_daemon(&mut self, stage: &mut Stage) -> Result<bool> {
+        let flows = stage.facts().status.flows.clone();
+        let mut fenced = flows
+            .iter()
+            .filter(|(_, flow)| flow.state == "fenced" && stage.facts().has(Circumstance::SeveralDaemons));
+        let Some((daemon, _)) =
+            fenced.find(|(daemon, _)| self.attempt(format!("restart {daemon}")) == Some(false))
+        else {
+            return Ok(false);
+        };
+        let daemon = Process::Daemon(*daemon);
+        stage.tell(format_args!("The operator restarts {daemon}, which is fenced."));
+        stage.world.stop(daemon, Signal::Terminate).await?;
+        stage.world.run(daemon, Disk::Whole).await.map(|_| true)
+    }
+
+    /// A damaged cluster can forget a transaction that is open in a log. This does what `kafka-transactions.sh abort` does.
+    async fn abort_hanging_transaction(&mut self, stage: &mut Stage) -> Result<bool> {
+        let status = stage.facts().status.clone();
+        let blocked = status.partitions.iter().filter(|(_, one)| one.state == "blocked_by_transaction");
+        let blocked = blocked.map(|(flow, one)| (flow.source, (one.topic.clone(), one.partition)));
+        let is_advised =
+            |flow: &FlowStatus| flow.last_error.as_ref().is_some_and(|error| error.contains("find-hanging"));
+        let of_state = status
+            .flows
+            .iter()
+            .filter(|(_, flow)| is_advised(flow))
+            .map(|(_, flow)| (flow.target, ("__strait_state".to_owned(), 0)));
+        for (site, place) in blocked.chain(of_state) {
+            let Some(admin) =
+                stage.world.admin(site).cloned().filter(|_| stage.facts().has(Circumstance::Damage))
+            else {
+                continue;
+            };
+            if self.attempt(format!("abort {site} {place:?}")).is_some() {
+                stage.tell(format_args!(
+                    "$ kafka-transactions.sh abort --topic {} --partition {}   # at {site}",
+                    place.0, place.1
+                ));
+                return abort_open_transactions(&admin, place).await.map(|()| true);
+            }
+        }
+        Ok(false)
     }
 
     /// Changes the setting that the last report or a partition names.
@@ -142,6 +219,27 @@ impl Remedies {
         }
         Ok(false)
     }
+}
+
+async fn abort_open_transactions(admin: &Cluster, place: TopicPartition) -> Result<()> {
+    let broker = admin.metadata().await.brokers.keys().next().copied().unwrap_or_default();
+    let broker = admin.connection_to(broker).await?;
+    let topics = vec![TopicRequest { name: place.0.clone(), partition_indexes: vec![place.1] }];
+    let described = broker.call(&DescribeProducersRequest { topics }).await?.topics;
+    let producers = described
+        .into_iter()
+        .flat_map(|topic| topic.partitions)
+        .flat_map(|partition| partition.active_producers);
+    let markers = producers.filter(|one| one.current_txn_start_offset >= 0).map(|one| WritableTxnMarker {
+        producer_id: one.producer_id,
+        producer_epoch: one.producer_epoch as i16,
+        transaction_result: false,
+        topics: vec![WritableTxnMarkerTopic { name: place.0.clone(), partition_indexes: vec![place.1] }],
+        coordinator_epoch: one.coordinator_epoch.max(0),
+        transaction_version: 0,
+    });
+    broker.call(&WriteTxnMarkersRequest { markers: markers.collect() }).await?;
+    Ok(())
 }
 
 async fn update(stage: &mut Stage, flow: &str, key: &str, value: &str) {

@@ -21,6 +21,8 @@ use crate::history::{Disk, Pair, Records, Topic, Write};
 const POLL: Duration = Duration::from_secs(4);
 /// Longer than Strait's waits for a lease, for late requests and for an open transaction together.
 const PATIENCE: Duration = Duration::from_secs(80);
+/// The copies that fill compaction holes are to be removed within minutes.
+const CLEANING: Duration = Duration::from_secs(300);
 /// Long enough for Strait to notice that a cluster is back, and to close it.
 const NOTICE: Duration = Duration::from_secs(16);
 
@@ -56,7 +58,11 @@ pub(super) async fn settle(
             if is_overdue || check_copies(&stage.facts()).is_empty() {
                 evaluate_readiness(&stage.world, &stage.shared_facts).await?;
                 let failures = check_copies(&stage.facts());
-                if is_overdue || failures.is_empty() {
+                let awaits_cleaner =
+                    failures.iter().any(|failure| failure.detail.contains("log cleaner has not removed"));
+                if is_overdue && (!awaits_cleaner || stage.now() > changed_at + CLEANING)
+                    || failures.is_empty()
+                {
                     stage.fail(failures)?;
                     return verify(stage).await;
                 }

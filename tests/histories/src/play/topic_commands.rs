@@ -52,5 +52,6 @@ pub(super) async fn change_topic(
             record.may_repeat |= command == ResetToEarliest;
         });
     }
-    (answer, undo.map(|command| Command::Topic { flow, topic, command }))
+    let is_left_paused = answer.as_ref().is_err_and(|problem| problem.contains("`strait flow topic resume "));
+    (answer, undo.or(is_left_paused.then_some(Resume)).map(|command| Command::Topic { flow, topic, command }))
 }
