@@ -87,6 +87,10 @@ pub(crate) struct Written {
     pub(crate) may_repeat: bool,
     /// The clusters that have lost it, and that nothing is meant to refill.
     pub(crate) not_expected_at: BTreeSet<Site>,
+    /// The clusters that had it when their log was deleted on purpose.
+    pub(crate) deleted_at: BTreeSet<Site>,
+    /// The clusters that may have lost it in another way, such as by damage or retention.
+    pub(crate) destroyed_at: BTreeSet<Site>,
 }
 
 impl Written {
@@ -107,6 +111,8 @@ impl Written {
             may_vanish,
             may_repeat,
             not_expected_at,
+            deleted_at: BTreeSet::new(),
+            destroyed_at: BTreeSet::new(),
         }
     }
 
@@ -236,6 +242,7 @@ pub(crate) struct Facts {
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
     pub(crate) may_repeat_at: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
+    pub(crate) has_restarted_broker: bool,
     /// The flows that select topics by a mistyped pattern, of which no answer has warned.
     pub(crate) mistyped: BTreeSet<Pair>,
     /// The source topics that the operator has taken out of a flow, because Strait refused a second path to their remote topic.
@@ -293,6 +300,7 @@ impl Facts {
                 .map(|flow| flow.pair.target)
                 .collect(),
             has_warned_of_split_brain: false,
+            has_restarted_broker: false,
             mistyped: BTreeSet::new(),
             refused_paths: BTreeSet::new(),
         }
@@ -332,6 +340,14 @@ impl Facts {
         (state.changed_at, state.is_deleted) = (None, true);
         self.each_record(Some(topic), |record| (record.is_optional, record.may_repeat) = (true, true));
         self.stay += 1;
+    }
+
+    /// The records that a cluster has of this topic are about to be deleted.
+    pub(crate) fn note_deletion(&mut self, site: Site, topic: Topic) {
+        let logs = self.logs.iter().filter(|(id, _)| id.site == site && id.is_of(topic));
+        for record in logs.flat_map(|(_, log)| log.records()) {
+            self.records[record].deleted_at.insert(site);
+        }
     }
 
     /// A failover cannot bring the ACLs and offsets that changed just before it.

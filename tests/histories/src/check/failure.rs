@@ -24,6 +24,10 @@ pub(crate) enum Symptom {
     OldValueWins,
     CodecChanged,
     DeletedTopicReturned,
+    /// A copy was removed from the target, although nobody had deleted its record.
+    CopyDeleted,
+    /// A flow follows deletions, and the target keeps a deleted record without a word.
+    DeletionNotFollowed,
     EndlessRepeats,
     /// With equal offsets, the clusters disagree about an offset, and the status does not say so.
     UnreportedShift,

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::answers::CheckResult;
+use super::deletions::is_held_back;
 use super::records::{doubled, lacking, missing};
-use super::routes::routes;
+use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, PartitionStatus, RecordId, Symptom, Verification};
-use crate::history::{MISTYPED_PATTERN, Naming, Pair};
+use crate::history::{MISTYPED_PATTERN, Naming, Pair, Site};
 
 /// A record of a healthy partition arrives within this time, even after a wait for late requests.
 const COPY_TIME: Duration = Duration::from_secs(60);
@@ -94,7 +95,10 @@ pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<
     let routes = routes(facts);
     let has_idle_flow =
         facts.setup.flows.iter().any(|flow| routes.iter().all(|route| route.pair() != flow.pair));
-    let has_cause = facts.has(Circumstance::StrayWrite) || !facts.named.is_empty() || has_idle_flow;
+    let has_cause = facts.has(Circumstance::StrayWrite)
+        || !facts.named.is_empty()
+        || has_idle_flow
+        || facts.setup.flows.iter().any(|flow| is_held_back(facts, flow.pair));
     attention(facts)
         .filter(|_| is_everything_copied && !has_cause)
         .map(|text| Failure::new(Symptom::FalseAlarm, text))

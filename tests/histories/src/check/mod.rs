@@ -1,6 +1,7 @@
 //! The checker. It judges [`Facts`] without I/O, and shares no code with the product's verification.
 
 mod answers;
+mod deletions;
 mod facts;
 mod failure;
 mod groups;
@@ -31,9 +32,14 @@ pub(crate) fn check_always(facts: &Facts) -> Vec<Failure> {
 
 /// What must hold when the faults have stopped and the next steps have been followed.
 pub(crate) fn check_copies(facts: &Facts) -> Vec<Failure> {
-    let mut failures =
-        [records::check(facts), offsets::check(facts), groups::check(facts), permissions::check(facts)]
-            .concat();
+    let mut failures = [
+        records::check(facts),
+        deletions::check(facts),
+        offsets::check(facts),
+        groups::check(facts),
+        permissions::check(facts),
+    ]
+    .concat();
     failures.extend(health::check_status(facts, failures.is_empty()));
     failures
 }

@@ -141,6 +141,29 @@ fn the_source_must_have_the_records_of_the_target_only_after_a_move() {
 }
 
 #[test]
+fn a_copy_is_deleted_only_with_its_record_and_only_by_a_flow_that_follows_deletions() {
+    use Symptom::{CopyDeleted, DeletionNotFollowed};
+    let cases: [(bool, bool, &[RecordId], &[Symptom]); 5] = [
+        (true, true, &[], &[]),
+        (true, true, ALL, &[DeletionNotFollowed]),
+        (true, false, &[], &[CopyDeleted]),
+        (false, true, &[], &[CopyDeleted]),
+        (false, true, ALL, &[]),
+    ];
+    for (follows_deletions, is_deleted, at_target, expected) in cases {
+        let mut facts = healthy(Topic::Orders);
+        facts.setup.flows[0].follows_deletions = follows_deletions;
+        show_flow(&mut facts, "running", None);
+        if is_deleted {
+            facts.note_deletion(East, Topic::Orders);
+        }
+        set_log(&mut facts, East, 0, &[]);
+        set_log(&mut facts, West, 0, at_target);
+        assert_eq!(symptoms(&facts), expected, "{follows_deletions} {is_deleted} {at_target:?}");
+    }
+}
+
+#[test]
 fn aborted_and_foreign_records_are_found() {
     let mut facts = healthy(Topic::Orders);
     facts.records[2].fate = Fate::Aborted;

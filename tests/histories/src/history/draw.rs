@@ -82,7 +82,10 @@ impl History {
             // Some kinds dominate a seed, so that they also follow each other.
             drawer.chance(percent).then(|| (weight * drawer.pick(&[1, 1, 3]), kind))
         };
-        let kinds: Vec<(u32, Kind)> = KINDS.iter().filter_map(weigh).collect();
+        let mut kinds: Vec<(u32, Kind)> = KINDS.iter().filter_map(weigh).collect();
+        if drawer.setup.flows.iter().any(|flow| flow.follows_deletions) {
+            kinds.push((8, Drawer::expire));
+        }
         let prelude = drawer.prelude();
         let length = drawer.random.usize(5..=30).max(drawer.random.usize(5..=30));
         drawer.steps.push(Step::Wait { seconds: 3 });
@@ -137,14 +140,11 @@ fn draw_setup(random: &mut Rng) -> Setup {
         random,
         &[(7, Offsets::Translated), (2 * same, Offsets::Same), (same, Offsets::SameByTopic)],
     );
+    let follows_deletions = random.u8(..6) == 0;
     let mut flow = |&(source, target): &(Site, Site)| {
         let other = u32::from(offsets == Offsets::Translated);
-        let at_least_once = if matches!(naming, Naming::Identity | Naming::Regex) { 0 } else { 2 * other };
-        let deliveries = [
-            (8, Delivery::ExactlyOnce),
-            (other, Delivery::Transactions),
-            (at_least_once, Delivery::AtLeastOnce),
-        ];
+        let deliveries =
+            [(8, Delivery::ExactlyOnce), (other, Delivery::Transactions), (2 * other, Delivery::AtLeastOnce)];
         let (delivery, has_filter) = (weighted(random, &deliveries), random.u8(..10) == 0);
         Flow {
             pair: Pair { source, target },
@@ -153,6 +153,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
             delivery,
             has_filter,
             starts_at_latest: random.u8(..25) == 0,
+            follows_deletions: follows_deletions && delivery != Delivery::AtLeastOnce,
         }
     };
     let flows = pairs.iter().map(&mut flow).collect();

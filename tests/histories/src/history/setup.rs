@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use strum::{Display, EnumString, VariantArray};
 
+/// Long enough for the checker to see a copy before it is deleted.
+const DELETION_DELAY_MS: u64 = 20_000;
+
 /// A cluster. Applications begin at `East`.
 #[derive(
     Clone,
@@ -141,13 +144,23 @@ pub(crate) struct Flow {
     /// Drops the records that have the header `private`.
     pub(crate) has_filter: bool,
     pub(crate) starts_at_latest: bool,
+    #[serde(default)]
+    pub(crate) follows_deletions: bool,
 }
 
 impl Flow {
     #[cfg(test)]
     pub(crate) fn with_defaults(pair: Pair) -> Self {
         let (naming, offsets, delivery) = Default::default();
-        Self { pair, naming, offsets, delivery, has_filter: false, starts_at_latest: false }
+        Self {
+            pair,
+            naming,
+            offsets,
+            delivery,
+            has_filter: false,
+            starts_at_latest: false,
+            follows_deletions: false,
+        }
     }
 
     pub(crate) fn keeps_offsets(&self) -> bool {
@@ -193,6 +206,9 @@ impl Flow {
         }
         if self.starts_at_latest {
             keys["initial_offset"] = json!("latest");
+        }
+        if self.follows_deletions {
+            keys["follow_deletions_after_ms"] = json!(DELETION_DELAY_MS);
         }
         keys
     }

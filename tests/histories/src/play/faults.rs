@@ -35,7 +35,10 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
         Fault::Stop(process, _) | Fault::Start(process, _) if !stage.world.has(process) => {
             stage.tell_result("(not possible now)");
         }
-        Fault::Stop(process, signal) => stage.world.stop(process, signal).await?,
+        Fault::Stop(process, signal) => {
+            stage.facts().has_restarted_broker |= matches!(process, Process::Broker(_));
+            stage.world.stop(process, signal).await?;
+        }
         Fault::Start(process, disk) => start(stage, process, disk).await?,
         Fault::Cut { site, daemon } => lines.cut(site, daemon),
         Fault::Slow { site, round_trip_ms } => lines.slow(site, Duration::from_millis(round_trip_ms)),
@@ -75,6 +78,7 @@ fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
         state.rights.clear();
         facts.each_record(Some(topic), |record| {
             record.may_vanish = true;
+            record.destroyed_at.insert(site);
             record.is_optional |= is_latest;
             record.not_expected_at.extend(has_producers.then_some(site));
         });
@@ -110,6 +114,7 @@ fn note_days(facts: &mut Facts, now: Duration) {
         if now + OLD >= record.at + RETENTION {
             record.may_vanish |= may_vanish;
             record.not_expected_at.extend(Site::VARIANTS);
+            record.destroyed_at.extend(Site::VARIANTS);
         }
     });
     // An offset that was synced earlier, and has not changed since, expires first.
@@ -130,6 +135,8 @@ async fn expire(stage: &mut Stage, site: Site, topic: Topic) -> Result<()> {
         .filter(|log| log.site == site && log.is_of(topic))
         .map(|log| (log.name.clone(), log.partition))
         .collect();
+    read_cluster(&stage.world, &stage.shared_facts, site).await?;
+    stage.facts().note_deletion(site, topic);
     admin.delete_records(&Vec::from_iter(logs.into_iter().map(|log| (log, ALL_RECORDS)))).await?;
     read_cluster(&stage.world, &stage.shared_facts, site).await?;
     let facts = &mut *stage.facts();
@@ -138,6 +145,8 @@ async fn expire(stage: &mut Stage, site: Site, topic: Topic) -> Result<()> {
     facts.each_record(Some(topic), |record| {
         record.may_vanish |= may_vanish;
         record.not_expected_at.insert(site);
+        // It may have arrived just before the deletion.
+        record.destroyed_at.insert(site);
     });
     Ok(())
 }

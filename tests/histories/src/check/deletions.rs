@@ -1,0 +1,60 @@
+//! A copy is deleted if its record was deleted and the flow follows deletions, and for no other reason.
+
+use std::collections::BTreeSet;
+
+use super::routes::{Route, routes};
+use super::{Circumstance, Facts, Failure, RecordId, Symptom};
+use crate::history::{Pair, Topic};
+
+const HELD_BACK: &str = "records that the source has deleted stay in";
+
+pub(super) fn check(facts: &Facts) -> Vec<Failure> {
+    let mut routes = routes(facts);
+    routes.retain(|route| !route.from.is_of(Topic::Prices) && route.pair() == route.flow.pair);
+    let (deleted, kept) = (|route| copy_deleted(facts, route), |route| not_followed(facts, route));
+    routes.iter().find_map(deleted).into_iter().chain(routes.iter().find_map(kept)).collect()
+}
+
+/// Whether the flow says that it cannot follow a deletion, and the history has a reason for that.
+pub(super) fn is_held_back(facts: &Facts, pair: Pair) -> bool {
+    use Circumstance::*;
+    let has_cause =
+        [Damage, DeletedTopic, Recopy, StrayWrite, TwoWay, Graph, Move].into_iter().any(|one| facts.has(one));
+    // A broker that restarts begins a new leader epoch.
+    (has_cause || facts.has_restarted_broker && facts.named.iter().any(|named| named.flow == pair))
+        && facts
+            .status
+            .of(pair)
+            .any(|flow| flow.last_error.as_ref().is_some_and(|error| error.contains(HELD_BACK)))
+}
+
+fn copy_deleted(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
+    let present: BTreeSet<RecordId> = facts.logs.get(&route.to)?.records().collect();
+    let gone = facts.ever_in(&route.to).find(|id| {
+        let record = &facts.records[*id];
+        let is_followed = route.flow.follows_deletions && !record.deleted_at.is_empty();
+        let is_excused = is_followed || record.is_optional || record.destroyed_at.contains(&route.to.site);
+        !present.contains(id) && !is_excused && !facts.has(Circumstance::Recopy)
+    })?;
+    Some(Failure::new(
+        Symptom::CopyDeleted,
+        format!("{} has had {}, and has it no more", route.to, facts.describe(gone)),
+    ))
+}
+
+fn not_followed(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
+    let is_copying = facts.status.of(route.pair()).any(|flow| flow.state == "running");
+    if !route.flow.follows_deletions || !is_copying || is_held_back(facts, route.pair()) {
+        return None;
+    }
+    let at_source: BTreeSet<RecordId> = facts.logs[&route.from].records().collect();
+    let kept = facts.logs.get(&route.to)?.records().find(|id| {
+        let record = &facts.records[*id];
+        let is_copy = record.log.site != route.to.site && !record.is_optional && !record.may_vanish;
+        is_copy && record.deleted_at.contains(&route.from.site) && !at_source.contains(id)
+    })?;
+    Some(Failure::new(
+        Symptom::DeletionNotFollowed,
+        format!("{} still has {}", route.to, facts.describe(kept)),
+    ))
+}
