@@ -10,10 +10,17 @@ pub(crate) struct FlowStatus {
     pub(crate) target: Site,
     pub(crate) state: String,
     pub(crate) last_error: Option<String>,
+    #[serde(default)]
+    pub(crate) errors: Vec<FlowError>,
     pub(crate) inactive: Option<Inactive>,
     pub(crate) partition_count: u64,
     pub(crate) lag_records: Option<i64>,
     pub(crate) repeated_records_total: u64,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct FlowError {
+    pub(crate) subject: String,
 }
 
 #[derive(Clone, Debug, Deserialize)]

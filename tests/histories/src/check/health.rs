@@ -19,7 +19,8 @@ fn attention(facts: &Facts) -> Option<String> {
         ["running", "padding", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
     facts.status.flows.iter().find_map(|(daemon, flow)| {
         let (pair, state) = (flow.pair(), flow.state.as_str());
-        if flow.last_error.is_some() || !WITHOUT_PROBLEM.contains(&state) {
+        let names_owner = state == "standby" && flow.errors.iter().all(|error| error.subject == "owner");
+        if flow.last_error.is_some() && !names_owner || !WITHOUT_PROBLEM.contains(&state) {
             return Some(format!(
                 "{pair} is {state}: {}",
                 flow.last_error.as_deref().unwrap_or("no error is named")
@@ -37,9 +38,34 @@ fn attention(facts: &Facts) -> Option<String> {
             .find(|(of, id, _)| (of, *id) == (daemon, pair) && state != "paused")?;
         // These two tell of the last drill and the last verification, which may have met a fault that has ended since.
         let is_of_past = |check: &CheckResult| ["drill", "verification"].contains(&check.check.as_str());
-        let failed = readiness.checks.iter().find(|check| check.level == "failure" && !is_of_past(check))?;
+        let is_true = |check: &CheckResult| {
+            check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
+        };
+        let failed = readiness
+            .checks
+            .iter()
+            .find(|check| check.level == "failure" && !is_of_past(check) && !is_true(check))?;
         Some(format!("{pair} is {state} and fails the check {}: {}", failed.check, failed.found))
     })
+}
+
+/// Whether a group has an offset at the flow's source and none at its target, and the offset map has a reason not to reach that offset.
+fn lacks_translation(facts: &Facts, flow: Pair) -> bool {
+    let has_cause = [Circumstance::Latest, Circumstance::Damage, Circumstance::Recopy]
+        .into_iter()
+        .any(|one| facts.has(one));
+    let lacks = |route: &Route<'_>| {
+        let mut at_source = facts.committed.keys().filter(|(_, log)| *log == route.from);
+        at_source.any(|(group, _)| !facts.committed.contains_key(&(*group, route.to.clone())))
+    };
+    // Only a ring of three clusters has a flow into east, and none in the opposite direction.
+    let mut into_east = facts
+        .setup
+        .flows
+        .iter()
+        .filter(|one| one.pair.target == Site::East && one.naming == Naming::Identity);
+    let is_ring = into_east.any(|one| !facts.setup.is_two_way(one.pair));
+    (has_cause || is_ring) && routes(facts).iter().any(|route| route.pair() == flow && lacks(route))
 }
 
 pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<Failure> {
