@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
-fn search(arguments: &[&str]) {
+fn run(arguments: &[&str]) {
     // Cargo's variable for this path has a hyphen in its name, so the shell of tests/compile drops it.
     let test = std::env::current_exe().expect("the path of this test");
     let executable = test.ancestors().nth(2).expect("the profile's folder").join("strait-histories");
-    let output = Command::new(executable).arg("search").args(arguments).output();
+    let output = Command::new(executable).args(arguments).output();
     let output = output.expect("the simulation starts");
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{printed}");
@@ -15,10 +15,19 @@ fn search(arguments: &[&str]) {
 
 #[test]
 fn random_histories_have_only_known_failures() {
-    search(&["--count", &std::env::var("STRAIT_HISTORIES").unwrap_or_else(|_| "100".to_owned())]);
+    run(&["search", "--count", &std::env::var("STRAIT_HISTORIES").unwrap_or_else(|_| "100".to_owned())]);
 }
 
 #[test]
 fn a_history_repeats_exactly() {
-    search(&["--count", "3", "--twice", "--jobs", "1"]);
+    run(&["search", "--count", "3", "--twice", "--jobs", "1"]);
+}
+
+#[test]
+fn saved_histories_have_no_failure() {
+    let files = Vec::from_iter(std::fs::read_dir("saved").expect("the folder of saved histories"));
+    assert!(!files.is_empty());
+    for file in files {
+        run(&["play", &file.expect("an entry").path().to_string_lossy()]);
+    }
 }
