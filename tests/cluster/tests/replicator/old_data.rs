@@ -85,6 +85,7 @@ fn transactions(bridge: &Bridge, random: &mut Random) {
 }
 
 /// Transactions of two producers between each other, one in three aborted; gives how many records are committed.
+/// The last transaction is committed, because a copy may end with a marker if its source ends with a long aborted one.
 fn fill_transactions(bridge: &Bridge, name: &str, random: &mut Random) -> usize {
     let begin = (SystemTime::now() - 30 * DAY).duration_since(SystemTime::UNIX_EPOCH).expect("after 1970");
     let begin = i64::try_from(begin.as_millis()).expect("small");
@@ -92,7 +93,8 @@ fn fill_transactions(bridge: &Bridge, name: &str, random: &mut Random) -> usize 
         Writer::transactional(&bridge.east.address(), id, &[("batch.size", "16384")]).expect("a producer")
     });
     let mut visible = 0;
-    for round in 0..8.max(kills() * 2) {
+    let rounds = 8.max(kills() * 2);
+    for round in 0..rounds {
         for writer in &writers {
             writer.begin().expect("begun");
         }
@@ -107,8 +109,9 @@ fn fill_transactions(bridge: &Bridge, name: &str, random: &mut Random) -> usize 
                 writer.flush().expect("acknowledged");
             }
         }
-        for writer in &writers {
-            if random.between(0, 3) == 0 {
+        for (party, writer) in writers.iter().enumerate() {
+            let is_last = round + 1 == rounds && party + 1 == writers.len();
+            if random.between(0, 3) == 0 && !is_last {
                 writer.abort().expect("aborted");
             } else {
                 writer.commit().expect("committed");
