@@ -23,7 +23,7 @@ enum ProbeError {
 }
 
 /// The age in milliseconds from which on sequences no longer protect a record, by the shortest expiration of any broker.
-/// A flow that copies at least once has no producer id, and gets 0.
+/// A flow without a producer id gets 0.
 pub(in crate::flow) async fn old_after_ms(flow: &Flow, target: &Cluster) -> i64 {
     if !flow.has_producer_id() {
         return 0;

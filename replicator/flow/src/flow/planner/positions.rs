@@ -63,7 +63,7 @@ impl Planner {
         Ok(())
     }
 
-    /// What is copied at least once leaves no sequences, so that no later start counts by those of before.
+    /// A flow without a producer id drops its stored sequences, so that no later start counts records by them.
     async fn forget_sequences(&mut self) -> Result<(), PlanError> {
         if self.context.flow.has_producer_id() {
             return Ok(());
