@@ -109,7 +109,7 @@ impl<'a> EndSearch<'a> {
             };
             let header = batch.header();
             next = next.max(header.next_offset());
-            if header.next_offset() > asked && self.identities.origin_of(header.producer_id).is_none() {
+            if header.next_offset() > asked && !self.identities.writes_records_as(header.producer_id) {
                 let is_own =
                     self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
                 self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);

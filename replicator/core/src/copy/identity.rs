@@ -114,6 +114,13 @@ impl Identities {
         u16::try_from(index).ok().map(Origin)
     }
 
+    /// Whether the flow's records have this producer id. Those of a flow without producer ids have none.
+    pub(super) fn writes_records_as(&self, producer_id: i64) -> bool {
+        self.origin_of(producer_id).is_some()
+            || self.transactional.is_some_and(|identity| identity.producer_id == producer_id)
+            || producer_id < 0 && self.by_origin.is_empty()
+    }
+
     /// Origins with their producer ids.
     pub fn producer_ids(&self) -> impl Iterator<Item = (Origin, i64)> {
         let known = (0..).zip(&self.by_origin);

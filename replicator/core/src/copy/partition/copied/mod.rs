@@ -32,6 +32,8 @@ pub(super) struct Copied {
     repeated: u64,
     /// A batch was acknowledged at this target offset, below the position. The target has lost at least what it had from there on.
     lost_from: Option<i64>,
+    /// The remote partition was seen to end at this offset, below the position. Other writers may have filled it up since.
+    short_end: Option<i64>,
 }
 
 impl Copied {
@@ -46,6 +48,7 @@ impl Copied {
             last_record: None,
             repeated: 0,
             lost_from: None,
+            short_end: None,
             position,
         }
     }
@@ -115,7 +118,7 @@ impl Copied {
     pub(super) fn jump_to(&mut self, source_offset: i64) {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
-        self.lost_from = None;
+        (self.lost_from, self.short_end) = (None, None);
         // The offsets that are jumped over would be translated to an offset before records that the map does not know.
         if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {
             self.restart_map();

@@ -1,17 +1,45 @@
 //! Notices that the target has lost records that it had acknowledged, and finds where the partition continues.
 
+use super::super::end_verdict::EndVerdict;
 use super::super::in_flight::Sent;
 use super::super::rules::Delivery;
 use super::Copied;
 use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
-use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, beyond};
+use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
 
 impl Copied {
     pub(in crate::copy::partition) fn lost_from(&self) -> Option<i64> {
         self.lost_from
+    }
+
+    /// After a loss: the target offset from which on nothing of the earlier copy is left.
+    pub(in crate::copy::partition) fn kept_end(&self) -> Option<i64> {
+        self.lost_from.into_iter().chain(self.short_end).min()
+    }
+
+    /// Remembers where the remote partition ended after a loss.
+    pub(in crate::copy::partition) fn notice_short_end(&mut self, log_end: i64) {
+        if log_end < self.position.target_offset {
+            self.short_end = Some(self.short_end.map_or(log_end, |known| known.min(log_end)));
+        }
+    }
+
+    /// The verdict on an end that was searched from the last kept offset on, if an earlier end was short.
+    pub(in crate::copy::partition) fn judge_after_short_end(
+        &mut self,
+        tail: &TargetEnd,
+    ) -> Option<EndVerdict> {
+        let short_end = self.short_end?.min(tail.log_end);
+        if tail.log_end >= self.position.target_offset && !has_other_writers(tail) {
+            // The records are back, for example with the broker that had them.
+            self.short_end = None;
+            return Some(EndVerdict::SearchLog);
+        }
+        let kept_end = self.lost_from.map_or(short_end, |offset| offset.min(short_end));
+        Some(EndVerdict::truncated(&self.position, self.position.target_offset - kept_end))
     }
 
     /// Compares the offset at which a batch was acknowledged with the position, and returns whether the target has lost records. A broker
@@ -36,14 +64,15 @@ impl Copied {
         tail: &TargetEnd,
         delivery: Delivery,
     ) -> Option<i64> {
-        let kept_end = self.lost_from.take().map_or(tail.log_end, |offset| offset.min(tail.log_end));
+        let kept_end = self.kept_end().map_or(tail.log_end, |offset| offset.min(tail.log_end));
+        (self.lost_from, self.short_end) = (None, None);
         let written = match beyond(&Position { target_offset: 0, ..self.position.clone() }, tail) {
             Beyond::Records(written) => written.iter().map(|(_, records)| records).sum(),
             Beyond::Truncated { .. } => 0,
         };
         // If the target has accepted batches after its loss, the lost records would come behind them. So the position stays, and those
         // batches are counted off.
-        let from = if written > 0 { None } else { self.source_of_end(kept_end, &tail.sequences) };
+        let from = if written > 0 { None } else { self.source_of_end(kept_end, tail) };
         let sequence = tail.sequences.iter().next();
         self.position.sequences = match (delivery, sequence, from) {
             (Delivery::AtLeastOnce, ..) => Sequences::default(),
@@ -68,7 +97,8 @@ impl Copied {
     }
 
     /// What of the source follows the target's last record, after it lost some.
-    fn source_of_end(&self, kept_end: i64, sequences: &Sequences) -> Option<i64> {
+    fn source_of_end(&self, kept_end: i64, tail: &TargetEnd) -> Option<i64> {
+        let sequences = &tail.sequences;
         if kept_end == 0 {
             // All is copied again: from where copying began, if the map reaches back so far.
             let begin = self.map.begin();
@@ -80,10 +110,24 @@ impl Copied {
         if is_counted && let Some((_, sequence)) = sequences.iter().next() {
             return behind(self.position.sequences.get(Origin::SOURCE).since(sequence));
         }
+        // Other writers may have taken the offsets of lost copies, so an offset counts only if the record before it is a copy.
+        let is_copy = |batch: &WrittenBatch| {
+            (batch.base_offset..batch.base_offset + batch.records).contains(&(kept_end - 1))
+        };
+        if kept_end >= self.position.target_offset
+            || has_other_writers(tail) && !tail.batches.iter().flatten().any(is_copy)
+        {
+            return None;
+        }
         match self.map.locate_back(Downstream::offset(kept_end)) {
             Located::Known(Translation::Exact(source)) => Some(source.value()),
             _ if is_counted => behind(self.position.target_offset - kept_end),
             Located::Known(_) | Located::InChunk(_) => None,
         }
     }
+}
+
+/// Whether the searched part of the log has somebody else's batch, or was too long to tell.
+fn has_other_writers(tail: &TargetEnd) -> bool {
+    tail.batches.is_some() && tail.extent.is_some_and(|extent| extent.own_markers.is_none())
 }

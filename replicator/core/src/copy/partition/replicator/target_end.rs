@@ -8,7 +8,7 @@ use crate::copy::partition::phase::{Phase, Recovery};
 use crate::copy::partition::uncounted::Uncounted;
 use crate::copy::partition::window::Window;
 use crate::copy::position::TargetEnd;
-use crate::copy::state::PartitionState;
+use crate::copy::state::{PartitionState, Side};
 
 /// What the caller of [`PartitionReplicator::on_end_found`] must do. If the partition has stopped, it also calls
 /// [`LossRules::on_target_end`](crate::copy::LossRules::on_target_end).
@@ -25,13 +25,17 @@ impl PartitionReplicator {
     /// The question for an [`EndSearch`](crate::copy::EndSearch), if the target's end is to be read now. The caller answers with
     /// [`Self::on_end_found`] or [`Self::on_end_not_found`].
     pub fn poll_end_question(&mut self, now_ms: u64) -> Option<EndQuestion> {
+        // After a loss, the search must show who wrote the last record that the target has kept.
+        let last_kept = self.copied.kept_end().map(|end| (end - 1).max(0));
         self.poll_target_end(now_ms).then(|| EndQuestion {
             generation: self.generation,
-            from: self.position().target_offset,
+            from: last_kept.unwrap_or(self.position().target_offset),
             needs_sequences: self.copied.has_left_position()
                 || !self.attempts.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
-            needs_extent: self.keeps_offsets() || std::mem::take(&mut self.attempts.doubts_log_end),
-            needs_batches: self.searches_batches(),
+            needs_extent: self.keeps_offsets()
+                || std::mem::take(&mut self.attempts.doubts_log_end)
+                || last_kept.is_some(),
+            needs_batches: self.searches_batches() || last_kept.is_some(),
         })
     }
 
@@ -42,6 +46,13 @@ impl PartitionReplicator {
         }
         let (adopted, repeated_before) = (self.adopts_sequences(), self.repeated());
         self.on_target_end(end, now_ms);
+        if let PartitionState::Truncated { side: Side::Target, .. } = self.state {
+            self.copied.notice_short_end(end.log_end);
+            let has_searched_last_record = end.log_end == 0 || question.from < end.log_end;
+            if !has_searched_last_record && self.copied.kept_end().is_some() {
+                self.resume(now_ms);
+            }
+        }
         self.attempts.is_new_at_target = false;
         let must_store_position = self.event(Self::follow_filter) || adopted && !self.adopts_sequences();
         Some(EndEffect { must_store_position, repeated: self.repeated() - repeated_before })
@@ -101,7 +112,10 @@ impl PartitionReplicator {
                 return window.looks.on_looked(&mut this.copied.position, now_ms);
             }
             let is_new = this.attempts.is_new_at_target;
-            let verdict = this.writer.on_target_end(tail, &mut this.copied, &this.rules, is_new);
+            let verdict = match this.copied.judge_after_short_end(tail) {
+                Some(verdict) => verdict,
+                None => this.writer.on_target_end(tail, &mut this.copied, &this.rules, is_new),
+            };
             this.follow_verdict(verdict, tail, now_ms);
         });
     }

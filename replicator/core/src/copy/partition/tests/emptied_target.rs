@@ -1,6 +1,7 @@
 //! A broker that has lost the end of a log, or all of it, accepts the next batch at an offset that was already taken.
 
 use super::*;
+use crate::copy::EndSearch;
 
 /// Has copied the source offsets 0 to 19 to the same target offsets.
 fn with_twenty_records() -> PartitionReplicator {
@@ -76,4 +77,62 @@ fn a_loss_of_other_writers_records_alone_does_not_stop_the_partition() {
     replicator.reset(0);
     read_end(&mut replicator, &TargetEnd { log_end: 25, ..ours(20) });
     assert_eq!(write(&mut replicator, batch(20, 10), 20).records, 10);
+}
+
+/// Answers the partition's questions from a log in which each offset has a copy (`c`) or another writer's record (`x`). The leader has
+/// forgotten its producers. Returns the last answer.
+fn search(replicator: &mut PartitionReplicator, log: &str) -> TargetEnd {
+    let (identities, log_end, mut last) = (identities(), log.len() as i64, nothing());
+    while let Some(question) = replicator.poll_end_question(60_000) {
+        let mut search = EndSearch::new(question, &identities, log_end, []);
+        if question.needs_extent {
+            search.on_extent(0, log_end);
+        }
+        while let Some(offset) = search.next_offset() {
+            let producer_id = if log.as_bytes()[offset as usize] == b'c' { 7 } else { 3 };
+            let stamp =
+                Stamp { producer_id, producer_epoch: 0, base_sequence: offset as i32, transactional: false };
+            let mut builder = BatchBuilder::new(Compression::None, 0);
+            builder.push(0, None, None, &[]);
+            search
+                .on_records(builder.finish(stamp, offset).expect("a batch").bytes().clone())
+                .expect("readable");
+        }
+        last = search.finish();
+        replicator.on_end_found(question, &last, 0);
+    }
+    last
+}
+
+#[test]
+fn another_writers_record_is_not_taken_for_a_kept_copy() {
+    let log = |copies: usize, others: usize| "c".repeat(copies) + &"x".repeat(others);
+    // The log when the loss is noticed, the log when it is accepted, and the source offset from which Strait copies again.
+    for (noticed, accepted, from) in [
+        (log(15, 0), log(15, 0), Some(15)),
+        (log(15, 0), log(15, 30), Some(15)),
+        (log(0, 0), log(0, 30), Some(0)),
+        (log(0, 1), log(0, 1), None),
+        (log(0, 1), log(0, 30), None),
+        (log(15, 2), log(15, 2), None),
+    ] {
+        let mut replicator = with_twenty_records();
+        replicator.reset(0);
+        search(&mut replicator, &noticed);
+        assert_eq!(replicator.state().name(), StateName::Truncated, "{noticed}");
+        replicator.resume(0);
+        let tail = search(&mut replicator, &accepted);
+        assert_eq!(replicator.state().name(), StateName::Truncated, "{accepted}");
+        assert_eq!(replicator.accept_truncated_target(&tail, 0), from, "{noticed}, then {accepted}");
+    }
+}
+
+#[test]
+fn a_partition_goes_on_if_its_lost_copies_are_back() {
+    let mut replicator = with_twenty_records();
+    replicator.reset(0);
+    search(&mut replicator, &"c".repeat(15));
+    replicator.resume(0);
+    search(&mut replicator, &"c".repeat(20));
+    assert_eq!((replicator.state(), replicator.fetch_offset()), (&PartitionState::Running, Some(20)));
 }
