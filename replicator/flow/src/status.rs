@@ -116,6 +116,8 @@ pub struct FlowStatus {
     pub state: StateName,
     /// Null unless clients work at the target of this flow.
     pub inactive: Option<Inactive>,
+    #[serde(skip)]
+    settings: Option<Arc<crate::configuration::Flow>>,
     /// The groups work at the target, so the flow does not commit offsets there.
     #[serde(skip)]
     pub holds_groups: bool,
@@ -222,6 +224,7 @@ impl DaemonStatus {
             target: target.to_owned(),
             state: StateName::Waiting,
             inactive: None,
+            settings: None,
             holds_groups: false,
             last_error: None,
             last_error_at_ms: None,

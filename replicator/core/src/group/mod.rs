@@ -15,4 +15,4 @@ pub use by_partition::{ByPartition, each};
 pub use checkpoints::{CheckpointLog, PublishedTopic};
 pub use selection::{GroupChoice, GroupKind, GroupSelection, NotSyncedReason};
 pub use sync::{GroupOutcome, GroupState, PartitionSync, TargetGroup, Translated, sync_group};
-pub use target_records::{TargetRecords, is_in_ring};
+pub use target_records::TargetRecords;

@@ -38,41 +38,9 @@ impl TargetRecords {
     }
 }
 
-/// Whether flows lead from `target` to `source` only by way of other clusters. Each flow is given by its source and its target.
-pub fn is_in_ring(source: &str, target: &str, flows: &[(String, String)]) -> bool {
-    let mut reached = vec![target];
-    for next in 0.. {
-        let Some(&cluster) = reached.get(next) else { break };
-        for (_, onward) in flows.iter().filter(|(from, _)| from == cluster) {
-            if onward == source {
-                return cluster != target;
-            }
-            if !reached.contains(&onward.as_str()) {
-                reached.push(onward);
-            }
-        }
-    }
-    false
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_ring_has_no_direct_way_back() {
-        for (flows, expected) in [
-            ("ab bc ca", true),
-            ("ab bc cd da", true),
-            ("ab bc ca ba", false),
-            ("ab ba ac ca", false),
-            ("ab bc", false),
-        ] {
-            let flows =
-                Vec::from_iter(flows.split(' ').map(|flow| (flow[..1].to_owned(), flow[1..].to_owned())));
-            assert_eq!(is_in_ring("a", "b", &flows), expected, "{flows:?}");
-        }
-    }
 
     #[test]
     fn a_group_stops_at_the_first_record_of_the_target_that_it_cannot_have_read() {

@@ -18,6 +18,8 @@ mod metrics;
 mod names;
 // The limit on all patterns together.
 mod pattern_budget;
+// Where flows take the records of a topic.
+mod routes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -39,6 +41,7 @@ pub use key::{Key, Kind};
 pub use limits::Limits;
 pub use metrics::{Detail, Metrics};
 pub(crate) use names::kept_name;
+pub use routes::Routes;
 pub use strait_login::TokenSource;
 
 /// Every key, table by table.

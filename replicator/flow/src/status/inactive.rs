@@ -1,10 +1,13 @@
 //! A flow whose target is the active side, so that there is nothing for it to copy.
 
+use std::sync::Arc;
+
 use serde::Serialize;
 use strait_replicator_core::copy::StateName;
 use utoipa::ToSchema;
 
 use super::{DaemonStatus, FlowStatus};
+use crate::configuration::Flow;
 
 /// Clients work at the target of this flow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -51,6 +54,20 @@ impl FlowStatus {
 }
 
 impl DaemonStatus {
+    /// The settings of each flow, except those whose clients have moved.
+    pub(crate) fn active_flows(&self) -> Vec<Arc<Flow>> {
+        self.lock()
+            .values()
+            .filter(|flow| flow.inactive.is_none())
+            .filter_map(|flow| flow.settings.clone())
+            .collect()
+    }
+
+    /// Shows the other flows of this daemon what a flow copies.
+    pub fn set_settings(&self, flow: &Flow) {
+        self.update(&flow.id(), |shown| shown.settings = Some(Arc::new(flow.clone())));
+    }
+
     /// Whether the flow must leave the offsets at its target alone, because the groups work there.
     pub(crate) fn holds_groups(&self, flow: &str) -> bool {
         self.lock().get(flow).is_some_and(|flow| flow.holds_groups)

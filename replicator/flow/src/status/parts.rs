@@ -336,15 +336,6 @@ impl DaemonStatus {
         self.lock().iter().map(|(id, flow)| (id.clone(), flow.state_now(&clusters))).collect()
     }
 
-    /// The source and the target of each flow, except those whose clients have moved.
-    pub(crate) fn directions(&self) -> Vec<(String, String)> {
-        self.lock()
-            .values()
-            .filter(|flow| flow.inactive.is_none())
-            .map(|flow| (flow.source.clone(), flow.target.clone()))
-            .collect()
-    }
-
     /// Changes one part's status; unknown flows are ignored.
     pub fn update_shard(&self, shard: &Shard, change: impl FnOnce(&mut ShardStatus)) {
         self.update(&shard.flow, |flow| {

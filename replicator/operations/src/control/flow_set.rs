@@ -77,6 +77,7 @@ impl FlowSet {
             if !self.flows.contains_key(id) {
                 self.common.status.add(id, &flow.source, &flow.target);
             }
+            self.common.status.set_settings(flow);
             self.common.status.update(id, |shown| shown.rpo_target_ms = Some(flow.rpo_target_ms));
             let mut settings = desired.settings(is_known(&flow.target));
             let clusters = (source.clone(), target.clone());

@@ -1,10 +1,12 @@
 //! Gathers what the core's [`TargetRecords`] needs to keep a group from skipping records that applications wrote at the target.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use strait_replicator_core::group::{ByPartition, TargetRecords, Translated, each, is_in_ring};
+use strait_replicator_core::group::{ByPartition, TargetRecords, Translated, each};
 
 use super::{Direction, GroupTask, SyncError};
+use crate::configuration::Routes;
 use crate::flow::offsets::translator::InTurn;
 use crate::flow::stored_copy::StoredCopy;
 
@@ -52,14 +54,16 @@ impl GroupTask {
             .filter_map(|topic| Some((topic.clone(), answers.remove(&remote(topic))?)))
             .collect();
         let mut records = reverse.records_of_source(&opposite_flow, offsets.keys()).await;
-        let flows = self.context.status.directions();
+        // A paused flow counts, because it will bring the records when it resumes.
+        let flows = self.context.status.active_flows();
         let is_configured =
-            flows.iter().any(|(source, target)| (source, target) == (&flow.target, &flow.source));
-        let is_in_ring = is_in_ring(&flow.source, &flow.target, &flows);
+            flows.iter().any(|other| (&other.source, &other.target) == (&flow.target, &flow.source));
+        let routes = Routes::new(flows.iter().map(Arc::as_ref));
         for (topic, records) in &mut records {
             records.is_opposite_at_work |= is_configured;
+            let is_in_ring = || routes.hops_back(flow, topic, topic).is_some_and(|hops| hops > 1);
             // Under another name, what has come around ends in another topic.
-            records.come_around = (records.come_around || is_in_ring) && remote(topic) == *topic;
+            records.come_around = remote(topic) == *topic && (records.come_around || is_in_ring());
         }
         let own_copies = self.own_copies(&opposite).await?;
         Ok(FromTarget { records, opposite, own_copies })

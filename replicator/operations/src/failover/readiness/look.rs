@@ -7,7 +7,7 @@ use std::time::Duration;
 use strait_failover::readiness::facts::{ClusterFacts, CopyFacts, Facts, Known, Outage, SourceTopic};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Flow, Routes};
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
 use tokio::time::{Instant, sleep};
 
@@ -88,12 +88,13 @@ impl Looker {
         );
         let other_writers = other_writers.map(|found| {
             let mut found = since_clients_left(context, flow, found);
+            let routes = Routes::new(configured.flows.iter().filter(|flow| !flow.paused));
             for (topic, remote) in &copied {
                 let mut writers = found
                     .iter_mut()
                     .filter(|one| !one.is_copied_back && one.remote_topic == *remote)
                     .peekable();
-                if writers.peek().is_some() && reverse::comes_around(&configured.flows, flow, topic, remote) {
+                if writers.peek().is_some() && routes.hops_back(flow, topic, remote).is_some() {
                     writers.for_each(|writer| writer.is_copied_back = true);
                 }
             }

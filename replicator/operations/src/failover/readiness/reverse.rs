@@ -8,7 +8,7 @@ use strait_replicator_flow::topic_names::CURRENT;
 use super::clusters::Clusters;
 use super::own_permissions::lacking;
 use crate::failover::FailoverContext;
-use crate::failover::way_back::{Reverse, selection_of, with_moved_topics};
+use crate::failover::way_back::{Reverse, with_moved_topics};
 
 /// Strait's permissions are checked for at most this many topics.
 const MOST_TOPICS: usize = 1_000;
@@ -43,26 +43,6 @@ pub(super) fn copies_back(reverse: &Result<Reverse, String>) -> bool {
     })
 }
 
-/// Whether running flows bring the records of a remote topic back to the flow's source by way of other clusters, as in a ring.
-pub(super) fn comes_around(flows: &[Flow], flow: &Flow, topic: &str, remote_topic: &str) -> bool {
-    let mut reached = vec![(flow.target.as_str(), remote_topic.to_owned())];
-    // Each cluster is visited once, under the first name that leads there.
-    for next in 0.. {
-        let Some((alias, name)) = reached.get(next).cloned() else { break };
-        for onward in flows.iter().filter(|onward| onward.source == alias && !onward.paused) {
-            let Some(selection) =
-                selection_of(onward).ok().filter(|rules| rules.selects(&name).is_selected())
-            else {
-                continue;
-            };
-            if reached.iter().all(|(known, _)| *known != onward.target) {
-                reached.push((&onward.target, selection.policy.remote_topic(onward.name_of_source(), &name)));
-            }
-        }
-    }
-    reached.contains(&(&flow.source, topic.to_owned()))
-}
-
 pub(super) async fn look(
     clusters: &Clusters,
     reverse: &Result<Reverse, String>,
@@ -90,31 +70,4 @@ pub(super) async fn look(
     let lacks =
         lacks.map(|lacks| lacks.into_iter().map(|lack| format!("{lack} at {}", flow.target)).collect());
     ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks }
-}
-
-#[cfg(test)]
-mod tests {
-    use strait_replicator_flow::configuration::Rename;
-
-    use super::*;
-
-    #[test]
-    fn records_come_around_only_through_running_flows_that_keep_their_name() {
-        let ring = [("north", "east"), ("east", "west"), ("west", "north")].map(|(source, target)| {
-            let mut flow = Flow::new(source, target);
-            flow.rename = Rename::Identity;
-            flow
-        });
-        let breaks: [fn(&mut Flow); 3] = [
-            |flow| flow.paused = true,
-            |flow| flow.rename = Rename::Default,
-            |flow| flow.topics_exclude = vec!["orders".to_owned()],
-        ];
-        assert!(comes_around(&ring, &ring[0], "orders", "orders"));
-        for (case, change) in breaks.into_iter().enumerate() {
-            let mut broken = ring.clone();
-            change(&mut broken[2]);
-            assert!(!comes_around(&broken, &ring[0], "orders", "orders"), "case {case}");
-        }
-    }
 }
