@@ -66,7 +66,8 @@ pub(super) fn with_leaderless(
         let detail = format!("the {} has no leader for this partition", missing.side);
         let was_unreachable = partition.state == StateName::Unreachable;
         let state = if was_unreachable { StateName::Unreachable } else { missing.state() };
-        partitions.push(partition.in_state(state, detail));
+        // Nothing fetches it any more, so the broker's answers say nothing about its end.
+        partitions.push(partition.fetched_from(None).in_state(state, detail));
     }
     partitions
 }

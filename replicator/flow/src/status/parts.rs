@@ -76,8 +76,13 @@ impl ShardStatus {
         self.repeated_before += std::mem::take(&mut self.repeated_records_total);
         self.buffered_bytes = 0;
         (self.source_link, self.target_link) = Default::default();
-        for partition in self.partitions.iter_mut().flatten().filter(|partition| partition.is_moving()) {
-            partition.state = StateName::Waiting;
+        self.see_answers();
+        for partition in self.partitions.iter_mut().flatten() {
+            // Answers to the next run confirm no end that this one saw.
+            partition.fetched_from = None;
+            if partition.is_moving() {
+                partition.state = StateName::Waiting;
+            }
         }
     }
 
@@ -373,6 +378,8 @@ impl DaemonStatus {
 mod tests {
     use std::time::Duration;
 
+    use strait_replicator_core::copy::Side;
+
     use super::*;
     use crate::status::{TopicNotCopied, TopicState};
 
@@ -392,6 +399,34 @@ mod tests {
         let shown = status.flow("a--b").expect("the flow").partitions;
         let measured: Vec<_> = shown.iter().map(|one| (one.end.map(|end| end.at), one.level_at)).collect();
         assert_eq!(measured, [(Some(at(60)), at(60)), (Some(begun), begun)]);
+    }
+
+    #[test]
+    fn answers_confirm_no_end_of_a_partition_that_is_no_longer_fetched() {
+        let loses_leader: fn(&mut ShardStatus) = |shard| {
+            let (remote_topic, since) = ("a.orders".to_owned(), Instant::now());
+            let missing = WithoutLeader { remote_topic, side: Side::Target, since };
+            shard.without_leader.insert(("orders".to_owned(), 0), missing);
+            shard.show_partitions(Vec::new(), StateName::Running);
+        };
+        for stop_fetching in [loses_leader, ShardStatus::restart] {
+            let (status, begun) = (DaemonStatus::default(), Instant::now());
+            status.add("a--b", "a", "b");
+            let at = |seconds| begun + Duration::from_secs(seconds);
+            let end = Some(SourceEnd { offset: 10, at: begun });
+            let level = PartitionStatus::new(("orders", 0), "a.orders", Some(10), end, begun);
+            status.update_shard(&Shard::whole("a--b"), |shard| {
+                shard.show_partitions(vec![level.fetched_from(Some(1))], StateName::Running);
+                stop_fetching(shard);
+                shard.set_answered(BTreeMap::from([(1, at(2))]));
+            });
+            status.set_ends("a--b", vec![(("orders".to_owned(), 0), 15)], at(1));
+            status.update_shard(&Shard::whole("a--b"), |shard| {
+                shard.set_answered(BTreeMap::from([(1, at(3))]))
+            });
+            let shown = &status.flow("a--b").expect("the flow").partitions[0];
+            assert_eq!((shown.lag_records, shown.end.map(|end| end.at)), (Some(5), Some(at(1))));
+        }
     }
 
     #[test]
