@@ -74,6 +74,15 @@ impl StoredCopy {
         self.translator.copied_from(offsets, asks_target).await
     }
 
+    /// See [`PeerOffsets::copied_pairs`].
+    pub(in crate::flow) async fn copied_pairs<'a>(
+        &self,
+        flow: &Flow,
+        pairs: impl Iterator<Item = (String, &'a String)>,
+    ) -> Vec<(String, &'a String)> {
+        self.offsets.copied_pairs(flow, pairs).await
+    }
+
     /// See [`PeerOffsets::records_of_source`].
     pub(in crate::flow) async fn records_of_source(
         &self,

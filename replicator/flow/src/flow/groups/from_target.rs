@@ -49,10 +49,11 @@ impl GroupTask {
         let remote = |topic: &str| self.policy.remote_topic(flow.name_of_source(), topic);
         let asked = offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();
         let mut answers = reverse.copied_from(&asked, asks_source).await?;
-        let opposite = offsets
-            .keys()
-            .filter_map(|topic| Some((topic.clone(), answers.remove(&remote(topic))?)))
-            .collect();
+        // Its map says nothing about our topic if it copies the remote topic to another one.
+        let pairs = offsets.keys().map(|topic| (remote(topic), topic));
+        let pairs = reverse.copied_pairs(&opposite_flow, pairs).await.into_iter();
+        let opposite =
+            pairs.filter_map(|(remote, topic)| Some((topic.clone(), answers.remove(&remote)?))).collect();
         let mut records = reverse.records_of_source(&opposite_flow, offsets.keys()).await;
         // A paused flow counts, because it will bring the records when it resumes.
         let flows = self.context.status.active_flows();
@@ -60,10 +61,13 @@ impl GroupTask {
             flows.iter().any(|other| (&other.source, &other.target) == (&flow.target, &flow.source));
         let routes = Routes::new(flows.iter().map(Arc::as_ref));
         for (topic, records) in &mut records {
-            records.is_opposite_at_work |= is_configured;
-            let is_in_ring = || routes.hops_back(flow, topic, topic).is_some_and(|hops| hops > 1);
+            let hops = routes.hops_back(flow, topic, &remote(topic));
+            if is_configured {
+                // A flow that no longer selects the topic never gets past the end of its copy.
+                records.is_opposite_at_work = hops == Some(1);
+            }
             // Under another name, what has come around ends in another topic.
-            records.come_around = remote(topic) == *topic && (records.come_around || is_in_ring());
+            records.come_around = remote(topic) == *topic && (records.come_around || hops > Some(1));
         }
         let own_copies = self.own_copies(&opposite).await?;
         Ok(FromTarget { records, opposite, own_copies })

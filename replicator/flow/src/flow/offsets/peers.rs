@@ -238,6 +238,24 @@ impl PeerOffsets {
         Ok(answers)
     }
 
+    /// Those of these pairs of a source topic and a remote topic that the flow has copied, according to the last read.
+    pub(in crate::flow) async fn copied_pairs<'a>(
+        &self,
+        flow: &Flow,
+        pairs: impl Iterator<Item = (String, &'a String)>,
+    ) -> Vec<(String, &'a String)> {
+        let state = &self.known.lock().await.view.state;
+        let is_way_back = has_operation_between(state, flow);
+        let is_copied = |(topic, remote_topic): &(String, &String)| {
+            self.first_position(state, topic).is_some_and(|position| match position.remote_topic() {
+                Some(named) => named == *remote_topic,
+                // Earlier releases stored no name, and led to an original of another name only on the way back from a move.
+                None => topic == *remote_topic || is_way_back,
+            })
+        };
+        pairs.filter(is_copied).collect()
+    }
+
     /// What the last read says about the records that were first produced to the flow's source, in each of these topics of its target.
     pub(in crate::flow) async fn records_of_source(
         &self,
@@ -314,15 +332,26 @@ impl PeerOffsets {
     }
 
     fn position<'a>(&self, state: &'a State, name: &TopicPartition) -> Option<&'a StoredPosition> {
-        let key = Key::Position {
-            flow: self.shard.flow.clone(),
-            source_cluster_id: self.source_cluster_id.clone(),
-            topic: name.topic.clone(),
-            partition: name.partition,
-        };
-        match state.get(&key)? {
+        match state.get(&self.position_key(&name.topic, name.partition))? {
             Value::Position(position) => Some(position),
             _ => None,
+        }
+    }
+
+    /// The position of the topic's lowest partition that has one.
+    fn first_position<'a>(&self, state: &'a State, topic: &str) -> Option<&'a StoredPosition> {
+        match state.iter_from(self.position_key(topic, 0)).next()? {
+            (key, Value::Position(position)) if *key <= self.position_key(topic, i32::MAX) => Some(position),
+            _ => None,
+        }
+    }
+
+    fn position_key(&self, topic: &str, partition: i32) -> Key {
+        Key::Position {
+            flow: self.shard.flow.clone(),
+            source_cluster_id: self.source_cluster_id.clone(),
+            topic: topic.to_owned(),
+            partition,
         }
     }
 

@@ -5,6 +5,8 @@
 mod aliases;
 // MirrorMaker 2.
 mod beside;
+// Groups of topics that do not come back.
+mod groups;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -54,6 +56,8 @@ fn no_record_comes_back() {
     };
     cases.run("aliases of two daemons", || aliases::of_two_daemons(&folder("mirrored"), [a, b], quiet));
     cases.run("two aliases of one cluster", || aliases::of_one_cluster(&folder("one"), c, quiet));
+    cases.run("groups after an exclusion", || groups::after_an_exclusion(&folder("excluded"), [a, b]));
+    cases.run("groups beside a renamed copy", || groups::beside_a_renamed_copy(&folder("renamed"), [a, b]));
     cases.finish();
     if strait_cluster_tests::beside::is_wanted() {
         beside::show(world.folder(), [a, b], records);
