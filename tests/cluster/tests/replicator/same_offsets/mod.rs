@@ -35,8 +35,14 @@ fn wait_for_level(strait: &mut Strait, flow: &str, name: &str, level: &str) -> S
 }
 
 /// A full verification that has ended.
+/// Verifies all of the flow's records. A verification ends at the stored position, which follows the copy with a delay.
 fn verify(strait: &mut Strait) -> Value {
-    let begun = strait.change("POST", &format!("/v1/flows/{FLOW}/verify"), &json!({})).expect("begun");
-    let path = format!("/v1/flows/{FLOW}/verifications/{}", begun["id"].as_str().expect("an id"));
-    strait.wait_answer(&path, |verification| !verification["ended_at_ms"].is_null()).expect("ended")
+    wait::until("a verification covers all offsets", wait::HANG, || {
+        let begun = strait.change("POST", &format!("/v1/flows/{FLOW}/verify"), &json!({}))?;
+        let path = format!("/v1/flows/{FLOW}/verifications/{}", begun["id"].as_str().expect("an id"));
+        let ended = strait.wait_answer(&path, |verification| !verification["ended_at_ms"].is_null())?;
+        let is_whole = ended["offsets_not_yet_copied"] == 0;
+        Ok(if is_whole { Attempt::Done(ended) } else { Attempt::NotYet(ended.to_string()) })
+    })
+    .expect("verified")
 }
