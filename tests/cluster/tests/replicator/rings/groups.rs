@@ -12,7 +12,7 @@ use crate::rings::LIMIT;
 
 const KEEPS_NAMES: &str = "rename = \"identity\"";
 
-/// The opposite flow goes on with another topic, so its position in this one stays where it is.
+/// The opposite flow continues with another topic, so its position in this one stays where it is.
 pub(crate) fn after_an_exclusion(folder: &Path, [a, b]: [&Kafka; 2]) {
     let name = "excluded";
     topic::create(a, name, 1, &[]).expect("a topic");
