@@ -109,7 +109,9 @@ impl<'a> EndSearch<'a> {
             };
             let header = batch.header();
             next = next.max(header.next_offset());
-            if header.next_offset() > asked && !self.identities.writes_records_as(header.producer_id) {
+            let is_copy =
+                self.identities.writes_records_as(header.producer_id, header.attributes.is_transactional());
+            if header.next_offset() > asked && !is_copy {
                 let is_own =
                     self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
                 self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);
@@ -185,6 +187,17 @@ mod tests {
         let search = EndSearch::new(QUESTION, &identities, 20, [(3, 99), (7, 14)]);
         assert_eq!(search.next_offset(), None);
         assert_eq!(search.finish().sequences, Sequences::beginning_at(15));
+    }
+
+    #[test]
+    fn a_batch_outside_a_transaction_is_not_of_the_transactional_producer() {
+        let mut identities = Identities::new(identity(7));
+        identities.set_transactional(identity(1));
+        let question = EndQuestion { needs_batches: true, needs_extent: true, ..QUESTION };
+        let mut search = EndSearch::new(question, &identities, 11, []);
+        search.on_extent(0, 11);
+        search.on_records(one_record(1, 0, 10)).expect("readable");
+        assert_eq!(search.finish().extent.map(|extent| extent.own_markers), Some(None));
     }
 
     #[test]

@@ -114,10 +114,11 @@ impl Identities {
         u16::try_from(index).ok().map(Origin)
     }
 
-    /// Whether the flow's records have this producer id. Those of a flow without producer ids have none.
-    pub(super) fn writes_records_as(&self, producer_id: i64) -> bool {
+    /// Whether the flow's records have this producer. Those of a flow without producer ids have none.
+    pub(super) fn writes_records_as(&self, producer_id: i64, is_transactional: bool) -> bool {
+        // A cluster that has lost its metadata gives the transactional producer's id to an application.
         self.origin_of(producer_id).is_some()
-            || self.transactional.is_some_and(|identity| identity.producer_id == producer_id)
+            || is_transactional && self.transactional.is_some_and(|own| own.producer_id == producer_id)
             || producer_id < 0 && self.by_origin.is_empty()
     }
 
