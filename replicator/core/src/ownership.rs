@@ -80,6 +80,12 @@ impl TakeOver {
         Self { renewals_before: displaced.map(|_| state.lease_renewals(&name)) }
     }
 
+    /// Whether the claim displaces another instance. Its positions count until the claim is renewed, so the new owner must renew
+    /// the claim before it loads them.
+    pub fn displaces_owner(self) -> bool {
+        self.renewals_before.is_some()
+    }
+
     /// Call this with the same state once it includes the claim, which counts as one renewal.
     pub fn has_met_renewal(self, state: &State, shard: &Shard) -> bool {
         self.renewals_before.is_some_and(|before| state.lease_renewals(&shard.to_string()) > before + 1)

@@ -13,6 +13,8 @@ pub struct State {
     lease_renewals: BTreeMap<String, u64>,
     /// Producer ids of which the topic has another behind the one that counts.
     contested: BTreeSet<Key>,
+    /// The generation of each owner that was displaced by a claim which has not been renewed yet.
+    displaced: BTreeMap<String, i64>,
 }
 
 /// The instance that may write for a flow.
@@ -30,6 +32,9 @@ impl State {
 
     /// Applies the next record. The first claim of a generation counts, positions of earlier generations do not, and of
     /// several producer ids that were published for one target the first counts.
+    ///
+    /// A claim may arrive just after the owner that it displaces has renewed its lease. That owner can still commit records, so
+    /// its positions count until the claim is renewed.
     pub fn apply(&mut self, key: Key, value: Option<Value>) {
         let Some(value) = value else {
             self.entries.remove(&key);
@@ -37,16 +42,23 @@ impl State {
         };
         match (&key, &value) {
             (Key::Owner { flow }, Value::Owner { instance, generation }) => {
-                if self.owner(flow).is_some_and(|owner| {
+                let earlier = self.owner(flow);
+                if earlier.as_ref().is_some_and(|owner| {
                     *generation < owner.generation
                         || *generation == owner.generation && *instance != owner.instance
                 }) {
                     return;
                 }
+                let is_claim = !instance.is_empty();
+                match earlier.filter(|owner| is_claim && !owner.is_released() && owner.instance != *instance)
+                {
+                    Some(owner) => drop(self.displaced.entry(flow.clone()).or_insert(owner.generation)),
+                    None => drop(self.displaced.remove(flow)),
+                }
                 *self.lease_renewals.entry(flow.clone()).or_default() += 1;
             }
             (Key::Position { flow, .. }, Value::Position(position))
-                if self.owner(flow).is_some_and(|owner| position.generation < owner.generation)
+                if self.first_valid_generation(flow).is_some_and(|first| position.generation < first)
                     && self.entries.contains_key(&key) =>
             {
                 return;
@@ -62,6 +74,11 @@ impl State {
         }
         self.contested.remove(&key);
         self.entries.insert(key, value);
+    }
+
+    fn first_valid_generation(&self, flow: &str) -> Option<i64> {
+        let owner = self.owner(flow)?;
+        Some(self.displaced.get(flow).copied().unwrap_or(owner.generation))
     }
 
     /// A later owner wrote the partition's position.

@@ -35,6 +35,9 @@ impl FlowContext {
             if take_over.has_met_renewal(&view.state, &shard) {
                 self.executor.sleep(LeaseTerms::FLOW.valid_for.as_millis() as u64).await;
             } else if claim.holds(&view.state, &shard) {
+                if take_over.displaces_owner() {
+                    self.state.write(&[claim.record(&shard)]).await?;
+                }
                 self.lease.set(Some(Lease::new(LeaseTerms::FLOW, began)));
                 return Ok((claim, view));
             }

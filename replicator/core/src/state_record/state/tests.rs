@@ -77,6 +77,19 @@ fn a_position_of_an_earlier_owner_does_not_come_back() {
 }
 
 #[test]
+fn the_positions_of_a_displaced_owner_count_until_the_claim_is_renewed() {
+    let mut state = State::default();
+    claim(&mut state, "one", 1);
+    let key = place(&mut state, 1, 10);
+    claim(&mut state, "two", 2);
+    place(&mut state, 1, 20);
+    assert_eq!(source_offset(&state, &key), 20);
+    claim(&mut state, "two", 2);
+    place(&mut state, 1, 30);
+    assert_eq!(source_offset(&state, &key), 20);
+}
+
+#[test]
 fn a_position_of_another_parts_earlier_owner_does_not_come_back() {
     let mut state = State::default();
     claim_part(&mut state, "a--b#0/2", "one", 1);

@@ -154,6 +154,9 @@ impl Ownership {
                 tokio::time::sleep(TERMS.valid_for).await;
                 continue;
             }
+            if take_over.displaces_owner() {
+                state.write(vec![claim.record(&shard)]).await?;
+            }
             let rival = waiting.living_owner(&view.state, looked_at);
             let held = lease::Lease::new(TERMS, looked_at.into_std());
             let lease = Lease { held, is_unauthorized: false, restored: 0 };
