@@ -289,17 +289,28 @@ impl LossRules<'_> {
         vec![LossAction::StorePosition]
     }
 
-    /// An operator moves the partition to another source offset. The partition must be idle.
+    /// An operator moves the partition to another source offset. The partition must be idle. Records that the target has lost stay
+    /// lost if they are below that offset.
     pub fn reset(&mut self, offset: i64) -> Vec<LossAction> {
         let (position, repeated_before) =
             (self.replicator.position().source_offset, self.replicator.repeated());
+        let lost = match *self.replicator.state() {
+            PartitionState::Truncated { side: Side::Target, first_offset, last_offset } => {
+                let last_offset = last_offset.min(offset - 1);
+                (last_offset >= first_offset.max(0))
+                    .then(|| Loss::new(StateName::Truncated, (first_offset, last_offset)))
+            }
+            _ => None,
+        };
         self.replicator.forget_truncation();
         self.replicator.reset_to(offset);
         self.replicator.resume(self.now_ms);
         self.leave_out_refused_below(i64::MAX);
         let skipped = (offset > position).then(|| Loss::new(StateName::Skipped, (position, offset - 1)));
         let mut actions = self.repeats_since(repeated_before);
-        actions.extend(skipped.map(LossAction::Record).into_iter().chain([LossAction::StorePosition]));
+        actions.extend(
+            lost.into_iter().chain(skipped).map(LossAction::Record).chain([LossAction::StorePosition]),
+        );
         actions
     }
 

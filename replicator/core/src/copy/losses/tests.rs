@@ -304,6 +304,16 @@ fn a_target_that_lost_records_gets_them_again_unless_the_policy_is_stop() {
 }
 
 #[test]
+fn a_reset_past_records_that_the_target_lost_names_them() {
+    for (offset, lost) in [(100, Some((80, 99))), (90, Some((80, 89))), (80, None)] {
+        let mut partition = Partition::new(running(100, 80), LossPolicy::Stop);
+        let actions = partition.apply(|rules| rules.reset(offset));
+        let named = lost.map(|range| LossAction::Record(Loss::new(StateName::Truncated, range)));
+        assert_eq!(actions.into_iter().find(|action| matches!(action, LossAction::Record(_))), named);
+    }
+}
+
+#[test]
 fn a_recreated_topic_stops_the_partition_only_if_the_policy_says_so() {
     for (policy, is_stopped) in [(LossPolicy::Continue, false), (LossPolicy::Stop, true)] {
         let mut partition = Partition::new(running(0, 0), policy);
