@@ -124,7 +124,11 @@ impl Worker<'_> {
     async fn take_part(&mut self) {
         let mut reason = "it is new";
         loop {
+            let is_new = self.generation < 0;
             let ended = match self.round(reason).await {
+                Ok(()) if is_new && !self.has_fitting_shards() => {
+                    Ok("the worker may have inherited the shards of an earlier process")
+                }
                 Ok(()) => self.stay().await,
                 Err(error) => Err(error),
             };
@@ -150,6 +154,14 @@ impl Worker<'_> {
                 },
             };
         }
+    }
+
+    /// Whether this worker has a shard of each of its flows, and no shard that it does not know. Kafka does not rebalance when a
+    /// static member restarts, so the first assignment may have been made for other flows, or for a worker that was drained.
+    fn has_fitting_shards(&self) -> bool {
+        let (known, assigned) = (self.following.borrow(), self.shares.wanted());
+        assigned.iter().all(|shard| known.contains_key(shard))
+            && known.keys().all(|shard| assigned.iter().any(|one| one.flow == shard.flow))
     }
 
     /// The group continued without this worker: others may have its shares.
