@@ -402,6 +402,9 @@ impl Planner {
         let mut is_complete = true;
         for Selected { topic, remote } in selected {
             let remote_topic = target.topics.get(remote);
+            // The first shard creates and widens the remote topics, also those of which it has no partition.
+            let is_ready = remote_topic.is_some_and(|found| found.partitions.len() >= topic.partitions.len());
+            is_complete &= is_ready || !self.context.shard.is_first();
             let own =
                 topic.partitions.iter().filter(|(index, _)| self.context.shard.has(&topic.name, **index));
             for (index, partition) in own {
