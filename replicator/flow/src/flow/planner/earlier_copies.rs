@@ -22,6 +22,7 @@ use tracing::{error, info, warn};
 use super::listing::Listing;
 use super::pacing::PATIENCE;
 use super::positions::Fresh;
+use super::succession::Emptiness;
 use super::{PlanError, Planner};
 use crate::configuration::Timestamps;
 use crate::flow::copy_end;
@@ -131,10 +132,10 @@ impl Planner {
         }
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
-            let Comparison { name, log, end, .. } = comparison;
+            let Comparison { name, log, end, predecessors, .. } = comparison;
             let begin = match unsettled {
                 Some(_) => Err(PartitionState::Waiting),
-                None => self.begins_at(&name, end.map(|(end, _)| end)),
+                None => self.begins_at(&name, end.map(|(end, _)| end), &predecessors),
             };
             match begin {
                 Ok(resumed) => {
@@ -161,6 +162,7 @@ impl Planner {
         if new.is_empty() {
             return Ok(Vec::new());
         }
+        let seen_at = Instant::now();
         let remote_logs = self.remote_logs(&new).await?;
         self.postpone_idle().await?;
         let (mut filled, mut disproved) = (Vec::new(), 0);
@@ -188,8 +190,20 @@ impl Planner {
                 filled.push((name, log));
             } else {
                 self.held.remove(&name);
-                disproved +=
-                    usize::from(self.context.take_over.as_ref().is_some_and(|copier| copier.knows(&name)));
+                match self.succession.on_empty(&remote, seen_at) {
+                    Emptiness::Certain => {
+                        let copier = self.context.take_over.as_ref();
+                        disproved += usize::from(copier.is_some_and(|copier| copier.knows(&name)));
+                    }
+                    Emptiness::UncertainUntil(look_again_at) => {
+                        let unsettled = Some(Unsettled { source_offset: 0, look_again_at, idle_at: None });
+                        fresh.remove(&name);
+                        self.held
+                            .insert(name, Held { state: PartitionState::Waiting, remote: log, unsettled });
+                    }
+                    // The next plan finds out whether the partition has a position.
+                    Emptiness::JustConfirmed => _ = fresh.remove(&name),
+                }
             }
         }
         if disproved > 0 {
@@ -257,11 +271,10 @@ impl Planner {
         let Ok((CopyEnd::Found(Resumed { source_offset, .. }), finality)) = end else { return Ok(None) };
         let source_offset = *source_offset;
         if !predecessors.is_empty() {
-            let (remote_topic, _) = self.remote(name);
-            let partitions =
-                listing.target.topics.get(&remote_topic).map_or(0, |topic| topic.partitions.len());
+            let remote = self.remote(name);
+            let partitions = listing.target.topics.get(&remote.0).map_or(0, |topic| topic.partitions.len());
             let partitions = i32::try_from(partitions).unwrap_or(i32::MAX);
-            let stopped_at = self.stop_predecessors(predecessors, &remote_topic, partitions).await?;
+            let stopped_at = self.stop_predecessors(predecessors, &remote, partitions).await?;
             if *started_at < stopped_at {
                 return Ok(Some(Unsettled { source_offset, look_again_at: stopped_at, idle_at: None }));
             }
@@ -281,6 +294,7 @@ impl Planner {
         &self,
         name: &TopicPartition,
         end: Result<CopyEnd, TakeOverError>,
+        predecessors: &BTreeSet<String>,
     ) -> Result<Option<Resumed>, PartitionState> {
         let (flow, topic, partition) = (self.context.flow.id(), &name.topic, name.partition);
         match end {
@@ -310,11 +324,17 @@ impl Planner {
             }
             Ok(CopyEnd::Unclear { said }) => {
                 let reset = self.reset_command(name);
-                let detail = format!(
+                let mut detail = format!(
                     "the partition is held so that no record is copied twice: its replication position is lost or was never \
                      stored, and {said}. Run `{reset}` with `--to-offset OFFSET` to continue at the first source offset that \
                      the target lacks, or with `--to-earliest` to copy all records"
                 );
+                if let Some(other) = predecessors.first() {
+                    detail += &format!(
+                        ". The flow {other} has written this copy, so the same records would reach the remote topic twice if both \
+                         flows ran. To keep {other}, exclude {topic} from {flow} instead"
+                    );
+                }
                 Err(PartitionState::Diverged { detail })
             }
             Ok(CopyEnd::Hidden { from }) => Err(PartitionState::BehindTransaction { first_offset: from }),

@@ -44,19 +44,27 @@ impl Notes {
         matches!(existence, Some(Value::Setting(setting)) if setting.value == "\"deleted\"")
     }
 
-    /// The notes of a flow whose names begin with `prefix`. A note that can't be parsed is logged and left out.
+    /// The notes of a flow whose names begin with `prefix`.
     pub(super) fn starting_with<T: DeserializeOwned>(&self, flow: &str, prefix: &str) -> Vec<T> {
+        Vec::from_iter(self.parse(Some(flow), prefix).into_iter().map(|(_, note)| note))
+    }
+
+    /// The same for all flows, each note with its flow.
+    pub(super) fn of_all_flows<T: DeserializeOwned>(&self, prefix: &str) -> Vec<(&str, T)> {
+        self.parse(None, prefix)
+    }
+
+    /// A note that can't be parsed is logged and left out.
+    fn parse<T: DeserializeOwned>(&self, only_flow: Option<&str>, prefix: &str) -> Vec<(&str, T)> {
         let notes = self.0.iter().filter_map(|record| {
-            let (Key::Setting { flow: owner, name }, Value::Setting(setting)) = record else { return None };
-            if owner != flow || !name.strip_prefix(PREFIX)?.starts_with(prefix) {
+            let (Key::Setting { flow, name }, Value::Setting(setting)) = record else { return None };
+            if only_flow.is_some_and(|only| only != flow) || !name.strip_prefix(PREFIX)?.starts_with(prefix) {
                 return None;
             }
-            let parsed = serde_json::from_str(&setting.value);
-            parsed
-                .inspect_err(
-                    |error| warn!(flow, name, %error, "ignoring an unreadable record of the state topic"),
-                )
-                .ok()
+            let parsed = serde_json::from_str(&setting.value).inspect_err(
+                |error| warn!(flow, name, %error, "ignoring an unreadable record of the state topic"),
+            );
+            Some((flow.as_str(), parsed.ok()?))
         });
         notes.collect()
     }

@@ -95,7 +95,7 @@ impl Planner {
         }
         let remote = self.remote(name);
         let stored = self.context.stored.get(name).filter(|stored| !stored.is_of_other_topic(&remote.0));
-        let Some(position) = stored.filter(|_| !self.succession.is_continued(&remote)).cloned() else {
+        let Some(position) = stored.filter(|stored| self.succession.trusts(&remote, stored)).cloned() else {
             return Ok(Some(Fresh { topic_id, recreated_at: None }));
         };
         let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.copy_delivery()) {
