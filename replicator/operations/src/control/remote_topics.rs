@@ -151,14 +151,23 @@ impl Control {
         let id = flow.id();
         let conflict =
             |reason: &str| Err(ControlError::Conflict(format!("{topic} can't be recopied: {reason}")));
-        if flow.paused || status.state == StateName::Standby {
-            return conflict(&format!("flow {id} is {} on this daemon", status.state));
+        if flow.paused {
+            return conflict(&format!("flow {id} is paused"));
+        }
+        if status.state == StateName::Standby {
+            return conflict(&format!(
+                "flow {id} is not running on this instance, which is a standby; send the request to the instance that runs it"
+            ));
         }
         let Some(partition) = status.partitions.iter().find(|one| one.topic == topic) else {
             return Err(ControlError::NoTopic(format!(
                 "flow {id} does not copy a topic `{topic}` on this daemon"
             )));
         };
+        let configured = flow.policy().map(|policy| policy.remote_topic(flow.name_of_source(), topic));
+        if configured.is_ok_and(|remote| remote != partition.remote_topic) {
+            return conflict("its remote name has just changed; try again when the flow has restarted");
+        }
         if !flow.has_producer_id() && flow.on_truncated == OnLoss::Stop {
             return conflict(
                 "with `delivery = \"at_least_once\"` the flow needs `on_truncated = \"continue\"` to write to an emptied topic",
