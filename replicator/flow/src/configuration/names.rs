@@ -93,7 +93,16 @@ fn is_one_cluster(configuration: &Configuration, flow: &Flow) -> bool {
 impl Flow {
     /// Says how this flow can copy to a target that has no transactions.
     pub fn advice_without_transactions(&self) -> String {
-        format!("To copy without transactions, run `strait flow update {} delivery=at_least_once`", self.id())
+        let command = format!("strait flow update {} delivery=at_least_once", self.id());
+        if !self.may_follow_deletions() || kept_name(self).is_some() {
+            return format!("To copy without transactions, run `{command}`");
+        }
+        let is_in_tables = self.topic_settings.iter().any(|table| table.follow_deletions_after_ms > Some(0));
+        let tables =
+            if is_in_tables { "remove `follow_deletions_after_ms` from `topic_settings` and " } else { "" };
+        format!(
+            "To copy without transactions, and no longer follow deletions, {tables}run `{command} follow_deletions_after_ms=0`"
+        )
     }
 
     /// Whether the flow's batches carry its producer id. If topics keep their names, nothing else shows a flow in the opposite direction
