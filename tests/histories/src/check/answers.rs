@@ -168,4 +168,6 @@ pub(crate) struct Verification {
     pub(crate) is_complete: bool,
     pub(crate) differences: u64,
     pub(crate) differences_by_kind: serde_json::Value,
+    #[serde(default)]
+    pub(crate) differing_records: serde_json::Value,
 }

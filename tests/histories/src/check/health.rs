@@ -226,8 +226,8 @@ pub(crate) fn check_verification(facts: &Facts, flow: Pair, verification: &Verif
     let are_equal =
         !routes.is_empty() && routes.iter().all(|route| records(&route.from) == records(&route.to));
     let detail = format!(
-        "the logs of {flow} are equal, and its verification finds {}",
-        verification.differences_by_kind
+        "the logs of {flow} are equal, and its verification finds {}: {}",
+        verification.differences_by_kind, verification.differing_records
     );
     (are_equal && !facts.has(Circumstance::SameOffsets))
         .then(|| Failure::new(Symptom::VerificationFalseAlarm, detail))

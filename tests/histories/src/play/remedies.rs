@@ -136,12 +136,15 @@ impl Remedies {
             Vec::from_iter(stage.facts().status.partitions.iter().map(|(_, one)| one.detail.clone()));
         let mut texts = [&summary].into_iter().chain(&details);
         let words = texts.find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
-        let [flow, setting] = words[..] else { return false };
-        let (Some((key, value)), Some(false)) = (setting.split_once('='), self.attempt(words.join(" ")))
-        else {
+        let Some((flow, settings)) = words.split_first() else { return false };
+        let settings = Vec::from_iter(settings.iter().filter_map(|setting| setting.split_once('=')));
+        if settings.is_empty()
+            || settings.len() + 1 < words.len()
+            || self.attempt(words.join(" ")) != Some(false)
+        {
             return false;
-        };
-        update(stage, flow, key, value).await;
+        }
+        update(stage, flow, &settings).await;
         stage.note(Circumstance::Edit);
         true
     }
@@ -207,13 +210,13 @@ impl Remedies {
                     drop(stage.post(&format!("flows/{flow}/topics/{name}/remove"), Value::Null).await);
                     stage.facts().refused_paths.insert((flow, name.clone()));
                 }
-                (_, "refused") => update(stage, &flow.to_string(), "on_refused", "skip").await,
+                (_, "refused") => update(stage, &flow.to_string(), &[("on_refused", "skip")]).await,
                 (Some(topic), _) if is_second || state == "shifted" => {
                     stage.tell(Command::Topic { flow, topic, command: TopicCommand::Recopy });
                     drop(change_topic(stage, flow, topic, TopicCommand::Recopy).await);
                 }
                 (_, "shifted") => continue,
-                _ => update(stage, &flow.to_string(), &format!("on_{state}"), "continue").await,
+                _ => update(stage, &flow.to_string(), &[(&format!("on_{state}"), "continue")]).await,
             }
             return Ok(true);
         }
@@ -242,9 +245,12 @@ async fn abort_open_transactions(admin: &Cluster, place: TopicPartition) -> Resu
     Ok(())
 }
 
-async fn update(stage: &mut Stage, flow: &str, key: &str, value: &str) {
-    stage.tell(format_args!("$ strait flow update {flow} {key}={value}"));
-    drop(stage.call(Method::PATCH, &format!("flows/{flow}"), json!({ key: value })).await);
+async fn update(stage: &mut Stage, flow: &str, settings: &[(&str, &str)]) {
+    let words = Vec::from_iter(settings.iter().map(|(key, value)| format!("{key}={value}")));
+    stage.tell(format_args!("$ strait flow update {flow} {}", words.join(" ")));
+    let typed = |value: &str| value.parse::<u64>().map_or_else(|_| json!(value), |number| json!(number));
+    let body = Value::from_iter(settings.iter().map(|(key, value)| (*key, typed(value))));
+    drop(stage.call(Method::PATCH, &format!("flows/{flow}"), body).await);
 }
 
 pub(super) async fn follow_plan(stage: &mut Stage) -> Result<()> {
