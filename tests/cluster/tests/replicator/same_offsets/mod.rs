@@ -34,7 +34,6 @@ fn wait_for_level(strait: &mut Strait, flow: &str, name: &str, level: &str) -> S
     strait.wait(&format!("the check {name} is {level}"), wait::HANG, look).expect("the level")
 }
 
-/// A full verification that has ended.
 /// Verifies all of the flow's records. A verification ends at the stored position, which follows the copy with a delay.
 fn verify(strait: &mut Strait) -> Value {
     wait::until("a verification covers all offsets", wait::HANG, || {
