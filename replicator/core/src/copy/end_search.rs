@@ -1,7 +1,7 @@
 //! Finds what a remote partition holds of ours beyond a position: from the leader's producer state, or else from the log.
 
 use bytes::Bytes;
-use strait_wire::batch::{BatchError, Entry, closed_batches};
+use strait_wire::batch::{BatchError, ClosedBatch, ControlKind, Entry, closed_batches, control_record};
 
 use super::identity::Identities;
 use super::position::{LogExtent, Sequence, Sequences, TargetEnd, WrittenBatch};
@@ -46,6 +46,19 @@ pub struct EndSearch<'a> {
     extent: Option<(i64, i64)>,
     /// `None` once somebody else's batch was found.
     own_markers: Option<i64>,
+    first_transaction: FirstTransaction,
+}
+
+/// What a search has found of the flow's first transaction in the searched part of the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FirstTransaction {
+    /// Nothing yet, since this offset.
+    NotFound {
+        from: i64,
+    },
+    /// Records without a marker. They may yet be aborted, so they do not count as copies.
+    Open,
+    Ended,
 }
 
 impl<'a> EndSearch<'a> {
@@ -75,6 +88,7 @@ impl<'a> EndSearch<'a> {
             empty_responses: 0,
             extent: None,
             own_markers: question.needs_batches.then_some(0),
+            first_transaction: FirstTransaction::NotFound { from: question.from },
         }
     }
 
@@ -115,6 +129,8 @@ impl<'a> EndSearch<'a> {
                 let is_own =
                     self.identities.of_markers().is_some_and(|own| own.producer_id == header.producer_id);
                 self.own_markers = self.own_markers.filter(|_| is_own).map(|count| count + 1);
+            } else if header.next_offset() > asked && header.attributes.is_transactional() {
+                self.on_transactional_batch(&batch)?;
             }
             if let Some(origin) = self.identities.origin_of(header.producer_id)
                 && let Some(base_sequence) = Sequence::new(header.base_sequence)
@@ -129,6 +145,24 @@ impl<'a> EndSearch<'a> {
         self.next_offset = Some(next);
         self.empty_responses = if next > asked { 0 } else { self.empty_responses + 1 };
         if self.empty_responses < MOST_EMPTY_RESPONSES { Ok(()) } else { Err(not_returned(asked)) }
+    }
+
+    /// The first marker of the flow's transactions decides what the search began with. If it aborts, those records are no copies. A
+    /// coordinator also writes a marker to a log that has lost the transaction's records, so a marker may be in the place of a copy.
+    fn on_transactional_batch(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
+        let header = batch.header();
+        self.first_transaction = match self.first_transaction {
+            FirstTransaction::Ended => FirstTransaction::Ended,
+            _ if !header.attributes.is_control() => FirstTransaction::Open,
+            before => {
+                let commits = control_record(batch)?.kind == ControlKind::Commit;
+                let is_first = before == FirstTransaction::NotFound { from: header.base_offset };
+                self.own_markers =
+                    self.own_markers.filter(|_| commits).map(|count| count + i64::from(is_first));
+                FirstTransaction::Ended
+            }
+        };
+        Ok(())
     }
 
     /// The fetch was out of range, and the log begins at this offset: retention deletes old records soon after they were copied.
@@ -146,8 +180,9 @@ impl<'a> EndSearch<'a> {
         for (origin, sequence) in self.remembered.iter() {
             sequences.set(origin, sequence);
         }
+        let is_complete = self.next_offset.is_none_or(|offset| offset >= self.log_end);
         let own_markers =
-            self.own_markers.filter(|_| self.next_offset.is_none_or(|offset| offset >= self.log_end));
+            self.own_markers.filter(|_| is_complete && self.first_transaction != FirstTransaction::Open);
         let extent =
             self.extent.map(|(log_start, leader_end)| LogExtent { log_start, leader_end, own_markers });
         TargetEnd { sequences, log_end: self.log_end, batches: self.batches, extent }

@@ -183,7 +183,8 @@ pub struct LogExtent {
     pub log_start: i64,
     /// The leader's log end, with the offsets that are not replicated yet.
     pub leader_end: i64,
-    /// The flow's markers beyond the position, if the log was searched to its end and has nobody else's batch there.
+    /// The flow's markers beyond the position, if the log was searched to its end and has nobody else's batch there. Of
+    /// the markers of the flow's transactions, only one at the first searched offset counts, and the first transaction must be committed.
     pub own_markers: Option<i64>,
 }
 

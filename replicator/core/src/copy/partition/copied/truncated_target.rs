@@ -119,6 +119,10 @@ impl Copied {
         {
             return None;
         }
+        // A marker may have been written after the loss, in the place of a copy. If not, the map gives the same answer for its offset.
+        let ends_with_marker = self.position.alignment.is_none()
+            && tail.extent.and_then(|extent| extent.own_markers).is_some_and(|markers| markers > 0);
+        let kept_end = kept_end - i64::from(ends_with_marker);
         match self.map.locate_back(Downstream::offset(kept_end)) {
             Located::Known(Translation::Exact(source)) => Some(source.value()),
             _ if is_counted => behind(self.position.target_offset - kept_end),
@@ -127,7 +131,8 @@ impl Copied {
     }
 }
 
-/// Whether the searched part of the log has somebody else's batch, or was too long to tell.
+/// Whether the searched part of the log has somebody else's batch, begins with a transaction of the flow that is not committed,
+/// or was too long to tell.
 fn has_other_writers(tail: &TargetEnd) -> bool {
     tail.batches.is_some() && tail.extent.is_some_and(|extent| extent.own_markers.is_none())
 }

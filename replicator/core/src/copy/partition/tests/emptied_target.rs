@@ -1,5 +1,7 @@
 //! A broker that has lost the end of a log, or all of it, accepts the next batch at an offset that was already taken.
 
+use bytes::Bytes;
+
 use super::*;
 use crate::copy::EndSearch;
 
@@ -79,8 +81,29 @@ fn a_loss_of_other_writers_records_alone_does_not_stop_the_partition() {
     assert_eq!(write(&mut replicator, batch(20, 10), 20).records, 10);
 }
 
-/// Answers the partition's questions from a log in which each offset has a copy (`c`) or another writer's record (`x`). The leader has
-/// forgotten its producers. Returns the last answer.
+/// A batch with one offset: a copy (`c`), a copy in a transaction (`t`), a commit marker (`C`), an abort marker (`A`), or another
+/// writer's record (`x`).
+fn batch_at(offset: i64, kind: u8) -> Bytes {
+    let transactional = b"tCA".contains(&kind);
+    let producer_id = match kind {
+        b'c' => 7,
+        b'x' => 3,
+        _ => TRANSACTIONAL,
+    };
+    let stamp = Stamp { producer_id, producer_epoch: 0, base_sequence: offset as i32, transactional };
+    let mut builder = BatchBuilder::new(Compression::None, 0);
+    builder.push(0, Some(&Bytes::from(vec![0, 0, 0, u8::from(kind == b'C')])), None, &[]);
+    let mut bytes = builder.finish(stamp, offset).expect("a batch").bytes().to_vec();
+    if kind.is_ascii_uppercase() {
+        const LOW_BYTE_OF_ATTRIBUTES: usize = 22;
+        const CONTROL: u8 = 0x20;
+        bytes[LOW_BYTE_OF_ATTRIBUTES] |= CONTROL;
+    }
+    bytes.into()
+}
+
+/// Answers the partition's questions from a log that has a letter of [`batch_at`] for each offset. The leader has forgotten its
+/// producers. Returns the last answer.
 fn search(replicator: &mut PartitionReplicator, log: &str) -> TargetEnd {
     let (identities, log_end, mut last) = (identities(), log.len() as i64, nothing());
     while let Some(question) = replicator.poll_end_question(60_000) {
@@ -89,14 +112,7 @@ fn search(replicator: &mut PartitionReplicator, log: &str) -> TargetEnd {
             search.on_extent(0, log_end);
         }
         while let Some(offset) = search.next_offset() {
-            let producer_id = if log.as_bytes()[offset as usize] == b'c' { 7 } else { 3 };
-            let stamp =
-                Stamp { producer_id, producer_epoch: 0, base_sequence: offset as i32, transactional: false };
-            let mut builder = BatchBuilder::new(Compression::None, 0);
-            builder.push(0, None, None, &[]);
-            search
-                .on_records(builder.finish(stamp, offset).expect("a batch").bytes().clone())
-                .expect("readable");
+            search.on_records(batch_at(offset, log.as_bytes()[offset as usize])).expect("readable");
         }
         last = search.finish();
         replicator.on_end_found(question, &last, 0);
@@ -135,4 +151,17 @@ fn a_partition_goes_on_if_its_lost_copies_are_back() {
     replicator.resume(0);
     search(&mut replicator, &"c".repeat(20));
     assert_eq!((replicator.state(), replicator.fetch_offset()), (&PartitionState::Running, Some(20)));
+}
+
+#[test]
+fn only_a_committed_transaction_counts_as_a_kept_copy() {
+    // The end of the log after the loss, and the source offset from which Strait copies again.
+    for (end, from) in [("tt", None), ("tA", None), ("tC", Some(14)), ("cC", Some(14))] {
+        let log = "c".repeat(13) + end;
+        let mut replicator = with_twenty_records();
+        replicator.reset(0);
+        let tail = search(&mut replicator, &log);
+        assert_eq!(replicator.state().name(), StateName::Truncated, "{log}");
+        assert_eq!(replicator.accept_truncated_target(&tail, 0), from, "{log}");
+    }
 }
