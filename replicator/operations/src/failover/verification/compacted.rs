@@ -8,7 +8,7 @@ use strait_replicator_flow::flow::{CopiedPartition, Direction};
 
 use super::VerifyError;
 use super::log::Log;
-use super::work::{Logs, Work};
+use super::work::{HIDDEN, Logs, Work};
 
 /// How often a partition is read at most, each time for other keys.
 const MOST_PASSES: u64 = 64;
@@ -29,6 +29,9 @@ pub(super) async fn compare(
     while passes <= MOST_PASSES {
         let mut tally = Tally { times: entry.tally.times.emptied(), ..Tally::default() };
         if let Some(undecided) = compare_in(passes, (work, logs), &compacted, &mut tally).await? {
+            if tally.differences.records() > 0 && logs.hidden_from(copied).await?.is_some() {
+                return Ok(Some(HIDDEN.to_owned()));
+            }
             (entry.tally, entry.next, entry.end) = (tally, Some(end), Some(end));
             "compacted: the last value of each key was compared".clone_into(&mut entry.reason);
             if undecided > 0 {

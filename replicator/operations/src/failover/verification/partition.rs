@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::log::{Log, LogError, Reading};
 use super::matching_offsets::MatchingOffsets;
-use super::work::{Logs, Opened, Work};
+use super::work::{HIDDEN, Logs, Opened, Work};
 use super::{VerifyError, compacted};
 
 /// Between looks at how far it is.
@@ -56,19 +56,26 @@ impl Work<'_> {
         if self.sides.settings(&copied.name.topic).is_compacted {
             return compacted::compare(self, copied, logs, entry).await;
         }
-        self.compare_ranges(copied, logs, entry).await.map(|()| None)
+        self.compare_ranges(copied, logs, entry).await
     }
 
-    /// Compares all ranges that the scope chooses.
+    /// Compares all ranges that the scope chooses, up to what the copy has reached and readers of committed records may see. Returns a
+    /// reason if nothing can be compared.
     async fn compare_ranges(
         &self,
         copied: &CopiedPartition,
         logs: &Logs,
         entry: &mut PartitionVerification,
-    ) -> Result<(), VerifyError> {
-        let end = match entry.end {
-            Some(end) => end,
-            None => self.end(copied, logs).await?,
+    ) -> Result<Option<String>, VerifyError> {
+        let end = match (entry.end, logs.hidden_from(copied).await?) {
+            (Some(end), _) => end,
+            (None, None) => OffsetPair { source: copied.end.source, target: copied.end.target },
+            (None, Some(target)) => {
+                match self.sides.copy.translate(Direction::ToSource, &copied.name, target).await {
+                    Some(source) => OffsetPair { source, target },
+                    None => return Ok(Some(HIDDEN.to_owned())),
+                }
+            }
         };
         if entry.end.is_none() && end.source < copied.end.source {
             let first = end.source;
@@ -130,19 +137,7 @@ impl Work<'_> {
             entry.next = known;
             (self.show)(entry);
         }
-        Ok(())
-    }
-
-    /// Up to where both sides are compared: what the copy has reached, and readers of committed records may see.
-    async fn end(&self, copied: &CopiedPartition, logs: &Logs) -> Result<OffsetPair, VerifyError> {
-        let end = OffsetPair { source: copied.end.source, target: copied.end.target };
-        let readable = logs.target.offset(ListOffsetsAt::Latest).await?;
-        if readable >= end.target || logs.target.written_end().await? < end.target {
-            return Ok(end);
-        }
-        // Somebody else's transaction is open: what is behind its begin is compared another time.
-        let source = self.sides.copy.translate(Direction::ToSource, &copied.name, readable).await;
-        Ok(source.map_or(end, |source| OffsetPair { source, target: readable }))
+        Ok(None)
     }
 
     /// Source offsets of the time that is asked for.

@@ -1,12 +1,17 @@
 //! What partitions of a verification are compared with, and the logs of one of them.
 
+use strait_client::ListOffsetsAt;
 use strait_failover::verification::{PartitionVerification, Rules, Scope};
 use strait_replicator_flow::flow::CopiedPartition;
 
 use super::VerifyError;
-use super::log::Log;
+use super::log::{Log, LogError};
 use super::pace::Pace;
 use super::sides::Sides;
+
+/// Why a partition is not compared if [`Logs::hidden_from`] leaves nothing of it.
+pub(super) const HIDDEN: &str =
+    "an open transaction at the target hides the copies from readers of committed records";
 
 /// What all partitions have in common.
 pub(super) struct Work<'a> {
@@ -24,6 +29,14 @@ pub(super) struct Logs {
     pub(super) source: Log,
     pub(super) target: Log,
     pub(super) rules: Rules,
+}
+
+impl Logs {
+    /// The target offset from which on an open transaction hides copies from readers of committed records.
+    pub(super) async fn hidden_from(&self, copied: &CopiedPartition) -> Result<Option<i64>, LogError> {
+        let (readable, end) = (self.target.offset(ListOffsetsAt::Latest).await?, copied.end.target);
+        Ok((readable < end && self.target.written_end().await? >= end).then_some(readable))
+    }
 }
 
 /// What there is of a partition.
