@@ -142,8 +142,13 @@ impl OffsetMap {
         Self::empty(self.begin, self.open.clone(), self.end)
     }
 
-    /// Takes over what a fork became.
+    /// Takes over what a fork became. A fork that has restarted replaces the map.
     pub fn join(&mut self, fork: Self) {
+        let first = fork.sealed.iter().next().map_or(fork.open.from(), |place| place.from);
+        if first == fork.begin && fork.begin != self.begin {
+            *self = fork;
+            return;
+        }
         self.sealed.extend(fork.sealed);
         self.merging.extend(fork.merging);
         (self.open, self.end) = (fork.open, fork.end);

@@ -195,7 +195,8 @@ impl Copied {
         }
         self.position.target_offset = tail.log_end;
         (self.is_changed, self.adopts_sequences) = (true, false);
-        if self.position.map.is_empty() || has_unmapped {
+        // A map that reaches beyond the log's end is of a remote partition that has been deleted since.
+        if self.position.map.is_empty() || has_unmapped || self.map.end().target > tail.log_end {
             self.restart_map();
         }
     }
