@@ -49,13 +49,15 @@ impl MarkerWriter {
         Self { topics, groups, cluster }
     }
 
-    /// Writes a marker. A partition that was deleted needs none.
+    /// Writes a marker. A partition needs none if it was deleted, or if it has a later epoch of the producer. The latter happens when a
+    /// power failure takes the end of `__transaction_state` and leaves that of the partition.
     pub(super) fn write(&self, partition: &TopicPartition, marker: Marker) -> Result<(), ErrorCode> {
         let Some(partition) = self.topics.partition(&partition.topic, partition.partition) else {
             return Ok(());
         };
         match self.append(&partition, marker) {
             Ok(_) | Err(AppendError::Absent(Absent::Deleted)) => Ok(()),
+            Err(error) if error.code() == ErrorCode::INVALID_PRODUCER_EPOCH => Ok(()),
             Err(error) => Err(error.code()),
         }
     }
