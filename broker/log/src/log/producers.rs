@@ -68,14 +68,18 @@ impl PartitionLog {
     }
 
     /// Shows the newest snapshot and every batch after it: what producer state is made of after a truncation.
+    ///
+    /// A deleted batch may have ended a transaction that the snapshot has as open. So batches below the log's start are shown too,
+    /// and a snapshot is left out if the segment that followed it is gone.
     pub fn replay(&mut self, observer: &mut dyn FnMut(Recovered<'_>)) -> Result<(), LogError> {
-        let mut from = self.start_offset;
-        if let Some((offset, entries)) = self.load_producer_snapshot()? {
+        let (mut from, first_stored) = (self.start_offset, self.segments[0].base_offset());
+        if let Some((offset, entries)) = self.load_producer_snapshot()?.filter(|(at, _)| *at >= first_stored)
+        {
             observer(Recovered::Snapshot { offset, entries: &entries });
             if !entries.is_empty() {
                 self.show_earlier(offset, observer)?;
             }
-            from = from.max(offset);
+            from = offset;
         }
         self.walk(from, i64::MAX, &mut |header, marker| {
             observer(Recovered::Batch { header, marker });

@@ -156,6 +156,25 @@ fn producer_state_starts_from_the_newest_snapshot_that_can_be_read() {
 }
 
 #[test]
+fn a_deleted_marker_still_ends_a_transaction_of_the_snapshot() {
+    let folder = Folder::new();
+    let mut log = folder.open();
+    data(&mut log, 9);
+    log.write_producer_snapshot(1, &[]).expect("written");
+    marker(&mut log, 9, 0);
+    log.set_high_watermark(2);
+    log.delete_until(2).expect("deleted");
+    let mut markers = Vec::new();
+    log.replay(&mut |recovered| {
+        if let Recovered::Batch { marker: Some(marker), .. } = recovered {
+            markers.push(marker.kind);
+        }
+    })
+    .expect("replayed");
+    assert_eq!(markers, [ControlKind::Abort]);
+}
+
+#[test]
 fn a_snapshot_has_the_bytes_that_kafka_writes() {
     let folder = Folder::new();
     let mut log = folder.open();
