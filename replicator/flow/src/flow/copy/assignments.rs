@@ -94,6 +94,7 @@ impl CopyTask {
                 self.targets.get(copied.assignment.target.leader).1.remove_ready(index);
             }
         }
+        let has_new_epoch = copied.assignment.target.leader_epoch != assignment.target.leader_epoch;
         let flow = &self.context.flow;
         let has_new_settings = copied.assignment.differs_in_settings(&assignment);
         copied.update(assignment, flow);
@@ -102,6 +103,8 @@ impl CopyTask {
             self.with_partition(index, |copied| copied.replicator.reset(now_ms));
         } else if has_new_settings && self.retry_refused_partition(index) {
             info!(flow = %self.context.flow.id(), "the configs of a remote topic changed, so the records that the target had refused are retried");
+        } else if has_new_epoch {
+            self.read_end_if_idle(index);
         } else {
             self.touch(index);
         }

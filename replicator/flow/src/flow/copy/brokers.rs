@@ -80,6 +80,11 @@ impl Broker {
         self.round_trip_ms = self.round_trip_ms.min(elapsed_ms);
     }
 
+    /// Whether the last attempt to connect has failed.
+    pub(super) fn is_away(&self) -> bool {
+        self.refused.is_some()
+    }
+
     pub(super) fn is_far(&self) -> bool {
         self.round_trip_ms >= FAR_MS
     }

@@ -66,6 +66,9 @@ impl CopyTask {
                 "a produce request exceeded the target's `{REQUEST_LIMIT}`; Strait keeps further requests below that limit"
             );
         }
+        if result.is_ok() && side == Side::Target && self.broker(side, id).is_away() {
+            self.on_target_returned(id);
+        }
         match (self.broker(side, id).on_result(result, now_ms), side) {
             (Ok(()), _) => self.follow_round_trips(),
             (Err(error), Side::Source) => {

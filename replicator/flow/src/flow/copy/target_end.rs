@@ -12,6 +12,7 @@ use strait_replicator_core::copy::{PartitionState, TargetEnd};
 use strait_wire::error_code::ErrorCode;
 use tracing::{debug, error, warn};
 
+use super::partition::CopiedPartition;
 use super::{CopyTask, Event};
 use crate::status::Subject;
 pub use beyond_position::records_beyond;
@@ -77,6 +78,25 @@ impl CopyTask {
                 };
                 Event::Tails(id, EndsRead { asked, result })
             }));
+        }
+    }
+
+    /// A leader that was away may have lost records. A busy partition notices that at its next write, but an idle one has to look.
+    pub(super) fn read_end_if_idle(&mut self, index: usize) {
+        let now_ms = self.now_ms();
+        self.with_partition(index, |CopiedPartition { replicator, .. }| {
+            if *replicator.state() == PartitionState::Running && replicator.is_idle() {
+                replicator.resume(now_ms);
+            }
+        });
+    }
+
+    /// A broker of the target accepts connections again.
+    pub(super) fn on_target_returned(&mut self, id: i32) {
+        for index in 0..self.copied.len() {
+            if self.copied[index].as_ref().is_some_and(|copied| copied.assignment.target.leader == id) {
+                self.read_end_if_idle(index);
+            }
         }
     }
 
