@@ -26,6 +26,8 @@ const FETCH_WAIT_MS: i32 = 200;
 const OPEN_LIMIT: DecompressionLimit = DecompressionLimit(64 << 20);
 /// How long an open transaction is waited for.
 const BLOCKED_LIMIT: Duration = Duration::from_secs(60);
+/// So many fetches in a row without a batch show that the log has none from there to its end.
+const MOST_EMPTY_FETCHES: u32 = 3;
 /// From this version on a fetch says which epoch it read last, and is told where that ended (KIP-595).
 const LAST_EPOCH_VERSION: i16 = 12;
 /// From this version on topics travel by id.
@@ -67,6 +69,8 @@ pub struct StateView {
     foreign: u32,
     /// Keys that it has; all without one.
     keeps: Option<fn(&Key) -> bool>,
+    /// The settings that it had before the topic lost its end, and when it had read them.
+    pub(super) before_rewind: Option<(State, i64)>,
 }
 
 impl StateView {
@@ -99,9 +103,18 @@ impl StateView {
     /// Begins again with another view.
     fn replace(&mut self, other: Self) {
         let keeps = self.keeps;
-        *self = Self { keeps, ..other };
+        *self = Self { keeps, before_rewind: self.before_rewind.take(), ..other };
         if let Some(keeps) = keeps {
             self.state.retain(keeps);
+        }
+    }
+
+    /// The topic has lost records that this view has read.
+    fn on_rewind(&mut self) {
+        if let (None, false, Some(read_at_ms)) = (&self.before_rewind, self.is_unproven, self.read_at_ms) {
+            let settings = self.state.iter().filter(|(key, _)| is_setting(key));
+            let settings = settings.map(|(key, value)| (key.clone(), value.clone())).collect();
+            self.before_rewind = Some((State::restored(settings), read_at_ms));
         }
     }
 
@@ -156,6 +169,7 @@ impl StateTopic {
         let began_at_ms = unix_ms();
         let end = bound(self.name(), &leader, LATEST).await?;
         if end < view.next_offset && !view.is_unproven {
+            view.on_rewind();
             return Err(
                 self.lost(format!("the log ends at offset {end}, but was read up to {}", view.next_offset))
             );
@@ -172,7 +186,7 @@ impl StateTopic {
             );
             view.replace(StateView::new(view.topic_id));
         }
-        let started = Instant::now();
+        let (started, mut empty_fetches) = (Instant::now(), 0);
         while view.next_offset < end || view.is_unproven {
             let before = view.next_offset;
             let data = match fetch(self.name(), &leader, view, isolation).await {
@@ -183,6 +197,7 @@ impl StateTopic {
                 fetched => fetched?,
             };
             if data.diverging_epoch.epoch >= 0 {
+                view.on_rewind();
                 self.forget_copy(view.topic_id);
                 view.replace(StateView::new(view.topic_id));
                 continue;
@@ -196,6 +211,19 @@ impl StateTopic {
             view.log_start = Some(data.log_start_offset);
             view.is_unproven = false;
             take_in(self.name(), view, &data, isolation)?;
+            let readable_end =
+                if isolation == Isolation::Committed { data.last_stable_offset } else { data.high_watermark };
+            let is_empty = view.next_offset == before && before < end && readable_end >= end;
+            empty_fetches = if is_empty { empty_fetches + 1 } else { 0 };
+            if empty_fetches == MOST_EMPTY_FETCHES {
+                warn!(
+                    topic = self.name(),
+                    from = before,
+                    end,
+                    "the broker has no records at the last offsets of Strait's state topic, so recently stored state may be missing"
+                );
+                (view.next_offset, view.leader_epoch) = (end, -1);
+            }
             if view.next_offset == before && started.elapsed() > BLOCKED_LIMIT {
                 return Err(StateError::Blocked { waited: BLOCKED_LIMIT });
             }

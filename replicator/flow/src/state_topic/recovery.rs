@@ -1,11 +1,12 @@
 //! What the topic lost is written again: from a running reader's memory, or from the copy in the data folder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Key, State, Value};
+use strait_replicator_core::state_record::{Corrections, Key, State, Value};
 use strait_wire::error_code::ErrorCode;
+use strait_wire::ids::Uuid;
 use tracing::warn;
 
 use super::read::{Isolation, StateView};
@@ -22,6 +23,20 @@ impl StateTopic {
         let metadata = self.cluster.refresh(Some(&[self.name().to_owned()])).await?;
         let topic = metadata.topics.get(self.name());
         Ok(topic.is_none_or(|topic| topic.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))
+    }
+
+    /// Whether the cluster has none of the remote topics that flows have written to. A cluster that was formatted again under its old id
+    /// gives out producer ids from the beginning, so those in `known` will belong to other producers.
+    pub(crate) async fn is_rebuilt(&self, known: &State) -> Result<bool, StateError> {
+        let fed = known.iter().filter_map(|(_, value)| match value {
+            Value::Feed(feed) => Some(feed.remote_topic_id),
+            _ => None,
+        });
+        let fed = BTreeSet::from_iter(fed);
+        if fed.is_empty() || fed.contains(&Uuid::ZERO) {
+            return Ok(false);
+        }
+        Ok(!self.cluster.refresh(None).await?.topics.values().any(|topic| fed.contains(&topic.id)))
     }
 
     /// Makes the topic where it is gone, and writes what was known of parts and is not in it. Gives what it says then.
@@ -53,6 +68,25 @@ impl StateTopic {
         Ok(view)
     }
 
+    /// Reads what is new. If the topic has lost its end, this also corrects the settings that the loss has brought back.
+    pub async fn catch_up_settings(&self, view: &mut StateView) -> Result<(), StateError> {
+        self.catch_up(view, Isolation::OutsideTransactions).await?;
+        let Some((known, read_at_ms)) = &view.before_rewind else { return Ok(()) };
+        let corrections = Corrections::after_rewind(known, *read_at_ms, &view.state);
+        if !corrections.is_empty() {
+            warn!(
+                topic = self.name(),
+                written = corrections.written.len(),
+                removed = corrections.removed.len(),
+                "the state topic has lost its latest records and shows outdated settings, so Strait is repeating the lost changes"
+            );
+            self.write_and_remove(&corrections.written, &corrections.removed).await?;
+            self.catch_up(view, Isolation::OutsideTransactions).await?;
+        }
+        view.before_rewind = None;
+        Ok(())
+    }
+
     /// The data folder may have a copy of an earlier topic of this name, which is gone: what it says and the new one does
     /// not is written into that.
     pub(super) async fn adopt_copy(&self) -> Result<(), StateError> {
@@ -63,7 +97,7 @@ impl StateTopic {
             None
         });
         let Some((earlier, state, has_gap)) = copy else { return Ok(()) };
-        if !self.is_proven(&state).await? {
+        if self.is_rebuilt(&state).await? || !self.is_proven(&state).await? {
             warn!(
                 topic = self.name(),
                 "the state topic was recreated, and Strait does not restore the old state from the local cache: the cache says that \

@@ -6,7 +6,7 @@ use strait_client::{ClientError, Cluster};
 use strait_replicator_core::state_record::{Key, Setting, Value};
 use strait_replicator_flow::configuration;
 use strait_replicator_flow::flow::Unreadable;
-use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
+use strait_replicator_flow::state_topic::{StateError, StateTopic, StateView};
 use strait_replicator_flow::store::Store;
 use tokio::time::timeout;
 
@@ -149,7 +149,7 @@ impl KeptSettings {
             self.topic = Some(StateTopic::open(cluster, self.replication_factor, self.store.clone()).await?);
         }
         if let Some(topic) = &self.topic {
-            topic.catch_up(&mut self.view, Isolation::OutsideTransactions).await?;
+            topic.catch_up_settings(&mut self.view).await?;
         }
         let mut settings = SettingsOfFlows::new();
         for (key, value) in self.view.state.iter() {

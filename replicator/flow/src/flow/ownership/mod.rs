@@ -12,7 +12,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{self, LeaseTerms};
 use strait_replicator_core::ownership::{TakeOver, follows_clean_stop, living_owner};
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Owner, State};
+use strait_replicator_core::state_record::{Key, Owner, State};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
@@ -37,12 +37,14 @@ pub(super) struct Lease {
     pub(super) is_unauthorized: bool,
     /// How often state that was lost at the target was written again: positions in it are not the newest.
     pub(super) restored: u64,
+    /// The target was rebuilt, so the producer ids that the shard has in memory are no longer its own.
+    pub(super) has_lost_producer_ids: bool,
 }
 
 impl Lease {
     /// Whether this instance may write now.
     pub(super) fn is_valid_at(self, now: Instant) -> bool {
-        self.held.is_valid_at(now.into_std())
+        self.held.is_valid_at(now.into_std()) && !self.has_lost_producer_ids
     }
 
     /// Whether another instance has taken the shard over.
@@ -159,7 +161,7 @@ impl Ownership {
             }
             let rival = waiting.living_owner(&view.state, looked_at);
             let held = lease::Lease::new(TERMS, looked_at.into_std());
-            let lease = Lease { held, is_unauthorized: false, restored: 0 };
+            let lease = Lease { held, is_unauthorized: false, restored: 0, has_lost_producer_ids: false };
             let claim = Arc::new(Claim {
                 shard: shard.clone(),
                 owner: claim,
@@ -328,8 +330,15 @@ impl Renewed {
             "the target has lost this flow's stored state, such as its replication positions; Strait is writing that state to the state \
              topic again"
         );
-        self.view = state.restore(&self.view.state, &parts).await?;
+        let (is_rebuilt, mut known) = (state.is_rebuilt(&self.view.state).await?, self.view.state.clone());
+        if is_rebuilt {
+            known.retain(|key| !matches!(key, Key::Producer { .. } | Key::Feed { .. }));
+        }
+        self.view = state.restore(&known, &parts).await?;
         self.restored += 1;
+        for claim in self.claims.iter().filter(|_| is_rebuilt) {
+            claim.lease.send_modify(|lease| lease.has_lost_producer_ids = true);
+        }
         Ok(())
     }
 }
