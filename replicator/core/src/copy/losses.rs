@@ -129,6 +129,9 @@ impl LossRules<'_> {
             Some(end) if log_end > end.end_offset => (end.end_offset, end.epoch, TruncationKind::Replaced),
             Some(end) => (end.end_offset, end.epoch, TruncationKind::Shortened),
             None if log_start > fetch_offset => return self.jump_to_log_start(log_start, true),
+            None if log_end < fetch_offset && fetched_epoch < 0 && log_end > log_start => {
+                (log_end, -1, TruncationKind::ShortenedEarlier)
+            }
             None if log_end < fetch_offset => (log_end, -1, TruncationKind::Shortened),
             // The source was restored from an older state and has grown since. It rejects an epoch that it does not know.
             None if (0..fetched_epoch).contains(&leader_epoch) => {
@@ -173,18 +176,22 @@ impl LossRules<'_> {
         let position = self.replicator.position().source_offset;
         let (first_offset, last_offset) =
             (offset.min(position), position + self.replicator.uncounted_records() - 1);
-        if last_offset < first_offset && kind != TruncationKind::ReplacedEarlier {
+        let may_begin_earlier =
+            matches!(kind, TruncationKind::ShortenedEarlier | TruncationKind::ReplacedEarlier);
+        if last_offset < first_offset && !may_begin_earlier {
             // None of the lost records reached the target, so the copy still agrees with the source.
             self.replicator.forget_truncation();
             return Vec::new();
         }
         let (reason, policy) = match kind {
-            TruncationKind::Shortened => (StateName::Truncated, self.policies.on_truncated),
+            TruncationKind::Shortened | TruncationKind::ShortenedEarlier => {
+                (StateName::Truncated, self.policies.on_truncated)
+            }
             TruncationKind::Replaced | TruncationKind::ReplacedEarlier => {
                 (StateName::Diverged, self.policies.on_diverged)
             }
         };
-        let known_first = if kind == TruncationKind::ReplacedEarlier { -1 } else { first_offset };
+        let known_first = if may_begin_earlier { -1 } else { first_offset };
         let loss = Loss::new(reason, (known_first, last_offset));
         self.replicator.note_lost_source();
         if policy == LossPolicy::Stop {

@@ -151,6 +151,11 @@ impl fmt::Display for PartitionState {
                     "the source topic was deleted and recreated; the old topic was copied up to offset {stopped_at}"
                 )
             }
+            Self::Truncated { side, first_offset: ..0, last_offset } => write!(
+                formatter,
+                "the {side} lost records that were copied: the range ends at source offset {last_offset}, and the {side} cannot tell where \
+                 it begins"
+            ),
             Self::Truncated { side, first_offset, last_offset } => write!(
                 formatter,
                 "the {side} lost records that were copied: source offsets {first_offset} to {last_offset}"

@@ -352,3 +352,19 @@ fn a_reset_is_a_loss_only_if_it_goes_forward() {
     assert_eq!(partition.apply(|rules| rules.reset(150)), continues_after(StateName::Skipped, (100, 149)));
     assert_eq!(partition.apply(|rules| rules.reset(20)), [LossAction::StorePosition]);
 }
+
+#[test]
+fn a_truncation_has_no_known_beginning_without_a_leader_epoch_unless_the_log_is_empty() {
+    for (log_end, first_offset) in [(2, -1), (0, 0)] {
+        let mut partition = Partition::new(running(100, 100), LossPolicy::Continue);
+        partition.replicator.reset_to(50);
+        partition.replicator.resume(0);
+        partition.replicator.on_target_end(&target_with(100), 0);
+        let rejected =
+            RejectedFetch { fetch_offset: 50, epoch_end: None, log_start: 0, log_end, leader_epoch: 1 };
+        partition.apply(|rules| rules.on_rejected_fetch(rejected));
+        let recorded = LossAction::Record(Loss::new(StateName::Truncated, (first_offset, 49)));
+        let actions = [partition.poll(), partition.poll()].concat();
+        assert!(actions.contains(&recorded), "{actions:?}");
+    }
+}

@@ -24,6 +24,8 @@ pub(crate) struct Truncation {
 pub(crate) enum TruncationKind {
     /// The log ends at the offset.
     Shortened,
+    /// The log ends at the offset, and may have other records before it. No leader epoch was known to compare.
+    ShortenedEarlier,
     /// The log has other records from the offset on.
     Replaced,
     /// The log has other records from some earlier offset on, which the source can't name.
