@@ -100,6 +100,18 @@ impl Flow {
         Ok(flow)
     }
 
+    /// A value that is valid alone, but that another key of the flow rules out.
+    pub fn conflict(&self) -> Option<Problem> {
+        let allowed = if self.may_keep_offsets() && self.delivery != Delivery::ExactlyOnce {
+            "exactly_once, because some topics have `offsets = \"same\"`"
+        } else if self.may_follow_deletions() && !self.has_producer_id() {
+            "exactly_once or transactions, because `follow_deletions_after_ms` recognizes copies by their producer id"
+        } else {
+            return None;
+        };
+        Some(problem("delivery", self.delivery.name(), allowed))
+    }
+
     /// The rule from source topic to remote topic; a description of what is wrong with its keys.
     pub fn policy(&self) -> Result<ReplicationPolicy, Problem> {
         let wrong = |key: &str, value: &str, allowed: String| problem(key, value, &allowed);
@@ -236,14 +248,8 @@ impl Flow {
         }
         self.validate_topic_patterns(key, problems);
         self.validate_record_rules(key, problems);
-        if self.may_keep_offsets() && self.delivery != Delivery::ExactlyOnce {
-            let allowed = "exactly_once, because some topics have `offsets = \"same\"`";
-            problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
-        }
-        if self.may_follow_deletions() && !self.has_producer_id() {
-            let allowed = "exactly_once or transactions, because `follow_deletions_after_ms` recognizes copies by their producer id";
-            problems.push(problem(&format!("{key}.delivery"), self.delivery.name(), allowed));
-        }
+        let conflict = self.conflict();
+        problems.extend(conflict.map(|one| Problem { key: format!("{key}.{}", one.key), ..one }));
         for (user, password) in &self.scram_passwords {
             let key = format!("{key}.scram_passwords.{user}");
             password.check(&key, problems);

@@ -11,6 +11,8 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
+use super::told;
+
 /// Begins the names of the records that hold documents.
 pub(super) const DOCUMENT: &str = "document/";
 /// Says that a flow was created or deleted.
@@ -86,8 +88,25 @@ pub(super) fn desired(
     flows
 }
 
-/// One flow with what was changed of it; none where it was deleted.
+/// One flow with what was changed of it; none where it was deleted. A daemon may start with a file that rules out an earlier change.
+/// That change is then left out and named among the flow's problems.
 pub(super) fn desired_flow(baseline: &Flow, is_of_file: bool, settings: &Settings) -> Option<DesiredFlow> {
+    let found = merged_flow(baseline, is_of_file, settings)?;
+    let Some(conflict) = found.flow.conflict() else { return Some(found) };
+    let allowed = format!("a value that agrees with the file ({})", told(&[conflict]));
+    let without = |key: &String| {
+        let mut others = settings.clone();
+        let value = others.remove(key)?.value;
+        let mut rest =
+            merged_flow(baseline, is_of_file, &others).filter(|rest| rest.flow.conflict().is_none())?;
+        rest.problems.push(Problem { key: key.clone(), value, allowed: allowed.clone(), nearest: None });
+        Some(rest)
+    };
+    found.changed.keys().find_map(without).or(Some(found))
+}
+
+/// The same with every change that is valid alone.
+pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings) -> Option<DesiredFlow> {
     if existence(settings) == Some(Existence::Deleted) {
         return None;
     }
@@ -171,6 +190,16 @@ mod tests {
 
     fn settings(table: &[(&str, &str)]) -> Settings {
         table.iter().map(|(name, value)| ((*name).to_owned(), setting(value))).collect()
+    }
+
+    #[test]
+    fn a_change_that_the_file_rules_out_is_left_out_and_named() {
+        let transactions = Map::from_iter([("delivery".to_owned(), Value::from("transactions"))]);
+        let of_file = Flow::new("east", "west").with_settings(transactions).expect("a valid value");
+        let changed = settings(&[("offsets", r#""same""#), ("paused", "true")]);
+        let found = desired_flow(&of_file, true, &changed).expect("a flow");
+        assert!(found.flow.paused && found.flow.conflict().is_none());
+        assert_eq!(Vec::from_iter(found.problems.iter().map(|problem| problem.key.as_str())), ["offsets"]);
     }
 
     fn configuration() -> Configuration {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use serde::Serialize;
 use strait_http::AuditedChanges;
-use strait_replicator_flow::configuration::{Configuration, Flow};
+use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use tracing::{error, info, warn};
 use utoipa::ToSchema;
 
@@ -17,7 +17,7 @@ use super::effective::without_documents;
 use super::file_changes::{ChangedKey, Effect, changed_keys};
 use super::plan::{Applied, ChangeKind};
 use super::state::KeptSettings;
-use super::{Change, Control, ControlError};
+use super::{Change, Control, ControlError, told};
 
 /// Reads the configuration again: from its file, or from a text that takes its place. The error is what is wrong with it.
 pub type Reload = Arc<dyn Fn(Option<String>) -> Result<Configuration, String> + Send + Sync>;
@@ -56,7 +56,7 @@ impl Control {
         let may_connect = text.is_none();
         let configuration = self.read_configuration(text).await?;
         let inspected = self.inspect_changed_clusters(&configuration, may_connect).await;
-        let (mut reloaded, flows) = self.compare(&configuration, &inspected, dry_run);
+        let (mut reloaded, flows) = self.compare(&configuration, &inspected, dry_run)?;
         let is_reachable = |flow: &Flow| inspected.get(&flow.source).is_none_or(Result::is_ok);
         let changes = reloaded.changes.iter_mut().zip(&flows);
         let changes = changes.filter(|(_, (before, after))| before.iter().chain(after).all(is_reachable));
@@ -111,7 +111,7 @@ impl Control {
         configuration: &Configuration,
         inspected: &BTreeMap<String, Inspected>,
         dry_run: bool,
-    ) -> (Reloaded, Vec<BeforeAndAfter>) {
+    ) -> Result<(Reloaded, Vec<BeforeAndAfter>), ControlError> {
         let statuses = self.status().cluster_statuses();
         let known = self.known();
         let running = &known.configuration;
@@ -140,6 +140,18 @@ impl Control {
         reloaded.after_restart = later.map(|key| key.key.clone()).collect();
 
         let (mut before, mut after) = (known.desired(), known.desired_with(configuration, stored));
+        for (id, flow) in &after {
+            let is_known =
+                |problem: &&Problem| before.get(id).is_some_and(|old| old.problems.contains(problem));
+            if let Some(problem) = flow.problems.iter().find(|problem| !is_known(problem)) {
+                return Err(ControlError::Configuration(format!(
+                    "the file rules out a change that was made to flow {id} by command: {}. Correct the file, or first run `strait flow \
+                     update {id} --unset {}`",
+                    told(std::slice::from_ref(problem)),
+                    problem.key
+                )));
+            }
+        }
         let ids: BTreeSet<String> = before.keys().chain(after.keys()).cloned().collect();
         let is_restarted = |flow: &Flow| {
             running.limits != configuration.limits
@@ -162,7 +174,7 @@ impl Control {
                 flows.push((before, after));
             }
         }
-        (reloaded, flows)
+        Ok((reloaded, flows))
     }
 
     fn switch_to(&self, mut configuration: Configuration, inspected: BTreeMap<String, Inspected>) {

@@ -7,7 +7,9 @@ use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 
 use super::{Author, Edit, wrong};
 use crate::control::ControlError;
-use crate::control::desired::{EXISTENCE, Existence, RESTART, Settings, desired_flow, is_override};
+use crate::control::desired::{
+    EXISTENCE, Existence, RESTART, Settings, desired_flow, is_override, merged_flow,
+};
 use crate::control::documents::outlives_flow;
 use crate::control::drift::with_override;
 use crate::control::effective::PAUSED;
@@ -207,7 +209,7 @@ pub(super) fn after(
     settings: Settings,
     records: &Records,
 ) -> Result<Option<Flow>, ControlError> {
-    let settings = records.applied_to(settings);
+    let (before, mut settings) = (settings.clone(), records.applied_to(settings));
     let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
     let existence = settings.get(EXISTENCE).and_then(|setting| serde_json::from_str(&setting.value).ok());
     let baseline = match (of_file, existence) {
@@ -215,8 +217,14 @@ pub(super) fn after(
         (None, Some(Existence::Created { source, target })) => Flow::new(source, target),
         (None, _) => return Ok(None),
     };
-    let Some(desired) = desired_flow(&baseline, of_file.is_some(), &settings) else { return Ok(None) };
     let is_new = |problem: &Problem| records.written.iter().any(|(name, _)| *name == problem.key);
+    // An earlier change that is not in force must not stand in the way of this one.
+    let ignored =
+        desired_flow(&baseline, of_file.is_some(), &before).into_iter().flat_map(|one| one.problems);
+    for problem in ignored.filter(|problem| !is_new(problem)) {
+        settings.remove(&problem.key);
+    }
+    let Some(desired) = merged_flow(&baseline, of_file.is_some(), &settings) else { return Ok(None) };
     let problems: Vec<Problem> = desired.problems.into_iter().filter(is_new).collect();
     if !problems.is_empty() {
         return Err(ControlError::Settings(problems));
