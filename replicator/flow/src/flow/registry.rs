@@ -35,6 +35,11 @@ pub enum AskError {
 }
 
 impl FlowHandle {
+    /// Whether the tasks behind this handle still run. If not, its connections may be to clusters that were replaced since.
+    pub fn is_running(&self) -> bool {
+        !self.groups.is_closed()
+    }
+
     /// Commits what is known of groups at the target, though the source may not answer.
     pub async fn commit_known_groups(&self) -> Result<Vec<GroupStatus>, AskError> {
         self.urgent.notify_waiters();

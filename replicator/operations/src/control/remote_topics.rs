@@ -159,13 +159,22 @@ impl Control {
                 "flow {id} is not running on this instance, which is a standby; send the request to the instance that runs it"
             ));
         }
-        let Some(partition) = status.partitions.iter().find(|one| one.topic == topic) else {
+        // The status still lists a topic for a moment after it was removed from the flow.
+        let policy = flow.policy().ok();
+        let selection = policy.clone().and_then(|policy| flow.selection(policy).ok());
+        let is_selected = selection.is_none_or(|selection| selection.selects(topic).is_selected());
+        let Some(partition) = status.partitions.iter().find(|one| one.topic == topic && is_selected) else {
+            if is_selected && !self.configuration().worker_group.is_empty() {
+                return conflict(&format!(
+                    "its copy is not running on this instance; send the request to a worker on which `strait flow describe {id}` lists the topic"
+                ));
+            }
             return Err(ControlError::NoTopic(format!(
                 "flow {id} does not copy a topic `{topic}` on this daemon"
             )));
         };
-        let configured = flow.policy().map(|policy| policy.remote_topic(flow.name_of_source(), topic));
-        if configured.is_ok_and(|remote| remote != partition.remote_topic) {
+        let configured = policy.map(|policy| policy.remote_topic(flow.name_of_source(), topic));
+        if configured.is_some_and(|remote| remote != partition.remote_topic) {
             return conflict("its remote name has just changed; try again when the flow has restarted");
         }
         if !flow.has_producer_id() && flow.on_truncated == OnLoss::Stop {

@@ -54,7 +54,7 @@ impl Control {
     ) -> Result<Cluster, ControlError> {
         let is_unchanged =
             self.known().configuration.clusters.get(alias) == configuration.clusters.get(alias);
-        if let Some(handle) = self.registry().get(id).filter(|_| is_unchanged) {
+        if let Some(handle) = self.registry().get(id).filter(|handle| is_unchanged && handle.is_running()) {
             return Ok(handle.source);
         }
         let failed = |reason: String| ControlError::Source { alias: alias.to_owned(), reason };
