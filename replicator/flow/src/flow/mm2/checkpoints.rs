@@ -37,6 +37,8 @@ impl Publisher {
         lease: watch::Receiver<Lease>,
         status: DaemonStatus,
     ) -> Self {
+        // An earlier run of the flow may have left an error.
+        status.update(&flow, |flow| flow.checkpoints_error = None);
         Self { flow, topic, filter, lease, status, published: None, last_failure: LastFailure::default() }
     }
 
