@@ -76,7 +76,7 @@ impl TakeOver {
     /// Call this with the state on which `instance` bases its claim.
     pub fn begin(state: &State, shard: &Shard, instance: &str) -> Self {
         let name = shard.to_string();
-        let displaced = state.owner(&name).filter(|owner| owner.instance != instance && !owner.is_released());
+        let displaced = state.owner(&name).filter(|owner| owner.is_displaced_by(instance));
         Self { renewals_before: displaced.map(|_| state.lease_renewals(&name)) }
     }
 
@@ -111,6 +111,11 @@ impl Owner {
 
     pub fn is_released(&self) -> bool {
         self.instance.is_empty()
+    }
+
+    /// Whether a claim of `instance` takes the shard from this owner, which has not released it.
+    pub(crate) fn is_displaced_by(&self, instance: &str) -> bool {
+        !instance.is_empty() && !self.is_released() && self.instance != instance
     }
 
     /// Whether this is the shard's owner, and no later owner runs a shard that overlaps with it.

@@ -49,9 +49,7 @@ impl State {
                 }) {
                     return;
                 }
-                let is_claim = !instance.is_empty();
-                match earlier.filter(|owner| is_claim && !owner.is_released() && owner.instance != *instance)
-                {
+                match earlier.filter(|owner| owner.is_displaced_by(instance)) {
                     Some(owner) => drop(self.displaced.entry(flow.clone()).or_insert(owner.generation)),
                     None => drop(self.displaced.remove(flow)),
                 }

@@ -128,10 +128,8 @@ pub(super) async fn root(State(status): State<DaemonStatus>, request: Request, n
         return next.run(request).await;
     }
     let target = status.flows().into_iter().next().map(|flow| flow.target);
-    let target =
-        status.cluster_statuses().into_iter().find(|cluster| Some(&cluster.alias) == target.as_ref());
     let (version, commit) = (env!("CARGO_PKG_VERSION"), strait_http::commit().unwrap_or("unknown"));
-    let cluster_id = target.and_then(|cluster| cluster.cluster_id);
+    let cluster_id = target.and_then(|alias| status.cluster_id(&alias));
     Json(json!({ "version": version, "commit": commit, "kafka_cluster_id": cluster_id })).into_response()
 }
 

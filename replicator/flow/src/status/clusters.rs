@@ -122,6 +122,11 @@ impl DaemonStatus {
         asked.map(|(alias, cluster)| (alias.clone(), cluster.failure.is_none())).collect()
     }
 
+    /// The id with which a cluster answered last.
+    pub fn cluster_id(&self, alias: &str) -> Option<String> {
+        self.clusters().get(alias)?.described.id.clone()
+    }
+
     /// All clusters of the configuration.
     pub fn cluster_statuses(&self) -> Vec<ClusterStatus> {
         let clusters = self.clusters();

@@ -199,6 +199,14 @@ struct Selected<'a> {
     remote: String,
 }
 
+impl Selected<'_> {
+    /// Whether the remote topic exists and has enough partitions.
+    fn is_ready(&self, listing: &Listing) -> bool {
+        let remote_topic = listing.target.topics.get(&self.remote);
+        remote_topic.is_some_and(|found| found.partitions.len() >= self.topic.partitions.len())
+    }
+}
+
 impl Planner {
     pub(super) fn new(context: PlannerContext) -> Self {
         Self {
@@ -379,12 +387,10 @@ impl Planner {
             return;
         }
         let mut not_copied = listing.not_copied.clone();
-        for Selected { topic, remote } in selected {
-            let at_target = listing.target.topics.get(remote);
-            let is_ready = at_target.is_some_and(|found| found.partitions.len() >= topic.partitions.len());
+        for one @ Selected { topic, remote } in selected {
             let (state, reason) = match (self.conflicts.get(remote), self.refused.get(remote)) {
                 (Some(conflict), _) => (TopicState::Conflict, conflict.clone()),
-                (None, _) if is_ready => continue,
+                (None, _) if one.is_ready(listing) => continue,
                 (None, Some(refused)) => (TopicState::Refused, refused.reason.clone()),
                 (None, None) => (TopicState::Waiting, format!("{remote} is not ready at the target yet")),
             };
@@ -400,11 +406,10 @@ impl Planner {
         let Listing { target, settings, .. } = listing;
         let mut assignments = Vec::new();
         let mut is_complete = true;
-        for Selected { topic, remote } in selected {
+        for one @ Selected { topic, remote } in selected {
             let remote_topic = target.topics.get(remote);
             // The first shard creates and widens the remote topics, also those of which it has no partition.
-            let is_ready = remote_topic.is_some_and(|found| found.partitions.len() >= topic.partitions.len());
-            is_complete &= is_ready || !self.context.shard.is_first();
+            is_complete &= one.is_ready(listing) || !self.context.shard.is_first();
             let own =
                 topic.partitions.iter().filter(|(index, _)| self.context.shard.has(&topic.name, **index));
             for (index, partition) in own {

@@ -152,6 +152,10 @@ impl Planner {
                 let note = json!({ "remote_topic": remote_topic, "partition": partition, "successor": flow });
                 notes::record(predecessor, &note_name(remote_topic, partition), &note)
             }));
+        }
+        records.extend(predecessors.iter().chain([&flow]).map(|flow| restart_record(flow)));
+        self.context.state.write(records).await?;
+        for predecessor in predecessors {
             warn!(
                 flow,
                 remote_topic,
@@ -160,7 +164,6 @@ impl Planner {
                  writing to that topic"
             );
         }
-        records.extend(predecessors.iter().chain([&flow]).map(|flow| restart_record(flow)));
-        Ok(self.context.state.write(records).await?)
+        Ok(())
     }
 }

@@ -52,12 +52,10 @@ impl Clusters {
         let slot = lock(&self.slots).entry(alias.to_owned()).or_default().clone();
         let mut slot = slot.lock().await;
         let configured = self.context.control.monitored().borrow().clusters.get(alias).cloned();
-        let monitored =
-            self.context.status.cluster_statuses().into_iter().find(|cluster| cluster.alias == alias);
         if let Some((known, cluster)) = slot.as_ref()
             && Some(known) == configured.as_ref()
             // A connection never accepts another cluster than the one that it met first.
-            && monitored.and_then(|found| found.cluster_id).is_none_or(|id| Some(id) == cluster.cluster_id())
+            && self.context.status.cluster_id(alias).is_none_or(|id| Some(id) == cluster.cluster_id())
         {
             return Ok(cluster.clone());
         }
