@@ -73,7 +73,10 @@ pub(crate) struct Simulated {
 impl Simulated {
     pub(crate) fn new(setup: &Setup, addresses: Addresses) -> Result<Self> {
         // A broker flushes the file with its ids, which takes long on a real disk.
-        let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
+        // The name's random part follows from the seed. If the name were taken, drawing another would change the whole run.
+        let prefix = format!("strait-{:010}-", std::process::id());
+        let folder =
+            TempDir::with_prefix_in(&prefix, "/dev/shm").or_else(|_| TempDir::with_prefix(&prefix))?;
         let (disks, snapshots, files, running) = Default::default();
         Ok(Self { setup: setup.clone(), addresses, folder, disks_made: 0, disks, snapshots, files, running })
     }
