@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, written_name};
-use crate::history::{Site, Topic};
+use crate::history::{Flow, Naming, Site, Topic};
 
 /// More copies of a record than crashes and aborted transactions can explain.
 const MOST_COPIES: usize = 12;
@@ -183,7 +183,8 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
         let is_excused = record.is_optional
             || may_be_lost
             || record.not_expected_at.contains(&id.site)
-            || facts.records[older].is_optional;
+            || facts.records[older].is_optional
+            || has_no_order(facts, id, (older, newer));
         (facts.records[older].age_rank() < record.age_rank() && !is_excused).then(|| {
             let detail = format!(
                 "{id} ends with {}, although it has had the newer {}",
@@ -193,6 +194,16 @@ fn old_value(facts: &Facts, id: &LogId, log: &Log) -> Option<Failure> {
             Failure::new(Symptom::OldValueWins, detail)
         })
     })
+}
+
+/// A cluster that lost its log no longer orders its earlier records before its later ones. If two flows write to a log, one of them
+/// can bring a surviving copy of an earlier record after the other has brought a later one.
+fn has_no_order(facts: &Facts, log: &LogId, (older, newer): (RecordId, RecordId)) -> bool {
+    let (older, newer) = (&facts.records[older], &facts.records[newer]);
+    let writes_to_log = |flow: &&Flow| flow.pair.target == log.site && flow.naming == Naming::Identity;
+    older.stay < newer.stay
+        && older.destroyed_at.contains(&older.log.site)
+        && facts.setup.flows.iter().filter(writes_to_log).count() > 1
 }
 
 fn returned_topic(facts: &Facts) -> Option<Failure> {
