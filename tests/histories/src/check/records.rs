@@ -41,8 +41,12 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
     };
     absent.retain(|id| {
         let record = &facts.records[*id];
-        let is_excused =
-            record.is_optional || record.not_expected_at.contains(&route.to.site) || named.contains(id);
+        // A power failure can bring deleted records back, at offsets that the flow has rightly passed.
+        let has_come_back = record.deleted_at.contains(&route.from.site) && facts.has(Circumstance::Damage);
+        let is_excused = record.is_optional
+            || record.not_expected_at.contains(&route.to.site)
+            || named.contains(id)
+            || has_come_back;
         record.fate == Fate::Acknowledged && !is_excused && !(record.is_private && route.flow.has_filter)
     });
     absent
