@@ -199,7 +199,13 @@ pub(super) fn held_up(facts: &Facts) -> Option<Failure> {
         let record = &facts.records[*id];
         !facts.troubled_topics.contains(&record.topic) && record.at + COPY_TIME < facts.now
     };
-    routes(facts).iter().find_map(|route| {
+    let is_refused = |route: &Route<'_>| {
+        facts.status.partitions.iter().any(|(flow, one)| {
+            (*flow, &one.topic, one.partition) == (route.pair(), &route.from.name, route.from.partition)
+                && is_second_path(facts, *flow, one)
+        })
+    };
+    routes(facts).iter().filter(|route| !is_refused(route)).find_map(|route| {
         let first = missing(facts, route, &named).into_iter().find(is_overdue)?;
         let troubled = Vec::from_iter(facts.troubled_topics.iter().map(ToString::to_string)).join(" and ");
         let detail = format!(
