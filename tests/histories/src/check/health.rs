@@ -174,6 +174,12 @@ pub(crate) fn check_stop(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -
     let causes: &[Circumstance] = match stopped.state.as_str() {
         _ if is_second_path(facts, flow, stopped) => return None,
         "refused" => &[Oversized],
+        // "When retention overtakes a crashed flow" in docs/concepts.md.
+        "diverged"
+            if stopped.detail.contains("were deleted, and") && (facts.has(Expiry) || facts.has(Days)) =>
+        {
+            return None;
+        }
         _ if facts.has(Edit) && facts.has(SameOffsets) => return None,
         _ => &[Damage, DeletedTopic, Recopy, StrayWrite, Failover],
     };
