@@ -42,6 +42,12 @@ impl Observer {
         Self { running: None, last_report: None, awaiting_reverse: BTreeSet::new(), not_begun }
     }
 
+    /// A cluster may have lost its state topic, so the flows to it that start at `latest` begin anew.
+    pub(super) fn on_emptied(&mut self, setup: &Setup, site: Site) {
+        let flows = setup.flows.iter().filter(|flow| flow.starts_at_latest && flow.pair.target == site);
+        self.not_begun.extend(flows.map(|flow| flow.pair));
+    }
+
     pub(super) fn running_move(&self) -> Option<Move> {
         self.running.as_ref().map(|running| running.asked)
     }
@@ -92,7 +98,10 @@ impl Observer {
             facts.each_record(None, |record| record.is_optional = true);
         }
         self.not_begun.retain(|pair| {
-            !facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0)
+            // The status is still that of the old target for a moment.
+            let has_remote_topics = facts.logs.keys().any(|log| log.site == pair.target);
+            !(has_remote_topics
+                && facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0))
         });
         Ok(failures)
     }
