@@ -28,6 +28,16 @@ pub(crate) fn missing_are_shown(bridge: &Bridge) {
     fill(&bridge.east, "led-there", "old", 0..10);
     fill(&bridge.west, "led-back", "old", 0..10);
     for (flow, topic) in partitions {
+        // A lag of 0 may have been measured before the records were written.
+        let copied = strait.wait(&format!("{topic} is copied"), SOON, |strait| {
+            let partition = strait.partition(flow, topic, 0)?;
+            Ok(if partition["position"] == 10 {
+                Attempt::Done(())
+            } else {
+                Attempt::NotYet(partition.to_string())
+            })
+        });
+        copied.expect("the position");
         wait_lag(&mut strait, (flow, topic), "running", Some(0), SOON);
     }
     second.kill().expect("killed");
