@@ -301,6 +301,10 @@ impl CopiedPartition {
             status.in_state(StateName::Paused, "paused by `paused_topics`".to_owned())
         } else if let Some(awaited) = self.awaited.filter(|_| *state == PartitionState::Running) {
             status.in_state(StateName::Waiting, awaited.detail())
+        } else if self.assignment.held == Some(PartitionState::Waiting) {
+            let detail = "Strait is finding out where an existing copy of the partition ends. If this lasts, the copy has records \
+                          that the source lacks, and the partition resumes with the source's next record";
+            status.in_state(StateName::Waiting, detail.to_owned())
         } else if self.replicator.waits_for_late_requests() {
             let detail = "a produce request from before a restart or a lost connection may still reach the target; \
                           the partition waits for up to 30 s, so that no record is written twice";
