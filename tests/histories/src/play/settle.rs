@@ -50,11 +50,16 @@ pub(super) async fn settle(
     operator.undo_changes(stage).await?;
     probe(stage, applications).await?;
     let (mut remedies, mut changed_at) = (Remedies::default(), stage.now());
+    let mut has_written_again = false;
     loop {
+        let is_overdue = stage.now() > changed_at + PATIENCE;
         if remedies.try_next(stage, applications).await? {
             changed_at = stage.now();
+        } else if is_overdue && awaits_next_record(stage) && !std::mem::replace(&mut has_written_again, true)
+        {
+            write_to_each_topic(stage, applications).await?;
+            changed_at = stage.now();
         } else {
-            let is_overdue = stage.now() > changed_at + PATIENCE;
             if is_overdue || check_copies(&stage.facts()).is_empty() {
                 evaluate_readiness(&stage.world, &stage.shared_facts).await?;
                 let failures = check_copies(&stage.facts());
@@ -71,6 +76,15 @@ pub(super) async fn settle(
         stage.pause(POLL + (stage.now() - changed_at) / 4).await?;
         stage.look().await?;
     }
+}
+
+fn awaits_next_record(stage: &Stage) -> bool {
+    stage
+        .facts()
+        .status
+        .partitions
+        .iter()
+        .any(|(_, one)| one.detail.contains("with the source's next record"))
 }
 
 async fn write_to_each_topic(stage: &mut Stage, applications: &mut Applications) -> Result<()> {
