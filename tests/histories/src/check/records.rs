@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::routes::{Route, routes};
-use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, written_name};
+use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
 use crate::history::{Flow, Naming, Site, Topic};
 
 /// More copies of a record than crashes and aborted transactions can explain.
@@ -53,8 +53,10 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
 }
 
 fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<&Log>) -> Vec<RecordId> {
-    // The cleaner removes a tombstone after a day, and the key must stay deleted.
-    let tombstones = facts.ever_in(&route.from).filter(|id| facts.records[*id].is_tombstone);
+    // The cleaner removes a tombstone after a day, and the key must stay deleted. One that the source has lost in another way may never have been seen by the flow.
+    let was_cleaned =
+        |record: &Written| record.is_tombstone && !record.destroyed_at.contains(&route.from.site);
+    let tombstones = facts.ever_in(&route.from).filter(|id| was_cleaned(&facts.records[*id]));
     let mut last: BTreeMap<u8, RecordId> = tombstones.map(|id| (facts.records[id].key, id)).collect();
     last.extend(last_by_key(facts, Some(from)));
     let copied = last_by_key(facts, to);
