@@ -64,7 +64,7 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
 
     note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
     if matches!(disk, Disk::Snapshot | Disk::Empty | Disk::Rebuilt) {
-        stage.observer.on_emptied(&stage.shared_facts.borrow().setup, site);
+        stage.observer.on_state_lost(&stage.shared_facts.borrow().setup, |flow| flow.target == site);
     }
     allow_transactions(stage, site).await
 }

@@ -42,9 +42,9 @@ impl Observer {
         Self { running: None, last_report: None, awaiting_reverse: BTreeSet::new(), not_begun }
     }
 
-    /// A cluster may have lost its state topic, so the flows to it that start at `latest` take the ends again.
-    pub(super) fn on_emptied(&mut self, setup: &Setup, site: Site) {
-        let flows = setup.flows.iter().filter(|flow| flow.starts_at_latest && flow.pair.target == site);
+    /// These flows may have lost their stored state, so those that start at `latest` take the ends again.
+    pub(super) fn on_state_lost(&mut self, setup: &Setup, is_affected: impl Fn(Pair) -> bool) {
+        let flows = setup.flows.iter().filter(|flow| flow.starts_at_latest && is_affected(flow.pair));
         self.not_begun.extend(flows.map(|flow| flow.pair));
     }
 

@@ -97,7 +97,13 @@ impl Operator {
                 )
             }
             Command::Create(flow) => match self.keys_of(flow) {
-                Some(keys) => (stage.post("flows", keys.clone()).await, None),
+                Some(keys) => {
+                    let answer = stage.post("flows", keys.clone()).await;
+                    stage.observer.on_state_lost(&stage.shared_facts.borrow().setup, |one| {
+                        one == flow && answer.is_ok()
+                    });
+                    (answer, None)
+                }
                 None => (Ok(none), None),
             },
             Command::Topic { flow, topic, command } => change_topic(stage, flow, topic, command).await,
