@@ -78,9 +78,9 @@ static DIFFERENCES: [Difference; 30] = [
     known("killed 18:", "OUT_OF_ORDER_SEQUENCE_NUMBER", "at 5, log from 0 with append time"),
     known("killed 20:", "OUT_OF_ORDER_SEQUENCE_NUMBER", "at 9, log from 0 with append time"),
     deleted("killed 28:", "at 16, log from 0", "at 16, log from 16"),
-    deleted("killed 29:", "at 15, log from 0 with append time", "at 17, log from 16"),
-    deleted("killed 32:", "at 17, log from 0", "at 18, log from 16"),
-    deleted("killed 33:", "at 18, log from 0", "at 19, log from 16"),
+    deleted("killed 29:", "at 15, log from 0 with append time", "at 15, log from 16 with append time"),
+    deleted("killed 32:", "at 17, log from 0", "at 17, log from 16"),
+    deleted("killed 33:", "at 18, log from 0", "at 18, log from 16"),
     known("stopped 27:", "at 16,", "at 14, log from 15 with append time"),
     known("stopped 30:", "at 17,", "at 16, log from 15"),
     known("stopped 31:", "at 18,", "at 17, log from 15"),
@@ -107,7 +107,7 @@ const fn of_the_small_future(question: &'static str) -> Difference {
     Difference { places, kafka, ..of_the_future(question, "INVALID_TIMESTAMP (32) records 1") }
 }
 
-/// What DeleteRecords took, with what was known of its producer.
+/// The log start that DeleteRecords has moved.
 const fn deleted(question: &'static str, kafka: &'static str, ours: &'static str) -> Difference {
     let why = "a kill within a minute makes Kafka forget DeleteRecords; ours keeps it";
     Difference { file: "idempotence-restart", release: None, question, places: &[""], kafka, ours, why }
