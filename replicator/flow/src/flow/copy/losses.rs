@@ -204,7 +204,8 @@ impl CopyTask {
 
     /// Records can't be read or rewritten.
     pub(super) fn on_poison(&mut self, index: usize, poison: &Poison) {
-        self.with_partition(index, |copied| copied.poison = Some(poison.range()));
+        let caused = PartitionState::Poisoned { detail: poison.to_string() };
+        self.with_partition(index, |copied| copied.poison = Some((poison.range(), caused)));
         self.apply_loss_rules(index, |rules| rules.on_poison(poison));
     }
 }

@@ -71,8 +71,8 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) is_throttled: bool,
     /// A person paused it.
     pub(in crate::flow) is_paused: bool,
-    /// Records at which it stopped, as they can't be read or rewritten.
-    pub(in crate::flow) poison: Option<(i64, i64)>,
+    /// The last records that could not be read or rewritten, and the state in which they stopped the partition.
+    pub(in crate::flow) poison: Option<((i64, i64), PartitionState)>,
     /// What a person asked for; nothing is fetched until it is done.
     pub(in crate::flow) request: Option<Request>,
     write_rules: WriteRules,
@@ -264,6 +264,11 @@ impl CopiedPartition {
             (.., Some(blocked)) if *state == PartitionState::Running => blocked,
             _ => state,
         }
+    }
+
+    /// The records that have caused `state`, if they could not be read or rewritten.
+    pub(super) fn poison_of(&self, state: &PartitionState) -> Option<(i64, i64)> {
+        self.poison.as_ref().filter(|(_, caused)| caused == state).map(|(range, _)| *range)
     }
 
     /// The source's leader answered a fetch of the partition at this time. What it did not report of has not changed.

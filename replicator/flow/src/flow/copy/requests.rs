@@ -64,7 +64,6 @@ fn due_request(copied: &CopiedPartition) -> Option<Request> {
 fn refused_range(copied: &CopiedPartition) -> Option<(i64, i64)> {
     match copied.state() {
         PartitionState::Refused { first_offset, last_offset, .. } => Some((*first_offset, *last_offset)),
-        PartitionState::Poisoned { .. } => copied.poison,
-        _ => None,
+        state => copied.poison_of(state),
     }
 }

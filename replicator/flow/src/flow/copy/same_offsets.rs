@@ -160,7 +160,7 @@ impl CopyTask {
 impl CopiedPartition {
     fn lacks_ability(&self) -> bool {
         self.keeps_offsets
-            && self.poison.is_none()
+            && self.poison_of(self.replicator.state()).is_none()
             && matches!(self.replicator.state(), PartitionState::Poisoned { .. })
     }
 
