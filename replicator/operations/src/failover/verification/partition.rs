@@ -59,24 +59,18 @@ impl Work<'_> {
         self.compare_ranges(copied, logs, entry).await
     }
 
-    /// Compares all ranges that the scope chooses, up to what the copy has reached and readers of committed records may see. Returns a
-    /// reason if nothing can be compared.
+    /// Compares all ranges that the scope chooses. Returns a reason if nothing can be compared.
     async fn compare_ranges(
         &self,
         copied: &CopiedPartition,
         logs: &Logs,
         entry: &mut PartitionVerification,
     ) -> Result<Option<String>, VerifyError> {
-        let end = match (entry.end, logs.hidden_from(copied).await?) {
-            (Some(end), _) => end,
-            (None, None) => OffsetPair { source: copied.end.source, target: copied.end.target },
-            (None, Some(target)) => {
-                match self.sides.copy.translate(Direction::ToSource, &copied.name, target).await {
-                    Some(source) => OffsetPair { source, target },
-                    None => return Ok(Some(HIDDEN.to_owned())),
-                }
-            }
+        let end = match entry.end {
+            Some(end) => Some(end),
+            None => self.end(copied, logs).await?,
         };
+        let Some(end) = end else { return Ok(Some(HIDDEN.to_owned())) };
         if entry.end.is_none() && end.source < copied.end.source {
             let first = end.source;
             entry.leave_out(format!(
@@ -138,6 +132,16 @@ impl Work<'_> {
             (self.show)(entry);
         }
         Ok(None)
+    }
+
+    /// Up to where both sides are compared: what the copy has reached, and readers of committed records may see. `None` if an open
+    /// transaction hides copies from an offset that cannot be translated.
+    async fn end(&self, copied: &CopiedPartition, logs: &Logs) -> Result<Option<OffsetPair>, LogError> {
+        let Some(target) = logs.hidden_from(copied).await? else {
+            return Ok(Some(OffsetPair { source: copied.end.source, target: copied.end.target }));
+        };
+        let source = self.sides.copy.translate(Direction::ToSource, &copied.name, target).await;
+        Ok(source.map(|source| OffsetPair { source, target }))
     }
 
     /// Source offsets of the time that is asked for.
