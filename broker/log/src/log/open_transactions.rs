@@ -17,6 +17,10 @@ impl OpenTransactions {
         Self(open.map(|entry| (entry.producer_id, entry.current_txn_first_offset)).collect())
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Takes the next batch of the log, with its marker if it is a control batch. Returns what an abort marker ended.
     pub(super) fn observe(
         &mut self,

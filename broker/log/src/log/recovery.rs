@@ -43,6 +43,7 @@ impl PartitionLog {
         {
             return self.end_before_loss(index, loss).map(|()| true);
         }
+        let has_holes = !replayed.holes.is_empty();
         if let Some(hole) = replayed.holes.first() {
             self.ensure_may_cut(self.segments[index].path(), hole.bytes.start)?;
             if index + 1 == self.segments.len() {
@@ -54,7 +55,19 @@ impl PartitionLog {
             replayed = self.replay_segment(index, true)?;
         }
         self.end_offset = replayed.end_offset;
-        self.end_segment(index, replayed.rest.as_ref())
+        let was_cut = self.end_segment(index, replayed.rest.as_ref())?;
+        if let Some(next) = self.next_base(index).filter(|next| has_holes || *next > replayed.end_offset) {
+            self.keep_transactions_open(self.segments[index].base_offset(), next)?;
+        }
+        Ok(was_cut)
+    }
+
+    /// A segment with missing batches may have lost a marker. A later snapshot would still count that transaction as ended, and
+    /// consumers would then read its records as committed. Without those snapshots it is open, as it is in Kafka after a truncation.
+    fn keep_transactions_open(&mut self, base_offset: i64, next_base: i64) -> Result<(), LogError> {
+        let mut open = self.open_transactions_at(base_offset)?;
+        self.observe_transactions(&mut open, base_offset, next_base)?;
+        if open.is_empty() { Ok(()) } else { self.remove_snapshots(|snapshot| snapshot > base_offset) }
     }
 
     pub(super) fn replay_segment(&mut self, index: usize, has_gaps: bool) -> Result<Replayed, LogError> {
@@ -94,14 +107,17 @@ impl PartitionLog {
         let from = snapshot.as_ref().map_or(self.segments[0].base_offset(), |(offset, _)| *offset);
         let mut open = snapshot
             .map_or_else(OpenTransactions::default, |(_, entries)| OpenTransactions::from_snapshot(&entries));
-        if from >= offset {
-            return Ok(open);
+        if from < offset {
+            self.observe_transactions(&mut open, from, offset)?;
         }
-        self.walk(from, offset, &mut |header, marker| {
+        Ok(open)
+    }
+
+    fn observe_transactions(&self, open: &mut OpenTransactions, from: i64, to: i64) -> Result<(), LogError> {
+        self.walk(from, to, &mut |header, marker| {
             open.observe(header, marker);
             Ok(())
-        })?;
-        Ok(open)
+        })
     }
 }
 

@@ -175,6 +175,24 @@ fn a_deleted_marker_still_ends_a_transaction_of_the_snapshot() {
 }
 
 #[test]
+fn a_transaction_that_has_lost_its_marker_is_not_ended_by_a_later_snapshot() {
+    for (lost_bytes, snapshot) in [(0, Some(2)), (10, None)] {
+        let folder = Folder::new();
+        let mut log = folder.open();
+        data(&mut log, 9);
+        marker(&mut log, 9, 0);
+        log.roll(NOW_MS).expect("rolled");
+        log.write_producer_snapshot(2, &[]).expect("written");
+        drop(log);
+        let path = folder.path().join("00000000000000000000.log");
+        let bytes = fs::read(&path).expect("read");
+        fs::write(&path, &bytes[..bytes.len() - lost_bytes]).expect("written");
+        let newest = folder.open().load_producer_snapshot().expect("read");
+        assert_eq!(newest.map(|(offset, _)| offset), snapshot);
+    }
+}
+
+#[test]
 fn a_snapshot_has_the_bytes_that_kafka_writes() {
     let folder = Folder::new();
     let mut log = folder.open();
