@@ -55,11 +55,12 @@ impl CopyTask {
         is_refused
     }
 
-    /// Logs partitions that copied what was refused before.
+    /// Stops showing the refusals whose records have been copied, or have been lost by the source.
     pub(super) fn end_refusals(&mut self) {
         for copied in self.copied.iter_mut().flatten() {
-            let position = copied.replicator.position().source_offset;
-            if copied.refusal.take_if(|refusal| position > refusal.offset).is_some() {
+            let (position, end) = (copied.replicator.position().source_offset, copied.source.high_watermark);
+            let ended = copied.refusal.take_if(|refusal| position > refusal.offset || end <= refusal.offset);
+            if ended.is_some_and(|refusal| position > refusal.offset) {
                 let name = &copied.assignment.name;
                 info!(
                     flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, position,
