@@ -1,8 +1,8 @@
 //! How a partition reacts when records are lost or refused: the `on_*` policies of a flow.
 
 use super::ledger::{Loss, PartitionLedger};
-use super::partition::{PartitionReplicator, Truncation, TruncationKind};
-use super::position::TargetEnd;
+use super::partition::PartitionReplicator;
+use super::position::{TargetEnd, Truncation, TruncationKind};
 use super::state::{PartitionState, Side};
 use super::state_name::StateName;
 use crate::rewrite::{LeftOut, Poison};
@@ -195,8 +195,9 @@ impl LossRules<'_> {
         let loss = Loss::new(reason, (known_first, last_offset));
         self.replicator.note_lost_source();
         if policy == LossPolicy::Stop {
-            self.replicator.stop(stopped_for(loss));
-            return vec![LossAction::ReportStop("the source lost records that were already copied")];
+            self.replicator.stop_at_truncation(truncation, stopped_for(loss));
+            let report = LossAction::ReportStop("the source lost records that were already copied");
+            return vec![report, LossAction::StorePosition];
         }
         let repeated_before = self.replicator.repeated();
         self.replicator.move_back_to(truncation, self.now_ms);
@@ -215,7 +216,8 @@ impl LossRules<'_> {
             return Vec::new();
         }
         if self.policies.on_truncated == LossPolicy::Stop {
-            return vec![LossAction::ReportStop("the target lost records that were already copied")];
+            let report = LossAction::ReportStop("the target lost records that were already copied");
+            return vec![report, LossAction::StorePosition];
         }
         let (last_offset, repeated_before) =
             (self.replicator.position().source_offset - 1, self.replicator.repeated());

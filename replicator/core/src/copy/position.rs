@@ -1,5 +1,7 @@
 //! Positions and sequences: how far a partition was copied, at the source and at the target.
 
+// A loss at which the partition has stopped.
+mod noticed_loss;
 // The form in which the state topic keeps a position.
 mod stored;
 
@@ -10,6 +12,8 @@ use strait_wire::ids::Uuid;
 
 use super::alignment::Alignment;
 use super::identity::Origin;
+pub use noticed_loss::NoticedLoss;
+pub(crate) use noticed_loss::{Truncation, TruncationKind};
 
 /// A sequence number of an idempotent producer: counts records, wraps from 2^31 - 1 to 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -110,6 +114,7 @@ pub struct Position {
     pub continues_by_sequence: bool,
     /// The source has, or may have, lost records that were copied, so the remote partition may hold their only copy.
     pub outlives_source: bool,
+    pub noticed_loss: NoticedLoss,
     /// Set if the partition is copied with `offsets = "same"`.
     pub alignment: Option<Alignment>,
     /// The newest part of the offset map, where the position is stored or was.
@@ -131,6 +136,7 @@ impl Position {
             marker_follows: false,
             continues_by_sequence: false,
             outlives_source: false,
+            noticed_loss: NoticedLoss::default(),
             alignment: None,
             map: Bytes::new(),
         }
@@ -196,6 +202,12 @@ pub struct WrittenBatch {
     pub base_offset: i64,
     /// Offsets that it takes, with those that compaction emptied.
     pub records: i64,
+}
+
+impl WrittenBatch {
+    pub(crate) fn contains(&self, target_offset: i64) -> bool {
+        (self.base_offset..self.base_offset + self.records).contains(&target_offset)
+    }
 }
 
 /// Half of the sequence space: a greater distance means "behind".

@@ -44,13 +44,23 @@ pub(super) fn target_with(records: i64) -> TargetEnd {
 
 /// A partition at `offset` in leader epoch 0, whose target has `at_target` records.
 pub(super) fn running(offset: i64, at_target: i64) -> PartitionReplicator {
+    let mut replicator =
+        starting(Position { leader_epoch: 0, ..Position::resuming_at(Uuid::ZERO, offset, offset) });
+    replicator.on_target_end(&target_with(at_target), 0);
+    replicator
+}
+
+/// A partition that knows only what an earlier one has stored.
+pub(super) fn restarted(earlier: &mut PartitionReplicator) -> PartitionReplicator {
+    let origins = ["east".to_owned()];
+    starting(Position::from_stored(&earlier.position_to_store().0.to_stored(&origins, 0), &origins))
+}
+
+fn starting(position: Position) -> PartitionReplicator {
     let decompression_limit = DecompressionLimit(1 << 20);
     let settings =
         Settings { window: 5, queue_bytes: 1 << 20, decompression_limit, delivery: Delivery::Once };
-    let position = Position { leader_epoch: 0, ..Position::resuming_at(Uuid::ZERO, offset, offset) };
-    let mut replicator = PartitionReplicator::new(settings, position, false);
-    replicator.on_target_end(&target_with(at_target), 0);
-    replicator
+    PartitionReplicator::new(settings, position, false)
 }
 
 /// Ten records with this value, from `base` on.

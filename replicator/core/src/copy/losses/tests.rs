@@ -3,7 +3,7 @@ use strait_wire::error_code::ErrorCode;
 
 use super::*;
 use crate::coalesce::CoalesceRules;
-use crate::copy::testing::{batch, fetch, running, send, target_with, write_all};
+use crate::copy::testing::{batch, fetch, restarted, running, send, target_with, write_all};
 use crate::copy::{AtTarget, BatchOutcome, Origin, Sequence, TargetRecord, TransactionUse, WriteRules};
 use crate::rewrite::{Prepared, SkipReason};
 
@@ -114,7 +114,7 @@ fn a_partition_that_stopped_names_the_range_and_continues_when_the_policy_change
     let mut partition = with_backlog(LossPolicy::Stop);
     partition.truncate(120, 120);
     write_all(&mut partition.replicator, 100);
-    assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_)]));
+    assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_), LossAction::StorePosition]));
     let stopped = PartitionState::Truncated { side: Side::Source, first_offset: 120, last_offset: 139 };
     assert_eq!(partition.replicator.state(), &stopped);
     let (to_store, _) = partition.replicator.take_changed_position().expect("a changed position");
@@ -124,6 +124,29 @@ fn a_partition_that_stopped_names_the_range_and_continues_when_the_policy_change
     partition.apply(|rules| rules.on_policies_changed());
     partition.replicator.on_target_end(&target_with(140), 0);
     assert_eq!(partition.poll(), continues_after(StateName::Truncated, (120, 139)));
+}
+
+#[test]
+fn a_restart_stops_at_the_same_truncation_until_it_is_accepted() {
+    let mut partition = with_backlog(LossPolicy::Stop);
+    partition.truncate(120, 120);
+    write_all(&mut partition.replicator, 100);
+    partition.poll();
+    let stopped = partition.replicator.state().clone();
+    for policy in [LossPolicy::Stop, LossPolicy::Continue] {
+        partition = Partition::new(restarted(&mut partition.replicator), policy);
+        partition.replicator.on_target_end(&target_with(140), 0);
+        assert_eq!(
+            partition.replicator.fetch_offset(),
+            None,
+            "the source may have grown beyond the position"
+        );
+        partition.poll();
+        assert_eq!(partition.replicator.state() == &stopped, policy == LossPolicy::Stop);
+    }
+    let mut replicator = restarted(&mut partition.replicator);
+    replicator.on_target_end(&target_with(140), 0);
+    assert_eq!(replicator.fetch_offset(), Some(120));
 }
 
 #[test]
@@ -207,7 +230,7 @@ fn a_compacted_source_has_diverged_unless_the_last_fetched_offset_is_seen_to_be_
         } else {
             fetch(&mut partition.replicator, vec![batch(100, 0, "other")]);
         }
-        assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_)]));
+        assert!(matches!(partition.poll()[..], [LossAction::ReportStop(_), LossAction::StorePosition]));
         assert_eq!(
             partition.replicator.state().to_string(),
             "the source now has different records at offsets that were already copied: the range ends at source offset 109, and the \
@@ -294,7 +317,7 @@ fn a_retention_gap_is_recorded_under_both_policies() {
 fn a_target_that_lost_records_gets_them_again_unless_the_policy_is_stop() {
     let mut partition = Partition::new(running(100, 80), LossPolicy::Stop);
     let actions = partition.apply(|rules| rules.on_target_end(&target_with(80)));
-    assert!(matches!(actions[..], [LossAction::ReportStop(_)]));
+    assert!(matches!(actions[..], [LossAction::ReportStop(_), LossAction::StorePosition]));
     partition.policy = LossPolicy::Continue;
     let actions = partition.apply(|rules| rules.on_target_end(&target_with(80)));
     assert_eq!(

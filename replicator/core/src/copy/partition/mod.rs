@@ -65,7 +65,6 @@ pub(super) use same_offsets::is_filler_batch;
 pub use same_offsets::{
     Abilities, Round, RoundOutcome, RoundRoom, SameOffsetRules, filler_batch, marker_epoch,
 };
-pub(super) use source_history::{Truncation, TruncationKind};
 pub use window::RequestRoom;
 
 #[cfg(test)]

@@ -9,28 +9,8 @@
 //! earlier epoch, and after cleaning it holds none.
 
 use super::window::Window;
+use crate::copy::position::Truncation;
 use crate::rewrite::Prepared;
-
-/// The offset from which the source's log differs from what was fetched.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Truncation {
-    pub(crate) offset: i64,
-    /// The source's leader epoch just before `offset`, or -1 if it is unknown.
-    pub(crate) leader_epoch: i32,
-    pub(crate) kind: TruncationKind,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TruncationKind {
-    /// The log ends at the offset.
-    Shortened,
-    /// The log ends at the offset, and may have other records before it. No leader epoch was known to compare.
-    ShortenedEarlier,
-    /// The log has other records from the offset on.
-    Replaced,
-    /// The log has other records from some earlier offset on, which the source can't name.
-    ReplacedEarlier,
-}
 
 /// The source of a compacted topic does not know the leader epoch that was fetched last.
 #[derive(Clone, Copy, Debug)]

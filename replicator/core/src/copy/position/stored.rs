@@ -4,7 +4,7 @@
 //! not know. Values that were added later are listed there under names that no cluster has, so that workers of an
 //! earlier version can still read the record during a rolling upgrade or after a rollback.
 
-use super::{Alignment, Origin, Position, Sequence};
+use super::{Alignment, NoticedLoss, Origin, Position, Sequence};
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
@@ -28,7 +28,7 @@ impl Position {
             (OUTLIVES_SOURCE, self.outlives_source.into()),
         ];
         let added = added.into_iter().filter(|(_, value)| *value != 0);
-        let alignment = self.alignment.iter().flat_map(Alignment::to_names).map(|name| (name, 1));
+        let names = self.alignment.iter().flat_map(Alignment::to_names).chain(self.noticed_loss.to_names());
         StoredPosition {
             generation,
             source_topic_id: self.source_topic_id,
@@ -37,7 +37,7 @@ impl Position {
             target_offset: self.target_offset,
             sequences: sequences
                 .chain(added.map(|(name, value)| (name.to_owned(), value)))
-                .chain(alignment)
+                .chain(names.map(|name| (name, 1)))
                 .chain(self.remote_topic.iter().map(|topic| (format!("{REMOTE_TOPIC}{topic}"), 1)))
                 .collect(),
             map: self.map.clone(),
@@ -65,6 +65,7 @@ impl Position {
             marker_follows: added(MARKER_FOLLOWS) != 0,
             continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
             outlives_source: added(OUTLIVES_SOURCE) != 0,
+            noticed_loss: NoticedLoss::from_names(stored.sequences.iter().map(|(name, _)| name.as_str())),
             alignment: stored.alignment(),
             map: stored.map.clone(),
         }

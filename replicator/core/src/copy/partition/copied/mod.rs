@@ -2,12 +2,15 @@
 
 // What the position records about equal offsets.
 mod alignment;
+// A loss that the end of the log does not show.
+mod newest_copy;
 // Continuing after the target has lost records.
 mod truncated_target;
 
+use self::newest_copy::NewestCopy;
 use super::rules::Delivery;
 use super::stretch::Stretch;
-use crate::copy::position::{Position, Sequences, TargetEnd};
+use crate::copy::position::{Position, Sequences, TargetEnd, Truncation};
 use crate::offset_map::{OffsetMap, Run, SealedChunk};
 use crate::rewrite::{Prepared, SourceRun};
 
@@ -28,12 +31,9 @@ pub(super) struct Copied {
     is_shifted: bool,
     /// Source and target offset of the newest record that is known to be at the target.
     last_record: Option<(i64, i64)>,
+    newest_copy: NewestCopy,
     /// Records that the target may hold twice.
     repeated: u64,
-    /// A batch was acknowledged at this target offset, below the position. The target has lost at least what it had from there on.
-    lost_from: Option<i64>,
-    /// The remote partition was seen to end at this offset, below the position. Other writers may have filled it up since.
-    short_end: Option<i64>,
 }
 
 impl Copied {
@@ -46,9 +46,8 @@ impl Copied {
             is_map_broken: false,
             is_shifted: position.target_offset > position.source_offset,
             last_record: None,
+            newest_copy: NewestCopy::Unknown,
             repeated: 0,
-            lost_from: None,
-            short_end: None,
             position,
         }
     }
@@ -118,7 +117,7 @@ impl Copied {
     pub(super) fn jump_to(&mut self, source_offset: i64) {
         let goes_back = source_offset < self.position.source_offset;
         (self.position.source_offset, self.position.leader_epoch) = (source_offset, -1);
-        (self.lost_from, self.short_end) = (None, None);
+        self.forget_target_loss();
         // The offsets that are jumped over would be translated to an offset before records that the map does not know.
         if goes_back || self.may_have_unmapped_from(self.map.end().source.max(self.map.end().target)) {
             self.restart_map();
@@ -139,11 +138,16 @@ impl Copied {
     pub(super) fn commit(&mut self, position: Position, fork: OffsetMap, last_run: Option<Run>) {
         self.map.join(fork);
         self.last_record = last_run.map(last_record_of).or(self.last_record);
-        self.position = position;
+        (self.position, self.newest_copy) = (position, NewestCopy::Unknown);
     }
 
     pub(super) fn note_lost_source(&mut self) {
         (self.position.outlives_source, self.is_changed) = (true, true);
+    }
+
+    pub(super) fn note_source_truncation(&mut self, truncation: Option<Truncation>) {
+        self.is_changed |=
+            std::mem::replace(&mut self.position.noticed_loss.at_source, truncation) != truncation;
     }
 
     pub(super) fn break_map(&mut self) {

@@ -3,7 +3,7 @@
 use super::super::end_verdict::EndVerdict;
 use super::super::in_flight::Sent;
 use super::super::rules::Delivery;
-use super::Copied;
+use super::{Copied, NewestCopy};
 use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
 use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
@@ -12,18 +12,26 @@ use crate::offsets::Downstream;
 
 impl Copied {
     pub(in crate::copy::partition) fn lost_from(&self) -> Option<i64> {
-        self.lost_from
+        self.position.noticed_loss.lost_from
     }
 
     /// After a loss: the target offset from which on nothing of the earlier copy is left.
     pub(in crate::copy::partition) fn kept_end(&self) -> Option<i64> {
-        self.lost_from.into_iter().chain(self.short_end).min()
+        let loss = self.position.noticed_loss;
+        loss.lost_from.into_iter().chain(loss.short_end).min()
+    }
+
+    /// Forgets all signs of a loss at the target, because the position no longer follows the records that they refer to.
+    pub(super) fn forget_target_loss(&mut self) {
+        let loss = &mut self.position.noticed_loss;
+        (loss.lost_from, loss.short_end, self.newest_copy) = (None, None, NewestCopy::Unknown);
     }
 
     /// Remembers where the remote partition ended after a loss.
     pub(in crate::copy::partition) fn notice_short_end(&mut self, log_end: i64) {
         if log_end < self.position.target_offset {
-            self.short_end = Some(self.short_end.map_or(log_end, |known| known.min(log_end)));
+            let short_end = &mut self.position.noticed_loss.short_end;
+            *short_end = Some(short_end.map_or(log_end, |known| known.min(log_end)));
         }
     }
 
@@ -32,13 +40,13 @@ impl Copied {
         &mut self,
         tail: &TargetEnd,
     ) -> Option<EndVerdict> {
-        let short_end = self.short_end?.min(tail.log_end);
+        let short_end = self.position.noticed_loss.short_end?.min(tail.log_end);
         if tail.log_end >= self.position.target_offset && !has_other_writers(tail) {
             // The records are back, for example with the broker that had them.
-            self.short_end = None;
+            (self.position.noticed_loss.short_end, self.is_changed) = (None, true);
             return Some(EndVerdict::SearchLog);
         }
-        let kept_end = self.lost_from.map_or(short_end, |offset| offset.min(short_end));
+        let kept_end = self.lost_from().map_or(short_end, |offset| offset.min(short_end));
         Some(EndVerdict::truncated(&self.position, self.position.target_offset - kept_end))
     }
 
@@ -51,7 +59,7 @@ impl Copied {
         if base_offset >= self.position.target_offset || follows_last_record {
             return false;
         }
-        self.lost_from = Some(base_offset);
+        self.position.noticed_loss.lost_from = Some(base_offset);
         let (first_offset, last_offset) = (sent.source_base, sent.source_next - 1);
         let range = LateRange { first_offset, last_offset, shift: base_offset - first_offset };
         self.report_late(Some(range).filter(|range| range.shift != 0));
@@ -65,7 +73,7 @@ impl Copied {
         delivery: Delivery,
     ) -> Option<i64> {
         let kept_end = self.kept_end().map_or(tail.log_end, |offset| offset.min(tail.log_end));
-        (self.lost_from, self.short_end) = (None, None);
+        self.forget_target_loss();
         let written = match beyond(&Position { target_offset: 0, ..self.position.clone() }, tail) {
             Beyond::Records(written) => written.iter().map(|(_, records)| records).sum(),
             Beyond::Truncated { .. } => 0,
@@ -111,9 +119,7 @@ impl Copied {
             return behind(self.position.sequences.get(Origin::SOURCE).since(sequence));
         }
         // Other writers may have taken the offsets of lost copies, so an offset counts only if the record before it is a copy.
-        let is_copy = |batch: &WrittenBatch| {
-            (batch.base_offset..batch.base_offset + batch.records).contains(&(kept_end - 1))
-        };
+        let is_copy = |batch: &WrittenBatch| batch.contains(kept_end - 1);
         if kept_end >= self.position.target_offset
             || has_other_writers(tail) && !tail.batches.iter().flatten().any(is_copy)
         {

@@ -65,8 +65,11 @@ impl PartitionReplicator {
         Self {
             rules: Rules::new(settings, &position),
             writer: Writer::Appending(Appending::new(&position)),
+            history: SourceHistory {
+                truncation: position.noticed_loss.at_source,
+                ..SourceHistory::default()
+            },
             copied: Copied::new(position, adopt_sequences),
-            history: SourceHistory::default(),
             phase: Phase::Recovering(Recovery::at(0, InFlight::default())),
             attempts: Attempts::new(adopt_sequences),
             state: PartitionState::Waiting,

@@ -10,6 +10,7 @@ use crate::copy::partition::outcome::{
     state_after_refusal,
 };
 use crate::copy::partition::phase::Phase;
+use crate::copy::partition::rules::Delivery;
 use crate::copy::partition::same_offsets::{Round, RoundOutcome, RoundRoom, RoundVerdict};
 use crate::copy::partition::window::RequestRoom;
 use crate::copy::state::PartitionState;
@@ -121,6 +122,13 @@ impl PartitionReplicator {
         let Some(window) = self.phase.window_mut() else { return Progress::default() };
         self.attempts.forget_failures();
         let progress = window.on_acked(sent, base_offset, &mut self.copied);
+        // With equal offsets, every look at the end reads the log anyway.
+        if !sent.transactional
+            && self.rules.settings.delivery == Delivery::Once
+            && self.writer.appending().is_some()
+        {
+            self.copied.note_newest_copy(sent.origin);
+        }
         let continued = self.writer.on_acked(window, &mut self.copied);
         self.unless_interrupted(continued);
         progress

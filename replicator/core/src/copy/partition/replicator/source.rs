@@ -6,8 +6,9 @@ use super::PartitionReplicator;
 use crate::copy::partition::comparison::{AtTarget, EpochCheck, Finding};
 use crate::copy::partition::intake::take_in;
 use crate::copy::partition::rules::Delivery;
-use crate::copy::partition::source_history::{MissingEpoch, Truncation, TruncationKind};
+use crate::copy::partition::source_history::MissingEpoch;
 use crate::copy::partition::stretch::Stretch;
+use crate::copy::position::{Truncation, TruncationKind};
 use crate::copy::state::PartitionState;
 use crate::rewrite::{Poison, Prepared};
 
@@ -195,9 +196,16 @@ impl PartitionReplicator {
         self.history.due_truncation(self.phase.window()?)
     }
 
+    /// Stops at a truncation. The position keeps it, so that a restart stops there too.
+    pub(crate) fn stop_at_truncation(&mut self, truncation: Truncation, state: PartitionState) {
+        self.copied.note_source_truncation(Some(truncation));
+        self.stop(state);
+    }
+
     /// Continues from the position as if there had been no truncation. The partition must be idle.
     pub(crate) fn forget_truncation(&mut self) {
         self.history.forget_truncation();
+        self.copied.note_source_truncation(None);
         if let Some(window) = self.phase.window_mut() {
             window.fetch_from(&self.copied.position);
         }
@@ -210,6 +218,7 @@ impl PartitionReplicator {
             self.copied.add_repeated(self.uncounted_records());
         }
         self.history.forget_truncation();
+        self.copied.note_source_truncation(None);
         self.move_to(truncation.offset.min(self.position().source_offset));
         // With the epoch the source can report a second truncation before any new record has been fetched.
         self.copied.position.leader_epoch = truncation.leader_epoch;

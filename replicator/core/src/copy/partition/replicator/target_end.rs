@@ -26,7 +26,7 @@ impl PartitionReplicator {
     /// [`Self::on_end_found`] or [`Self::on_end_not_found`].
     pub fn poll_end_question(&mut self, now_ms: u64) -> Option<EndQuestion> {
         // After a loss, the search must show who wrote the last record that the target has kept.
-        let last_kept = self.copied.kept_end().map(|end| (end - 1).max(0));
+        let last_kept = self.copied.doubted_offset().or(self.copied.kept_end().map(|end| (end - 1).max(0)));
         self.poll_target_end(now_ms).then(|| EndQuestion {
             generation: self.generation,
             from: last_kept.unwrap_or(self.position().target_offset),
@@ -44,6 +44,9 @@ impl PartitionReplicator {
         if question.generation != self.generation {
             return None;
         }
+        if self.looks_again(end, now_ms) {
+            return Some(EndEffect { must_store_position: false, repeated: 0 });
+        }
         let (adopted, repeated_before) = (self.adopts_sequences(), self.repeated());
         self.on_target_end(end, now_ms);
         if let PartitionState::Truncated { side: Side::Target, .. } = self.state {
@@ -56,6 +59,19 @@ impl PartitionReplicator {
         self.attempts.is_new_at_target = false;
         let must_store_position = self.event(Self::follow_filter) || adopted && !self.adopts_sequences();
         Some(EndEffect { must_store_position, repeated: self.repeated() - repeated_before })
+    }
+
+    /// Asks for the end again at once, if a recovery must first find out whether the target still has the newest copy.
+    fn looks_again(&mut self, end: &TargetEnd, now_ms: u64) -> bool {
+        self.event(|this| {
+            let is_recovering = matches!(this.phase, Phase::Recovering(_)) && !this.copied.adopts_sequences;
+            let looks_again =
+                is_recovering && this.copied.checks_newest_copy(end, this.rules.write.source_is_compacted);
+            if looks_again {
+                this.phase.change(|in_flight| Phase::Recovering(Recovery::at(now_ms, in_flight)));
+            }
+            looks_again
+        })
     }
 
     /// A search has failed. The partition shows `state`, and asks again after a backoff.

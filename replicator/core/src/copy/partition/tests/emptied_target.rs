@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use super::*;
 use crate::copy::EndSearch;
+use crate::copy::testing::restarted;
 
 /// Has copied the source offsets 0 to 19 to the same target offsets.
 fn with_twenty_records() -> PartitionReplicator {
@@ -163,5 +164,32 @@ fn only_a_committed_transaction_counts_as_a_kept_copy() {
         let tail = search(&mut replicator, &log);
         assert_eq!(replicator.state().name(), StateName::Truncated, "{log}");
         assert_eq!(replicator.accept_truncated_target(&tail, 0), from, "{log}");
+    }
+}
+
+#[test]
+fn the_newest_copy_is_read_back_if_the_leader_has_forgotten_its_producer() {
+    let lost = PartitionState::Truncated { side: Side::Target, first_offset: 19, last_offset: 19 };
+    // The end of the log from the offset of the newest copy on, and the partition's state.
+    for (end, state) in
+        [("c", &PartitionState::Running), ("cx", &PartitionState::Running), ("A", &lost), ("xx", &lost)]
+    {
+        let mut replicator = with_twenty_records();
+        replicator.reset(0);
+        search(&mut replicator, &("c".repeat(19) + end));
+        assert_eq!(replicator.state(), state, "{end}");
+    }
+}
+
+#[test]
+fn a_restart_remembers_a_loss_that_other_writers_have_covered_since() {
+    for noticed in ["c".repeat(15), "c".repeat(19) + "A"] {
+        let mut replicator = with_twenty_records();
+        replicator.reset(0);
+        search(&mut replicator, &noticed);
+        let lost = replicator.state().clone();
+        let mut replicator = restarted(&mut replicator);
+        search(&mut replicator, &(noticed + &"x".repeat(30)));
+        assert_eq!((replicator.state(), lost.name()), (&lost, StateName::Truncated));
     }
 }
