@@ -391,6 +391,14 @@ impl Facts {
             .for_each(change);
     }
 
+    /// Whether the status of a flow lists every partition of its source topic.
+    pub(crate) fn knows_all_partitions(&self, flow: Pair, topic: &str) -> bool {
+        let listed = self.status.partitions.iter().filter(|(of, one)| *of == flow && one.topic == topic);
+        let listed = BTreeSet::from_iter(listed.map(|(_, one)| one.partition));
+        let mut logs = self.logs.keys().filter(|log| log.site == flow.source && log.name == topic);
+        logs.all(|log| listed.contains(&log.partition))
+    }
+
     pub(super) fn ever_at(
         &self,
         log: &LogId,

@@ -183,11 +183,11 @@ impl Stage {
             && refusals.is_empty()
             && facts.status.flows.iter().all(|(_, flow)| is_copying(flow));
         facts.now = now;
-        let running = facts
-            .status
-            .partitions
-            .iter()
-            .filter(|(_, partition)| partition.state == "running" && !is_disturbed);
+        let running = facts.status.partitions.iter().filter(|(flow, partition)| {
+            partition.state == "running"
+                && !is_disturbed
+                && facts.knows_all_partitions(*flow, &partition.topic)
+        });
         for topic in Vec::from_iter(running.filter_map(|(_, partition)| Topic::named(&partition.topic))) {
             facts.topic(topic).copied_at = Some(now);
         }
