@@ -399,6 +399,17 @@ impl Facts {
         logs.all(|log| listed.contains(&log.partition))
     }
 
+    /// The tombstones that the cleaner of a cluster has removed.
+    pub(crate) fn cleaned_tombstones(&self, site: Site) -> BTreeSet<RecordId> {
+        let logs = || self.logs.iter().filter(|(id, _)| id.site == site);
+        let kept = BTreeSet::from_iter(logs().flat_map(|(_, log)| log.records()));
+        let is_cleaned = |id: &RecordId| {
+            let record = &self.records[*id];
+            record.is_tombstone && !kept.contains(id) && !record.destroyed_at.contains(&site)
+        };
+        logs().flat_map(|(id, _)| self.ever_in(id)).filter(is_cleaned).collect()
+    }
+
     pub(super) fn ever_at(
         &self,
         log: &LogId,

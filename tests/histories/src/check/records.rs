@@ -53,7 +53,8 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
 }
 
 fn missing_last_values(facts: &Facts, route: &Route<'_>, from: &Log, to: Option<&Log>) -> Vec<RecordId> {
-    // The cleaner removes a tombstone after a day, and the key must stay deleted. One that the source has lost in another way may never have been seen by the flow.
+    // The cleaner removes a tombstone after a day, and the key must stay deleted. But the flow may never have seen one that damage
+    // has removed.
     let was_cleaned =
         |record: &Written| record.is_tombstone && !record.destroyed_at.contains(&route.from.site);
     let tombstones = facts.ever_in(&route.from).filter(|id| was_cleaned(&facts.records[*id]));

@@ -74,6 +74,7 @@ fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
     facts.stay += 1;
     // A flow that has lost its positions begins at `latest` again.
     let is_latest = facts.has(Circumstance::Latest);
+    let cleaned = facts.cleaned_tombstones(site);
     for &topic in Topic::VARIANTS.iter().filter(|topic| only.is_none_or(|only| only == **topic)) {
         let state = facts.topic(topic);
         let (has_producers, has_consumers) = (state.producers_at == site, state.consumers_at == site);
@@ -88,6 +89,9 @@ fn note_damage(facts: &mut Facts, site: Site, only: Option<Topic>) {
         for (_, reader) in facts.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.may_skip |= has_consumers;
         }
+    }
+    for id in cleaned {
+        facts.records[id].destroyed_at.remove(&site);
     }
 }
 
