@@ -264,6 +264,17 @@ impl Setup {
         self.flows.iter().flat_map(|flow| [flow.pair.source, flow.pair.target]).collect()
     }
 
+    /// The target of a flow, and the clusters to which other flows pass its copies on.
+    pub(crate) fn sites_behind(&self, first: Pair) -> BTreeSet<Site> {
+        let mut sites = BTreeSet::from([first.target]);
+        for pair in self.flows.iter().cycle().take(self.flows.len().pow(2)).map(|one| one.pair) {
+            if sites.contains(&pair.source) && pair.target != first.source {
+                sites.insert(pair.target);
+            }
+        }
+        sites
+    }
+
     pub(crate) fn flow(&self, pair: Pair) -> Option<&Flow> {
         self.flows.iter().find(|flow| flow.pair == pair)
     }

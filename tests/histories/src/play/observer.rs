@@ -94,8 +94,12 @@ impl Observer {
             ask_daemon(rest, facts).await?;
         }
         let facts = &mut *facts.borrow_mut();
-        if !self.not_begun.is_empty() {
-            facts.each_record(None, |record| record.is_optional = true);
+        for pair in &self.not_begun {
+            let behind = facts.setup.sites_behind(*pair);
+            facts.each_record(None, |record| {
+                record.may_vanish = true;
+                record.not_expected_at.extend(behind.iter().filter(|site| **site != record.log.site));
+            });
         }
         self.not_begun.retain(|pair| {
             // The status is still that of the old target for a moment.
