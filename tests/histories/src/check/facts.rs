@@ -241,6 +241,8 @@ pub(crate) struct Facts {
     pub(crate) named: BTreeSet<Named>,
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
     pub(crate) may_repeat_at: BTreeSet<Site>,
+    /// The clusters that have been replaced by one with a new id.
+    pub(crate) rebuilt: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
     pub(crate) has_restarted_broker: bool,
     /// The flows that select topics by a mistyped pattern, of which no answer has warned.
@@ -299,6 +301,7 @@ impl Facts {
                 .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
                 .map(|flow| flow.pair.target)
                 .collect(),
+            rebuilt: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,
             mistyped: BTreeSet::new(),

@@ -151,11 +151,14 @@ pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Opt
 /// Whether the partition says that another flow brings the same records, and the flows do have two paths to its remote topic.
 pub(crate) fn is_second_path(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -> bool {
     let (flows, says) = (&facts.setup.flows, |text| stopped.detail.contains(text));
-    // The clusters whose records come through a flow, without passing its target first.
+    // The clusters whose records come through a flow, without passing its target first. For a target with a new id, the records that
+    // passed its predecessor are new.
     let upstream = |last: Pair| {
         let mut sites = BTreeSet::from([last.source]);
         for pair in flows.iter().cycle().take(flows.len().pow(2)).map(|one| one.pair) {
-            if sites.contains(&pair.target) && pair.source != last.target {
+            if sites.contains(&pair.target)
+                && (pair.source != last.target || facts.rebuilt.contains(&last.target))
+            {
                 sites.insert(pair.source);
             }
         }

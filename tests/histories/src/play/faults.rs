@@ -63,6 +63,7 @@ async fn start(stage: &mut Stage, process: Process, disk: Disk) -> Result<()> {
     };
 
     note_damage(&mut stage.facts(), site, if let Disk::Without(topic) = disk { Some(topic) } else { None });
+    stage.facts().rebuilt.extend((disk == Disk::Rebuilt).then_some(site));
     if matches!(disk, Disk::Snapshot | Disk::Empty | Disk::Rebuilt) {
         stage.observer.on_state_lost(&stage.shared_facts.borrow().setup, |flow| flow.target == site);
     }
