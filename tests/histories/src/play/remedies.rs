@@ -212,8 +212,14 @@ impl Remedies {
                 }
                 (_, "refused") => update(stage, &flow.to_string(), &[("on_refused", "skip")]).await,
                 (Some(topic), _) if is_second || state == "shifted" => {
-                    stage.tell(Command::Topic { flow, topic, command: TopicCommand::Recopy });
-                    drop(change_topic(stage, flow, topic, TopicCommand::Recopy).await);
+                    let is_held = partition.detail.contains("`--to-earliest` to copy all records");
+                    let reset = is_held.then_some(TopicCommand::ResetToEarliest);
+                    for command in [TopicCommand::Recopy].into_iter().chain(reset) {
+                        stage.tell(Command::Topic { flow, topic, command });
+                        if change_topic(stage, flow, topic, command).await.0.is_ok() {
+                            break;
+                        }
+                    }
                 }
                 (_, "shifted") => continue,
                 _ => update(stage, &flow.to_string(), &[(&format!("on_{state}"), "continue")]).await,

@@ -21,6 +21,8 @@ use crate::world::World;
 const LOOK_INTERVAL: Duration = Duration::from_secs(12);
 const CATCH_UP_POLL: Duration = Duration::from_secs(3);
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(20);
+/// The refusals of a daemon that tell the operator to send the request to another one.
+const SEND_ELSEWHERE: [&str; 2] = ["not running on this instance", "to the instance that runs the flow"];
 
 pub(super) struct Stage {
     pub(super) world: World,
@@ -66,7 +68,9 @@ impl Stage {
         let mut answer = Err("no daemon is running".to_owned());
         for rest in Rest::of_running_daemons(&self.world) {
             answer = rest.call(method.clone(), path, body.clone()).await;
-            if !answer.as_ref().is_err_and(|problem| problem.contains("not running on this instance")) {
+            let names_another =
+                |problem: &String| SEND_ELSEWHERE.iter().any(|advice| problem.contains(advice));
+            if !answer.as_ref().is_err_and(names_another) {
                 break;
             }
         }
