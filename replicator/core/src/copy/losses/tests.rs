@@ -110,6 +110,18 @@ fn a_truncation_of_records_that_never_reached_the_target_is_no_loss() {
 }
 
 #[test]
+fn a_batch_ends_at_a_truncation_after_a_refused_record_was_set_aside() {
+    let mut partition = with_backlog(LossPolicy::Stop);
+    partition.truncate(115, 115);
+    partition.replicator.stop(PartitionState::Poisoned { detail: String::new() });
+    partition.apply(|rules| rules.on_set_aside(Loss::new(StateName::Refused, (99, 99))));
+    partition.replicator.on_target_end(&target_with(100), 0);
+    fetch(&mut partition.replicator, vec![batch(100, 0, "old"), batch(110, 1, "new")]);
+    write_all(&mut partition.replicator, 100);
+    assert_eq!((partition.poll(), partition.position()), (vec![], 115), "no lost record was copied");
+}
+
+#[test]
 fn a_partition_that_stopped_names_the_range_and_continues_when_the_policy_changes() {
     let mut partition = with_backlog(LossPolicy::Stop);
     partition.truncate(120, 120);

@@ -76,7 +76,7 @@ impl Rules {
             filter_hash: position.filter_hash,
             old_before_ms: i64::MIN,
             source_end: position.source_offset,
-            cuts: BTreeSet::new(),
+            cuts: position.noticed_loss.at_source.iter().map(|truncation| truncation.offset).collect(),
         }
     }
 

@@ -178,7 +178,7 @@ impl PartitionReplicator {
     pub fn resume_without_refused(&mut self, now_ms: u64) {
         if matches!(self.state, PartitionState::Refused { .. } | PartitionState::Poisoned { .. }) {
             self.refused = None;
-            self.rules.cuts.clear();
+            self.rules.cuts = self.history.truncation.iter().map(|truncation| truncation.offset).collect();
             self.resume(now_ms);
         }
     }
