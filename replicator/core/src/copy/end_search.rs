@@ -99,7 +99,7 @@ impl<'a> EndSearch<'a> {
 
     /// The offset at which to fetch next, including uncommitted records. `None` when the search is over.
     pub fn next_offset(&self) -> Option<i64> {
-        // A partition that keeps its offsets must report what it cannot find, so it reads all that the flow alone has written.
+        // What cannot be found has no exact target offset, so the search reads all that the flow alone has written.
         let is_own_log = self.extent.is_some() && self.own_markers.is_some();
         let may_continue = self.is_forgotten || is_own_log || self.searched_bytes < MOST_SEARCHED_BYTES;
         self.next_offset.filter(|offset| *offset < self.log_end && may_continue)

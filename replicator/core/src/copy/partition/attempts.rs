@@ -22,8 +22,6 @@ pub(super) struct Attempts {
     pub(super) is_new_at_target: bool,
     /// The next look at the target's end shall find our batches beyond the position.
     pub(super) searches_batches: bool,
-    /// The next look also asks where the leader's log ends, because the sequences were ahead of the replicated records.
-    pub(super) doubts_log_end: bool,
 }
 
 /// A partition *spoils* a transaction when it no longer knows what that holds of it. The transaction must then be aborted.
@@ -55,7 +53,6 @@ impl Attempts {
             spoiled: Spoiled::default(),
             is_new_at_target,
             searches_batches: false,
-            doubts_log_end: false,
         }
     }
 

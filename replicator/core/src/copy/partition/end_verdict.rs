@@ -62,12 +62,13 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         Beyond::Truncated { missing } => return EndVerdict::truncated(position, missing),
     };
     let records: i64 = written.iter().map(|(_, records)| records).sum();
+    let is_replicated = tail.extent.is_none_or(|extent| extent.leader_end <= tail.log_end);
     match (position.target_offset + records).cmp(&tail.log_end) {
         // There are no records, or they follow the position one by one.
         _ if basis == SequenceBasis::Adopted || records == 0 => {
             EndVerdict::Count(Uncounted::records(written, None))
         }
-        Ordering::Equal => EndVerdict::Count(Uncounted::records(written, None)),
+        Ordering::Equal if is_replicated => EndVerdict::Count(Uncounted::records(written, None)),
         Ordering::Greater
             if basis == SequenceBasis::Exact
                 && let Some(offset) = overwritten_from(position, tail) =>
@@ -86,9 +87,12 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         // A leader knows of batches that its followers do not have yet, and that would be lost with it. Or the target skipped
         // sequences, which only its log shows.
         Ordering::Greater => EndVerdict::SearchLogLater,
-        // Others wrote between them, so only the log shows their target offsets.
-        Ordering::Less if tail.batches.is_none() => EndVerdict::SearchLog,
-        Ordering::Less => EndVerdict::Count(Uncounted::records(written, tail.batches.clone())),
+        // Others wrote between them, or may have written as many records as ours that are not replicated yet. Only the log shows
+        // their target offsets.
+        Ordering::Less | Ordering::Equal if tail.batches.is_none() => EndVerdict::SearchLog,
+        Ordering::Less | Ordering::Equal => {
+            EndVerdict::Count(Uncounted::records(written, tail.batches.clone()))
+        }
     }
 }
 
@@ -149,6 +153,19 @@ mod tests {
             verdict(40),
             EndVerdict::Stop(PartitionState::Truncated { first_offset: 99, last_offset: 99, .. })
         ));
+    }
+
+    #[test]
+    fn an_end_that_fits_the_sequences_proves_nothing_while_the_followers_lag() {
+        let position = Position::resuming_at(Uuid::ZERO, 100, 40);
+        let verdict = |leader_end| {
+            let extent = Some(LogExtent { log_start: 0, leader_end, own_markers: None });
+            let tail =
+                TargetEnd { sequences: Sequences::beginning_at(110), log_end: 50, batches: None, extent };
+            judge(&position, SequenceBasis::Exact, &tail)
+        };
+        assert!(matches!(verdict(50), EndVerdict::Count(uncounted) if uncounted.total() == 10));
+        assert!(matches!(verdict(56), EndVerdict::SearchLog), "six of the records may be another writer's");
     }
 
     #[test]

@@ -5,6 +5,7 @@ use crate::copy::end_search::EndQuestion;
 use crate::copy::partition::end_verdict::EndVerdict;
 use crate::copy::partition::outcome::Interruption;
 use crate::copy::partition::phase::{Phase, Recovery};
+use crate::copy::partition::rules::Delivery;
 use crate::copy::partition::uncounted::Uncounted;
 use crate::copy::partition::window::Window;
 use crate::copy::position::TargetEnd;
@@ -27,14 +28,18 @@ impl PartitionReplicator {
     pub fn poll_end_question(&mut self, now_ms: u64) -> Option<EndQuestion> {
         // After a loss, the search must show who wrote the last record that the target has kept.
         let last_kept = self.copied.doubted_offset().or(self.copied.kept_end().map(|end| (end - 1).max(0)));
-        self.poll_target_end(now_ms).then(|| EndQuestion {
+        if !self.poll_target_end(now_ms) {
+            return None;
+        }
+        let needs_sequences = self.copied.has_left_position()
+            || !self.attempts.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none();
+        // The leader's sequences include batches that are not replicated yet, and only its log end shows whether there are any.
+        let counts_sequences = needs_sequences && self.rules.settings.delivery == Delivery::Once;
+        Some(EndQuestion {
             generation: self.generation,
             from: last_kept.unwrap_or(self.position().target_offset),
-            needs_sequences: self.copied.has_left_position()
-                || !self.attempts.is_new_at_target && !self.needs_log_end_only() && self.padding().is_none(),
-            needs_extent: self.keeps_offsets()
-                || std::mem::take(&mut self.attempts.doubts_log_end)
-                || last_kept.is_some(),
+            needs_sequences,
+            needs_extent: counts_sequences || self.keeps_offsets() || last_kept.is_some(),
             needs_batches: self.searches_batches() || last_kept.is_some(),
         })
     }
@@ -154,7 +159,7 @@ impl PartitionReplicator {
                 self.phase.change(|in_flight| Phase::Recovering(Recovery::at(now_ms, in_flight)));
             }
             EndVerdict::SearchLogLater => {
-                (self.attempts.searches_batches, self.attempts.doubts_log_end) = (true, true);
+                self.attempts.searches_batches = true;
                 self.back_off(now_ms);
             }
             EndVerdict::AwaitReplicas => self.back_off(now_ms),
