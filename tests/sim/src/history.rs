@@ -53,8 +53,7 @@ pub(crate) struct History {
     pub(crate) first_offsets: RefCell<BTreeMap<TopicPartition, i64>>,
     /// Records with a timestamp that the target refuses.
     pub(crate) refusable: RefCell<BTreeSet<RecordId>>,
-    /// Partitions of which retention deleted offsets behind a flow's position, with how many records the flow said since that it may
-    /// have written twice.
+    /// Partitions in which repeats cannot be avoided, with how many records the flow said since that it may have written twice.
     repeats: RefCell<BTreeMap<TopicPartition, u64>>,
     /// Partitions with the clusters that lost acknowledged records of them.
     unclean: RefCell<BTreeSet<(TopicPartition, String)>>,
@@ -120,7 +119,7 @@ impl History {
     }
 
     /// Only from now on a flow may say of a partition that records come twice.
-    pub(crate) fn meet_retention(&self, place: &TopicPartition) {
+    pub(crate) fn allow_repeats(&self, place: &TopicPartition) {
         self.repeats.borrow_mut().entry(place.clone()).or_default();
     }
 
@@ -280,6 +279,10 @@ impl History {
 impl Flow {
     /// The flow warns that so many records may be written twice.
     pub(crate) fn report_repeats(&self, place: &TopicPartition, records: u64) {
+        // A batch that a target accepted after a loss has too low an offset, so it is written again at its own.
+        if self.keeps_offsets && self.history.is_unclean_at(place, &self.target_id) {
+            self.history.allow_repeats(place);
+        }
         if let Some(reported) = self.history.repeats.borrow_mut().get_mut(place)
             && !self.has(Bug::RepeatsInSilence)
         {

@@ -129,7 +129,7 @@ impl Copy {
         let Ok((log_start, log_end, leader_epoch)) = range else { return };
         let (flow, now) = (&self.context.flow, self.now());
         if log_start > fetch_offset {
-            flow.history.meet_retention(&self.place(index));
+            flow.history.allow_repeats(&self.place(index));
         }
         if let Some(end) = epoch_end.filter(|_| flow.has(Bug::MovesBeforeDrain)) {
             return self.with(index, |copied| {
