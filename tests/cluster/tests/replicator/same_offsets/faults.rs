@@ -58,6 +58,24 @@ fn a_foreign_record_shifts_the_records_up_to_the_next_gap() {
 }
 
 #[test]
+fn a_recopy_ends_a_shift() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let (east, west) = (&*bridge.east, &*bridge.west);
+    topic::create(east, "orders", 1, &[]).expect("a topic");
+    write_now(east, "orders", 0..10);
+    let mut strait = bridge.strait("recopy", "orders", SAME);
+    assert_equal(&mut strait, [east, west], "orders");
+    write_now(west, "orders", 900..901);
+    write_now(east, "orders", 10..15);
+    strait.wait_partition(FLOW, ("orders", 0), "shifted", wait::HANG).expect("shifted");
+    wait_for_check(&mut strait, "failure");
+    strait.change("POST", &format!("/v1/flows/{FLOW}/topics/orders/recopy"), &json!({})).expect("recopied");
+    strait.wait_partition(FLOW, ("orders", 0), "running", wait::HANG).expect("running");
+    assert_equal(&mut strait, [east, west], "orders");
+    wait_for_check(&mut strait, "ok");
+}
+
+#[test]
 fn a_reset_accepts_a_shift_only_when_the_offsets_are_equal_again() {
     let bridge = Bridge::enter_ours(&[], &[]);
     let (east, west) = (&*bridge.east, &*bridge.west);
