@@ -2,6 +2,7 @@
 //! at `TRANSACTIONAL_PRODUCE_VERSION` at most.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use strait_wire::codec::Message;
@@ -111,12 +112,17 @@ impl Cluster {
 pub struct TransactionCoordinator {
     coordinator: Coordinator,
     transactional_id: String,
+    has_unanswered_addition: AtomicBool,
 }
 
 impl TransactionCoordinator {
     pub fn new(cluster: Cluster, transactional_id: &str) -> Self {
         let key = CoordinatorKey::Transaction(transactional_id.to_owned());
-        Self { coordinator: Coordinator::new(cluster, key), transactional_id: transactional_id.to_owned() }
+        Self {
+            coordinator: Coordinator::new(cluster, key),
+            transactional_id: transactional_id.to_owned(),
+            has_unanswered_addition: AtomicBool::new(false),
+        }
     }
 
     pub fn transactional_id(&self) -> &str {
@@ -182,7 +188,21 @@ impl TransactionCoordinator {
             true => added(response),
             false => Ok(()),
         };
-        Ok(refused_partitions(&self.coordinator.call(&request, ADD_PARTITIONS_VERSION, check).await?))
+        let (request, check) = (&request, &check);
+        let attempt = move || async move {
+            let outcome = self.coordinator.call_once(request, ADD_PARTITIONS_VERSION, check).await;
+            if let Err(ClientError::Connection(_)) = outcome {
+                self.has_unanswered_addition.store(true, Ordering::Relaxed);
+            }
+            outcome
+        };
+        Ok(refused_partitions(&retry(self.coordinator.timeout(), attempt).await?))
+    }
+
+    /// Whether an attempt of [`Self::try_add_partitions`] has had no response since the last call. Its request may still arrive, and
+    /// begin another transaction in the same producer epoch.
+    pub fn take_unanswered_addition(&self) -> bool {
+        self.has_unanswered_addition.swap(false, Ordering::Relaxed)
     }
 
     fn add_request(

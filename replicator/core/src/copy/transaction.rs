@@ -149,6 +149,8 @@ pub struct TransactionCycle {
     has_failed: bool,
     /// A partition was removed in this producer epoch. See [`Self::on_removed`].
     needs_new_epoch: bool,
+    /// See [`Self::on_unanswered_addition`].
+    has_unanswered_addition: bool,
     /// Counts the records that the transactional producer wrote to the state topic in its epoch.
     state_records: i64,
 }
@@ -193,6 +195,12 @@ impl TransactionCycle {
         self.needs_new_epoch = true;
     }
 
+    /// A request to add partitions got no response. If it arrived after the commit, it would begin an empty transaction, whose marker
+    /// would follow the partitions' last records. So a new epoch fences it as soon as the transaction has ended.
+    pub fn on_unanswered_addition(&mut self) {
+        self.has_unanswered_addition = true;
+    }
+
     /// The request to send now. The caller must hold a valid lease.
     pub fn poll(
         &mut self,
@@ -202,6 +210,9 @@ impl TransactionCycle {
     ) -> Option<TransactionRequest> {
         match self.phase {
             Phase::Idle if !self.deferred.is_empty() => self.wanting.append(&mut self.deferred),
+            Phase::Idle if self.has_unanswered_addition && !conditions.is_stopping => {
+                return Some(self.initialize());
+            }
             Phase::Idle if self.wanting.is_empty() || conditions.is_stopping => return None,
             Phase::Idle if self.identity.is_none() || self.needs_new_epoch => return Some(self.initialize()),
             Phase::Idle => {
@@ -275,6 +286,7 @@ impl TransactionCycle {
 
     fn initialize(&mut self) -> TransactionRequest {
         (self.phase, self.identity, self.needs_new_epoch) = (Phase::Initializing, None, false);
+        self.has_unanswered_addition = false;
         TransactionRequest::Initialize
     }
 

@@ -29,7 +29,7 @@ impl FlowContext {
     pub(super) async fn initialize(&self) -> Result<Identity, Lost> {
         let id = self.transactional_id();
         let ProducerIdentity { producer_id, producer_epoch } =
-            self.coordinate(move |cluster| cluster.init_producer(&id)).await?.map_err(|_| Lost)?;
+            self.coordinate(move |cluster| cluster.init_producer(&id), || ()).await?.map_err(|_| Lost)?;
         let identity = Identity { producer_id, producer_epoch };
         let id = TransactionalId::first_of(&self.shard());
         self.state.write(&self.route.transactional_producer_records(&id, identity)).await?;
@@ -44,7 +44,8 @@ impl FlowContext {
             }
             cluster.end_transaction(&id, identity, true)
         };
-        let ended = if is_retry { self.coordinate(end).await } else { self.coordinator.call(end).await };
+        let ended =
+            if is_retry { self.coordinate(end, || ()).await } else { self.coordinator.call(end).await };
         matches!(ended, Ok(Ok(())))
     }
 
@@ -52,6 +53,7 @@ impl FlowContext {
     async fn coordinate<T: 'static>(
         &self,
         act: impl Fn(&mut Cluster) -> Result<T, ErrorCode> + Clone + 'static,
+        on_unanswered: impl Fn(),
     ) -> Result<Result<T, ErrorCode>, Lost> {
         let deadline = self.executor.now() + CALL_DEADLINE_MS;
         loop {
@@ -59,7 +61,7 @@ impl FlowContext {
                 Ok(Err(ErrorCode::CONCURRENT_TRANSACTIONS)) => {}
                 Ok(answer) => return Ok(answer),
                 Err(Lost) if self.executor.now() >= deadline => return Err(Lost),
-                Err(Lost) => {}
+                Err(Lost) => on_unanswered(),
             }
             self.executor.sleep(CALL_BACKOFF_MS).await;
         }
@@ -102,11 +104,12 @@ impl Copy {
             TransactionRequest::AddPartitions { identity, partitions, with_state_topic } => {
                 let places = partitions.into_iter().map(|index| self.place(index));
                 let places: BTreeSet<_> = places.chain(with_state_topic.then(state_partition)).collect();
-                let added = context.coordinate(move |cluster| {
+                let add = move |cluster: &mut Cluster| {
                     let code = cluster.add_partitions(&id, producer(identity), &places);
                     if code.is_ok() { Ok(()) } else { Err(code) }
-                });
-                match added.await {
+                };
+                match context.coordinate(add, || self.transaction.borrow_mut().on_unanswered_addition()).await
+                {
                     Ok(Ok(())) => TransactionEvent::PartitionsAdded,
                     Ok(Err(_)) | Err(Lost) => TransactionEvent::PartitionsNotAdded(PartitionState::Waiting),
                 }

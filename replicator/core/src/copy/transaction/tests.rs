@@ -120,6 +120,16 @@ fn a_commit_that_was_retried_is_followed_by_a_new_epoch() {
 }
 
 #[test]
+fn an_unanswered_addition_is_fenced_right_after_the_commit() {
+    let mut shard = Shard::open();
+    shard.cycle.on_unanswered_addition();
+    assert_eq!(shard.commit(), [(0, 110)]);
+    assert!(matches!(shard.poll(), Some(TransactionRequest::Initialize)));
+    shard.on(TransactionEvent::Initialized(TRANSACTIONAL));
+    assert!(shard.poll().is_none());
+}
+
+#[test]
 fn after_a_partition_was_removed_none_joins_before_the_next_epoch() {
     let mut shard = Shard::open();
     shard.cycle.on_removed(&shard.partitions[1]);

@@ -249,6 +249,9 @@ impl CopyTask {
     }
 
     pub(super) fn on_transaction_answer(&mut self, answer: TransactionAnswer) {
+        if self.transaction_client.coordinator.client.take_unanswered_addition() {
+            self.transaction.on_unanswered_addition();
+        }
         match &answer {
             TransactionAnswer::Initialized(Err(TransactionError::Blocked(partitions)))
                 if self.note_blocked(partitions) =>
