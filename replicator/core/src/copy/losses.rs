@@ -180,7 +180,9 @@ impl LossRules<'_> {
             matches!(kind, TruncationKind::ShortenedEarlier | TruncationKind::ReplacedEarlier);
         if last_offset < first_offset && !may_begin_earlier {
             // None of the lost records reached the target, so the copy still agrees with the source.
-            self.replicator.forget_truncation();
+            if self.replicator.may_leave_truncation() {
+                self.replicator.forget_truncation();
+            }
             return Vec::new();
         }
         let (reason, policy) = match kind {
@@ -198,6 +200,9 @@ impl LossRules<'_> {
             self.replicator.stop_at_truncation(truncation, stopped_for(loss));
             let report = LossAction::ReportStop("the source lost records that were already copied");
             return vec![report, LossAction::StorePosition];
+        }
+        if !self.replicator.may_leave_truncation() {
+            return Vec::new();
         }
         let repeated_before = self.replicator.repeated();
         self.replicator.move_back_to(truncation, self.now_ms);

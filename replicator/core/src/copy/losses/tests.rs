@@ -15,7 +15,9 @@ struct Partition {
 }
 
 impl Partition {
-    fn new(replicator: PartitionReplicator, policy: LossPolicy) -> Self {
+    /// It follows a clean stop.
+    fn new(mut replicator: PartitionReplicator, policy: LossPolicy) -> Self {
+        replicator.rule_out_late_requests();
         Self { replicator, ledger: PartitionLedger::default(), policy, on_refused: RefusalPolicy::Stop }
     }
 
@@ -91,6 +93,7 @@ fn a_failure_during_the_drain_does_not_let_new_records_be_counted_off() {
     partition.truncate(120, 200);
     send(&mut partition.replicator);
     partition.replicator.on_outcome(BatchOutcome::Ambiguous, 0);
+    partition.replicator.rule_out_late_requests();
     partition.replicator.on_target_end(&target_with(130), 0);
     // This source kept its leader epoch.
     fetch(&mut partition.replicator, vec![batch(100, 0, "old"), batch(110, 0, "old"), batch(120, 0, "new")]);
@@ -322,6 +325,27 @@ fn a_retention_gap_is_recorded_under_both_policies() {
         let [recorded, stored] = continues_after(StateName::RetentionGap, (140, 149));
         assert_eq!((actions.first(), actions.last()), (Some(&recorded), Some(&stored)));
         assert_eq!((partition.position(), partition.replicator.state().is_stopped()), (150, is_stopped));
+    }
+}
+
+#[test]
+fn the_position_does_not_jump_while_an_unanswered_batch_may_arrive() {
+    let fetch =
+        RejectedFetch { fetch_offset: 100, epoch_end: None, log_start: 0, log_end: 200, leader_epoch: 1 };
+    let deleted = RejectedFetch { log_start: 150, ..fetch };
+    let replaced = RejectedFetch { epoch_end: Some(EpochEnd { epoch: 0, end_offset: 90 }), ..fetch };
+    for (rejected, jumps_to) in [(deleted, 150), (replaced, 90)] {
+        let mut partition = with_backlog(LossPolicy::Continue);
+        send(&mut partition.replicator);
+        partition.replicator.on_outcome(BatchOutcome::Ambiguous, 0);
+        for (now_ms, position) in [(1_000, 100), (31_000, jumps_to)] {
+            assert!(!partition.replicator.poll_target_end(now_ms - 1_000));
+            assert!(partition.replicator.poll_target_end(now_ms));
+            partition.replicator.on_target_end(&target_with(100), now_ms);
+            partition.apply(|rules| rules.on_rejected_fetch(rejected));
+            partition.poll();
+            assert_eq!(partition.position(), position);
+        }
     }
 }
 

@@ -8,7 +8,7 @@ use strait_wire::batch::BatchError;
 use super::comparison::EpochStart;
 use super::copied::Copied;
 use super::outcome::Interruption;
-use super::rules::Rules;
+use super::rules::{Delivery, Rules};
 use super::stretch::Stretch;
 use super::window::Window;
 use super::writer::Writer;
@@ -166,6 +166,12 @@ impl Counter<'_> {
         }
     }
 
+    /// Fails while a late request could take the sequences of the records behind a jump. With equal offsets it would show as a shift.
+    pub(super) fn prepare_jump(&self) -> Result<(), Interruption> {
+        let by_sequence = self.writer.appending().filter(|_| self.rules.settings.delivery == Delivery::Once);
+        by_sequence.map_or(Ok(()), |appending| appending.late.rule_out_all())
+    }
+
     /// The position is about to jump. What the target holds beyond it is not what comes next at another place.
     pub(super) fn abandon(&mut self) {
         if self.window.uncounted.pass_over(self.copied, self.writer.remote()) > 0 {
@@ -183,9 +189,7 @@ impl Counter<'_> {
         if self.window.fetch_offset == log_start {
             return Ok(RetentionGap { lost, needs_jump: false });
         }
-        if let Some((appending, next)) = self.writer.appending().zip(self.window.stretch.open_end()) {
-            appending.late.rule_out(next)?;
-        }
+        self.prepare_jump()?;
         if self.window.uncounted.total() > 0 {
             self.count_deleted(lost)?;
             lost.0 = lost.0.max(self.copied.position.source_offset);

@@ -2,7 +2,8 @@
 //!
 //! That is harmless while the same records are sent again under the same sequence, because the target writes only one
 //! of the two. It would write both if the records went in a transaction this time, or if it expired the producer in
-//! between. Nothing can fence such a request, so in these cases the partition waits until it can no longer arrive.
+//! between. And if the position has jumped meanwhile, the late records would be taken for those that have their sequence
+//! now. Nothing can fence such a request, so in these cases the partition waits until it can no longer arrive.
 
 use super::in_flight::Sent;
 use super::outcome::Interruption;
@@ -68,6 +69,11 @@ impl LateRequests {
             Some(pending) => Err(Interruption::WaitUntil(pending.until_ms.unwrap_or(0))),
             None => Ok(()),
         }
+    }
+
+    /// Fails if any request may still arrive. Call it before the position jumps.
+    pub(super) fn rule_out_all(&self) -> Result<(), Interruption> {
+        self.0.map_or(Ok(()), |pending| Err(Interruption::WaitUntil(pending.until_ms.unwrap_or(0))))
     }
 
     pub(super) fn may_repeat_recent_batch(&self) -> bool {

@@ -171,6 +171,7 @@ fn retention_into_what_was_copied_skips_nothing_and_says_what_may_come_twice() {
         [(4, (4, 3), 10, 4), (10, (10, 9), 10, 10), (15, (10, 14), 15, 10)]
     {
         let mut replicator = PartitionReplicator::new(SETTINGS, position(0), false);
+        replicator.rule_out_late_requests();
         assert!(replicator.poll_target_end(0));
         replicator.on_target_end(&ours(10), 0);
         assert_eq!((replicator.on_retention_gap(log_start), replicator.repeated()), (Some(lost), repeated));

@@ -312,7 +312,7 @@ impl CopiedPartition {
             status.in_state(StateName::Waiting, detail.to_owned())
         } else if self.replicator.waits_for_late_requests() {
             let detail = "a produce request from before a restart or a lost connection may still reach the target; \
-                          the partition waits for up to 30 s, so that no record is written twice";
+                          the partition waits for up to 30 s, so that no record is lost or written twice";
             status.in_state(StateName::Waiting, detail.to_owned())
         } else {
             status.in_state(state.name(), state.to_string())

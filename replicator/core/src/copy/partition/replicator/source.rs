@@ -196,6 +196,14 @@ impl PartitionReplicator {
         self.history.due_truncation(self.phase.window()?)
     }
 
+    /// Whether the partition may go on with the source's new records. Otherwise it now waits until no request with lost ones can arrive.
+    pub(crate) fn may_leave_truncation(&mut self) -> bool {
+        self.event(|this| {
+            let prepared = this.counter().map_or(Ok(()), |(counter, _)| counter.prepare_jump());
+            this.unless_interrupted(prepared).is_some()
+        })
+    }
+
     /// Stops at a truncation. The position keeps it, so that a restart stops there too.
     pub(crate) fn stop_at_truncation(&mut self, truncation: Truncation, state: PartitionState) {
         self.copied.note_source_truncation(Some(truncation));
