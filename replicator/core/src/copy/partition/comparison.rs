@@ -5,8 +5,8 @@
 //! place of the lost ones. New records always have a later leader epoch, so the count only enters a later epoch once the target has
 //! shown that it holds that epoch's first record.
 //!
-//! With `offsets = "same"`, the target's log cleaner may have removed that record. Any later one proves as much, so the partition
-//! searches for an offset at which both sides have a record. A true copy has one: the record that replaced the first.
+//! In a compacted topic, the target's log cleaner may have removed that record. Any later one proves as much, so the partition
+//! searches for a record that both sides have. A true copy has one: the record that replaced the first.
 
 use std::ops::ControlFlow;
 
@@ -100,7 +100,7 @@ struct Search {
     /// A retention gap that moves the position from this source offset voids the search.
     position: i64,
     start: EpochStart,
-    /// The target has no record to compare below this offset.
+    /// There is no record to compare below this target offset.
     from: i64,
 }
 
@@ -148,17 +148,21 @@ impl EpochCheck {
         true
     }
 
-    /// Asks for a comparison if the item has a record that the target may have too, below `counted_end`.
-    pub(super) fn search_in(&mut self, item: &Prepared, counted_end: Option<i64>, limit: DecompressionLimit) {
-        let Some(Search { start, from, .. }) = self.search.filter(|search| item.source_next > search.from)
-        else {
-            return;
-        };
-        let wanted = from..counted_end.unwrap_or(from);
+    /// Asks for a comparison if the item has a record that the target may have too. `counted` gives the target offset for
+    /// a source offset that remains to be counted off.
+    pub(super) fn search_in(
+        &mut self,
+        item: &Prepared,
+        counted: impl Fn(i64) -> Option<i64>,
+        limit: DecompressionLimit,
+    ) {
+        let Some(Search { start, from, .. }) = self.search else { return };
         let offsets = item.runs().into_iter().flat_map(|run| run.source_base..run.source_base + run.count);
-        let mut records = records_of(item, limit).into_iter().zip(offsets);
-        if let Some((record, offset)) = records.find(|(_, offset)| wanted.contains(offset)) {
-            self.ask(record, item.origin, start, Some(offset));
+        let mut copies = offsets.map(counted).enumerate();
+        if let Some((index, target_offset)) = copies.find(|(_, copy)| copy.is_some_and(|copy| copy >= from))
+            && let Some(record) = records_of(item, limit).into_iter().nth(index)
+        {
+            self.ask(record, item.origin, start, target_offset);
         }
     }
 
@@ -178,21 +182,22 @@ impl EpochCheck {
         })
     }
 
-    /// Takes in what the target has at the requested offset. `counts_offsets` means that the offsets are the same on both sides, and
-    /// that the target may compact them.
+    /// Takes in what the target has at the requested offset. `counts_offsets` means that the target may compact what is counted,
+    /// and `keeps_offsets` that the offsets are the same on both sides.
     pub(super) fn on_target_record(
         &mut self,
         found: &AtTarget,
         counts_offsets: bool,
+        keeps_offsets: bool,
         position: &Position,
     ) -> Option<Finding> {
         let asked = self.comparison.take()?;
         match found {
             AtTarget::Record(copy) => {
-                // The flow alone has written counted offsets, so a marker there differs from the record too. Otherwise, while our last
+                // The flow alone has written equal offsets that are counted, so a marker there differs from the record too. Otherwise, while our last
                 // batch is not replicated, records of other writers can make the copy seem to be at an earlier target offset. The
                 // record there says nothing about the source.
-                let is_ours = counts_offsets
+                let is_ours = counts_offsets && keeps_offsets
                     || copy.is_written_from(asked.origin, position.sequences.get(asked.origin));
                 let is_same = !is_ours || is_copy_of(copy, &asked.record);
                 Some(if is_same { Finding::Same(asked.start) } else { Finding::Replaced })

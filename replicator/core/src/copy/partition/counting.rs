@@ -35,7 +35,7 @@ pub(super) struct RetentionGap {
 
 impl Counter<'_> {
     /// The source offset up to which the target holds a compacted topic beyond the position, if its offsets are counted.
-    fn written_end(&self) -> Option<i64> {
+    pub(super) fn written_end(&self) -> Option<i64> {
         let written = Some(self.window.uncounted.of(Origin::SOURCE)).filter(|written| *written > 0)?;
         let next = match self.writer {
             Writer::Appending(_) => self.window.stretch.open_end()?,
@@ -44,20 +44,21 @@ impl Counter<'_> {
         self.rules.write.source_is_compacted.then_some(next + written)
     }
 
-    /// The end of the offsets that remain to be counted, if they are the same on both sides and the target may compact them.
-    pub(super) fn equal_offsets_end(&self) -> Option<i64> {
-        self.writer.same_offsets().and(self.written_end())
-    }
-
     /// Whether `item` may be counted off or queued. Otherwise it begins a leader epoch that must first be compared with the target.
     pub(super) fn admits(&mut self, item: &Prepared) -> bool {
         let (position, limit) = (&self.copied.position, self.rules.settings.decompression_limit);
         if self.window.epoch_check.is_comparing() {
             return false;
         }
+        let (written_end, keeps_offsets) = (self.written_end(), self.writer.same_offsets().is_some());
         if self.window.epoch_check.is_searching(position) {
-            let end = self.equal_offsets_end();
-            self.window.epoch_check.search_in(item, end, limit);
+            let uncounted = &self.window.uncounted;
+            let counted = |offset: i64| match written_end.filter(|end| offset < *end) {
+                Some(_) if keeps_offsets => Some(offset),
+                Some(_) => uncounted.target_offset(Origin::SOURCE, offset - position.source_offset, position),
+                None => None,
+            };
+            self.window.epoch_check.search_in(item, counted, limit);
             return false;
         }
         if item.leader_epoch <= position.leader_epoch || !self.window.is_idle() {
@@ -65,11 +66,11 @@ impl Counter<'_> {
         }
         // The target holds these records, although compaction has removed them at the source.
         let compacted =
-            self.written_end().map_or(0, |end| (end.min(item.source_base) - position.source_offset).max(0));
+            written_end.map_or(0, |end| (end.min(item.source_base) - position.source_offset).max(0));
         if self.window.uncounted.total() <= compacted {
             return true;
         }
-        let target_offset = match self.equal_offsets_end() {
+        let target_offset = match written_end.filter(|_| keeps_offsets) {
             Some(_) => Some(item.source_base),
             None => self.window.uncounted.target_offset(item.origin, compacted, position),
         };
@@ -82,7 +83,7 @@ impl Counter<'_> {
     pub(super) fn has_searched_in_vain(&self) -> bool {
         let is_passed = |end: i64| self.window.fetch_offset >= end.min(self.rules.source_end);
         self.window.epoch_check.is_searching(&self.copied.position)
-            && self.equal_offsets_end().is_some_and(is_passed)
+            && self.written_end().is_some_and(is_passed)
     }
 
     /// The target has the records of a later leader epoch, so the count continues in it.

@@ -244,11 +244,15 @@ impl PartitionReplicator {
 
     /// The answer to `poll_comparison` in a generation. Returns true if the count is trusted because the target no longer has the record.
     pub fn on_target_record(&mut self, generation: u64, found: &AtTarget) -> bool {
-        let is_current = generation == self.generation;
+        let (is_current, keeps_offsets) = (generation == self.generation, self.keeps_offsets());
         let Some((counter, _)) = self.counter().filter(|_| is_current) else { return false };
-        let counts_offsets = counter.equal_offsets_end().is_some();
-        let finding =
-            counter.window.epoch_check.on_target_record(found, counts_offsets, &counter.copied.position);
+        let counts_offsets = counter.written_end().is_some();
+        let finding = counter.window.epoch_check.on_target_record(
+            found,
+            counts_offsets,
+            keeps_offsets,
+            &counter.copied.position,
+        );
         self.event(|this| finding.into_iter().for_each(|finding| this.follow_finding(finding)));
         matches!(finding, Some(Finding::Trusted(_)))
     }

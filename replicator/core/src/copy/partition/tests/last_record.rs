@@ -125,6 +125,21 @@ fn records_that_compaction_removed_after_they_were_copied_still_count() {
 }
 
 #[test]
+fn a_stretch_is_compared_at_a_later_record_if_the_target_has_compacted_the_first() {
+    let (_, stored) = committed(true, RECENT);
+    let mut replicator = started(stored, true, &ending(16, 6));
+    let in_later_epoch = || vec![Prepared { leader_epoch: 99, ..batch_at(9, 7, RECENT) }];
+    for (asked, next_offset) in [(10, 13), (13, 16)] {
+        fetch(&mut replicator, in_later_epoch());
+        assert_eq!(replicator.poll_comparison(), Some(asked));
+        let compacted = crate::copy::AtTarget::Compacted { next_offset };
+        assert!(!replicator.on_target_record(replicator.generation(), &compacted), "nothing is trusted");
+    }
+    fetch(&mut replicator, in_later_epoch());
+    assert_eq!(replicator.due_truncation().map(|truncation| truncation.offset), Some(9));
+}
+
+#[test]
 fn retention_into_a_stretch_loses_only_what_the_target_lacks() {
     for (log_start, lost) in [(12, (12, 11)), (15, (15, 14))] {
         let (_, stored) = committed(true, RECENT);
