@@ -250,6 +250,10 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 remote(facts).partitions[0].replicas = 2;
             },
         ),
+        (Check::RemoteTopics, Warning, "send a key to another partition", "recopy", |facts| {
+            let partitions = &mut remote(facts).partitions;
+            partitions.push(TargetPartition { partition: 1, ..partitions[0] });
+        }),
         (Check::RemoteTopics, Warning, "lower retention.ms than orders", "raise retention.ms", |facts| {
             remote(facts).retention.ms = Some(999);
         }),

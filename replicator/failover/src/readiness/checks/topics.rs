@@ -58,6 +58,16 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
             found,
             format!("grant Strait's principal Alter on {name}, or add partitions with `strait topic alter`"),
         );
+    } else if remote.partitions.len() > topic.partitions {
+        let found = format!(
+            "{name} has {}, but its source topic {} has only {}, so after a move producers send a key to another partition than \
+             its earlier records",
+            counted(remote.partitions.len(), "partition"),
+            topic.name,
+            topic.partitions
+        );
+        let fix = "if the order of a key's records matters, run `strait flow topic recopy`, which creates the remote topic again";
+        findings.warning(found, fix);
     }
     let replicas = remote.partitions.iter().map(|partition| partition.replicas).min().unwrap_or_default();
     if let Some(least) = remote.least_in_sync.filter(|least| *least > replicas) {
