@@ -82,6 +82,18 @@ impl Alignment {
         }
     }
 
+    /// Adds the offsets that name different records on the two clusters because of the `late` ranges of the opposite direction.
+    pub(super) fn add_reversed(&mut self, late: &[LateRange]) {
+        let reversed = late.iter().map(|range| LateRange {
+            first_offset: range.first_offset + range.shift.min(0),
+            last_offset: range.last_offset + range.shift.max(0),
+            shift: -range.shift,
+        });
+        let mut ranges = Vec::from_iter(std::mem::take(&mut self.late).into_iter().chain(reversed));
+        ranges.sort_by_key(|range| range.first_offset);
+        ranges.into_iter().for_each(|range| self.add_late(range, false));
+    }
+
     /// The names under which a stored position lists it.
     pub fn to_names(&self) -> impl Iterator<Item = String> {
         let late = self

@@ -80,6 +80,18 @@ impl StoredPosition {
         self
     }
 
+    /// This position with the late records of the `reverse` flow's position, which have other offsets in this direction too. `None` if
+    /// there is nothing to add.
+    pub fn with_shifts_of(&self, reverse: &Self) -> Option<Self> {
+        let before = self.alignment()?;
+        let mut alignment = before.clone();
+        alignment.add_reversed(&reverse.alignment()?.late);
+        let old_names = Vec::from_iter(before.to_names());
+        let others = self.sequences.iter().filter(|(name, _)| !old_names.contains(name)).cloned();
+        let sequences = others.chain(alignment.to_names().map(|name| (name, 1))).collect();
+        (alignment != before).then(|| Self { sequences, ..self.clone() })
+    }
+
     /// See [`Position::remote_topic`].
     pub fn remote_topic(&self) -> Option<&str> {
         self.sequences.iter().find_map(|(name, _)| name.strip_prefix(REMOTE_TOPIC))
@@ -96,6 +108,7 @@ mod tests {
     use strait_wire::ids::Uuid;
 
     use super::*;
+    use crate::copy::LateRange;
 
     fn origins() -> Vec<String> {
         vec!["east".to_owned()]
@@ -119,6 +132,22 @@ mod tests {
             assert_eq!(restored.sequences.get(Origin::SOURCE), Sequence::FIRST);
             assert!(restored.is_gap_free(), "{offset}");
         }
+    }
+
+    #[test]
+    fn a_shift_of_the_reverse_flow_is_added_once() {
+        let stored = |late: Vec<LateRange>| {
+            let alignment = Some(Alignment { late, ..Alignment::default() });
+            Position { alignment, ..Position::beginning_at(Uuid::ZERO, 100) }.to_stored(&origins(), 1)
+        };
+        let reverse = stored(vec![LateRange { first_offset: 1_100, last_offset: 1_599, shift: 2_000 }]);
+        let shifted = stored(Vec::new()).with_shifts_of(&reverse).expect("a range");
+        assert_eq!(
+            shifted,
+            stored(vec![LateRange { first_offset: 1_100, last_offset: 3_599, shift: -2_000 }])
+        );
+        assert_eq!(shifted.with_shifts_of(&reverse), None);
+        assert_eq!(reverse.with_shifts_of(&stored(Vec::new())), None);
     }
 
     #[test]

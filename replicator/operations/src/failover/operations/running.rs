@@ -71,6 +71,7 @@ impl Steps {
                 self.finish_repair().await?;
                 settle::record_dropped(self, findings).await?;
                 self.position_new_partitions().await?;
+                self.carry_shifts_back().await?;
             }
             Ok(())
         };

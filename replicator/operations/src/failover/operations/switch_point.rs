@@ -194,6 +194,24 @@ impl Steps {
         }
         forward.write_state(records, &[]).await
     }
+
+    /// Has the flow report the records that the reverse flow has copied to other offsets, since that flow is paused from now on.
+    pub(super) async fn carry_shifts_back(&self) -> Result<(), NotDone> {
+        if !self.flow()?.may_keep_offsets() {
+            return Ok(());
+        }
+        let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
+        let (returned, generation) = (back.stored().await?, forward.next_generation().await?);
+        let source_cluster_id = forward.source.cluster_id().unwrap_or_default();
+        let records = forward.stored().await?.into_iter().filter_map(|((topic, partition), position)| {
+            let position =
+                position.with_shifts_of(returned.get(&(forward.remote_topic(&topic), partition))?)?;
+            let (flow, source_cluster_id) = (forward.flow.id(), source_cluster_id.clone());
+            let key = Key::Position { flow, source_cluster_id, topic, partition };
+            Some((key, Value::Position(StoredPosition { generation, ..position })))
+        });
+        forward.write_state(records.collect(), &[]).await
+    }
 }
 
 /// The sequences of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
