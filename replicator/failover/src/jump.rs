@@ -3,27 +3,63 @@
 //! The lost source may have records that were never copied, and applications may have stored their offsets. If new records got those
 //! offsets, such an application would skip them without an error. So the target's log is extended past the source's likely end.
 
-/// Covers a partition whose rate was too low to measure.
-const LEAST_JUMP: i64 = 1_000;
-/// The measured rate is a mean, and the source may have been at a peak.
-const MARGIN: f64 = 2.0;
+use serde::{Deserialize, Serialize};
 
-/// What is known of a partition when its source is lost.
-#[derive(Clone, Copy, Debug)]
-pub struct LastKnown {
-    pub target_end: i64,
-    /// Where the source ended when it last answered, and how long ago that was.
-    pub source_end: Option<(i64, u64)>,
-    /// How fast the copy grew shortly before.
-    pub offsets_per_second: f64,
+/// Covers a partition whose rate was too low to measure.
+pub const LEAST_JUMP: i64 = 1_000;
+/// The source may have been faster than it was measured to be.
+const MARGIN: f64 = 2.0;
+/// The mean rate is that of about this time.
+const MEAN_OVER_MS: i64 = 60_000;
+
+/// How a source partition was growing when it last answered. The times are those of the answers, because the timestamps of records
+/// can be anything.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Growth {
+    high_watermark: i64,
+    seen_at_ms: i64,
+    /// The time that the mean covers. It is 0 after the first answer.
+    measured_ms: i64,
+    /// Offsets per second, over that time and between the last two answers.
+    mean_rate: f64,
+    last_rate: f64,
 }
 
-impl LastKnown {
-    /// The offset of the target's next record, if the source accepted records for at most `longest_ms` without contact.
-    pub fn jump_to(self, longest_ms: u64) -> i64 {
-        let (source_end, unseen_ms) = self.source_end.unwrap_or((0, longest_ms));
-        let unseen = MARGIN * self.offsets_per_second * unseen_ms.min(longest_ms) as f64 / 1_000.0;
-        self.target_end.max(source_end) + unseen.ceil() as i64 + LEAST_JUMP
+impl Growth {
+    /// Takes in an answer. A high watermark that went back is that of another log, so the measurement begins again.
+    pub fn after(earlier: Option<Self>, high_watermark: i64, now_ms: i64) -> Self {
+        let first =
+            Self { high_watermark, seen_at_ms: now_ms, measured_ms: 0, mean_rate: 0.0, last_rate: 0.0 };
+        let continued =
+            earlier.filter(|earlier| earlier.high_watermark <= high_watermark && earlier.seen_at_ms < now_ms);
+        let Some(earlier) = continued else { return first };
+        let interval_ms = now_ms - earlier.seen_at_ms;
+        let last_rate = (high_watermark - earlier.high_watermark) as f64 * 1_000.0 / interval_ms as f64;
+        let measured_ms = (earlier.measured_ms + interval_ms).min(MEAN_OVER_MS);
+        let weight = (interval_ms as f64 / measured_ms as f64).min(1.0);
+        let mean_rate = earlier.mean_rate + weight * (last_rate - earlier.mean_rate);
+        Self { measured_ms, mean_rate, last_rate, ..first }
+    }
+
+    fn rate(self) -> f64 {
+        self.mean_rate.max(self.last_rate)
+    }
+
+    /// The highest end that the source is assumed to have now, if it accepted records for at most `longest_ms` after its last answer.
+    pub fn likely_end(self, now_ms: i64, longest_ms: u64) -> i64 {
+        let unseen_ms = u64::try_from(now_ms.saturating_sub(self.seen_at_ms)).unwrap_or(0).min(longest_ms);
+        let unseen = MARGIN * self.rate() * unseen_ms as f64 / 1_000.0;
+        self.high_watermark.saturating_add(unseen.ceil() as i64)
+    }
+
+    /// Whether this must replace the `stored` measurement: at once if a jump by that one might be too short, and otherwise if that
+    /// one differs and is `refresh_ms` old.
+    pub fn outdates(self, stored: Option<Self>, longest_ms: u64, refresh_ms: i64) -> bool {
+        let Some(stored) = stored else { return true };
+        let is_overtaken =
+            self.high_watermark - LEAST_JUMP / 2 > stored.likely_end(self.seen_at_ms, longest_ms);
+        let differs = self.high_watermark != stored.high_watermark || stored.rate() - self.rate() >= 1.0;
+        is_overtaken || differs && self.measured_ms > 0 && self.seen_at_ms - stored.seen_at_ms >= refresh_ms
     }
 }
 
@@ -31,18 +67,59 @@ impl LastKnown {
 mod tests {
     use super::*;
 
+    /// The source answers every 2 s from time 0 on.
+    fn measured(high_watermarks: impl IntoIterator<Item = i64>) -> Growth {
+        let answers = high_watermarks.into_iter().zip((0..).step_by(2_000));
+        answers
+            .fold(None, |earlier, (end, now_ms)| Some(Growth::after(earlier, end, now_ms)))
+            .expect("an answer")
+    }
+
     #[test]
-    fn the_jump_covers_the_lag_and_the_time_without_contact() {
-        for (source_end, offsets_per_second, expected) in [
-            (Some((500, 3_000)), 0.0, 1_500),
-            (Some((700, 3_000)), 100.0, 2_300),
-            (Some((700, 3_600_000)), 100.0, 13_700),
-            (None, 100.0, 13_500),
+    fn the_likely_end_covers_the_time_without_contact() {
+        // The answers, the time since the last one, and the likely end.
+        for (answers, unseen_ms, expected) in [
+            (vec![500], 3_000, 500),
+            (vec![500, 500], 3_600_000, 500),
+            (vec![300, 500, 700], 3_000, 1_300),
+            (vec![300, 500, 700], 3_600_000, 12_700),
+            (vec![300, 700, 700], 3_000, 1_300),
+            (vec![500, 500, 500, 700], 3_000, 1_300),
+            (vec![300, 900, 100], 3_000, 100),
+            (vec![300, 500, 700], -5_000, 700),
+        ] {
+            let growth = measured(answers.clone());
+            assert_eq!(growth.likely_end(growth.seen_at_ms + unseen_ms, 60_000), expected, "{answers:?}");
+        }
+    }
+
+    #[test]
+    fn a_burst_is_forgotten_within_minutes() {
+        let growth = measured([0].into_iter().chain([50_000; 300]));
+        assert!(growth.likely_end(i64::MAX, 60_000) < 50_100, "{growth:?}");
+    }
+
+    #[test]
+    fn a_measurement_is_stored_when_the_stored_one_is_short_or_old() {
+        let stored = measured([0, 200]);
+        for (answers, is_stored) in [
+            (vec![0, 200, 400], false),
+            (vec![0, 200, 2_000], true),
+            (vec![0, 200, 400, 600, 800, 1_000, 1_200], true),
+            (vec![0, 200, 200, 200, 200, 200, 200], true),
         ] {
             assert_eq!(
-                LastKnown { target_end: 500, source_end, offsets_per_second }.jump_to(60_000),
-                expected
+                measured(answers.clone()).outdates(Some(stored), 60_000, 10_000),
+                is_stored,
+                "{answers:?}"
             );
         }
+        let after_restart = Growth::after(None, 300, 20_000);
+        assert!(!after_restart.outdates(Some(stored), 60_000, 10_000), "it has no rate yet");
+        assert!(after_restart.outdates(None, 60_000, 10_000));
+        assert!(
+            !measured([7; 20]).outdates(Some(measured([7])), 60_000, 10_000),
+            "an idle partition costs no writes"
+        );
     }
 }

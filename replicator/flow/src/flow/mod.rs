@@ -57,7 +57,7 @@ pub use acls::{acl_as_request, subnet_support, topic_acls};
 pub use copy::{offers_transactions, padding_codec, records_beyond};
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;
-pub use monitor::{MonitorContext, Monitored, monitor};
+pub use monitor::{MonitorContext, Monitored, ask_source_ends, monitor};
 pub use offsets::peers::CopiedPartition;
 pub use offsets::question::Direction;
 pub use offsets::stored::StoredOffsets;

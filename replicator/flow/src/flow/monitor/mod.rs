@@ -22,6 +22,7 @@ use crate::configuration::Flow;
 use crate::status::DaemonStatus;
 use crate::store::Store;
 use cluster::WatchedCluster;
+pub use source_ends::ask_source_ends;
 use stored_positions::StoredPositions;
 
 /// Between looks at a flow.
@@ -104,7 +105,7 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
         }
         if let Some(cluster) = source.cluster().await {
             let (count, asked_at) = (unmeasured.len(), Instant::now());
-            let ends = source_ends::ask(&cluster, unmeasured, flow.isolation).await;
+            let ends = ask_source_ends(&cluster, unmeasured, flow.isolation).await;
             status.set_ends(&id, ends, asked_at);
             tokio::time::sleep(Duration::from_secs((count / PARTITIONS_PER_SECOND) as u64)).await;
         }

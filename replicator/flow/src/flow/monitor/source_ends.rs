@@ -17,7 +17,7 @@ use crate::configuration::Isolation;
 const LATEST: i64 = -1;
 
 /// The ends of those partitions whose leaders told them.
-pub(super) async fn ask(
+pub async fn ask_source_ends(
     cluster: &Cluster,
     asked: Vec<TopicPartition>,
     isolation: Isolation,

@@ -74,6 +74,12 @@ impl FailoverOperations {
             .update(&flow.id(), |status| (status.inactive, status.holds_groups) = (inactive, holds_groups));
     }
 
+    /// Whether the flow has nothing to copy, because its clients work at its target.
+    pub(super) fn has_left_source(&self, flow: &Flow) -> bool {
+        let record = self.context.active_record(flow).ok().flatten();
+        record.is_some_and(|record| self.inactive(flow, &record).is_some())
+    }
+
     fn inactive(&self, flow: &Flow, record: &ActiveRecord) -> Option<Inactive> {
         let (id, is_failed_over) = (record.flow(), record.flow() == flow.id());
         // In a two-way pair the other flow keeps running.

@@ -134,7 +134,7 @@ impl FailoverOperations {
         }
         let mut found = Vec::new();
         if let Some(side) = leftover.opens {
-            found.push(steps.open(side, operation, &mut findings).await?.found);
+            found.push(steps.open(side, self, operation, &mut findings).await?.found);
         }
         if leftover.closes_source {
             found.push(steps.keep_out(Side::Source, operation, &mut findings).await?.found);

@@ -1,32 +1,58 @@
 //! Keeps an offset from naming two different records after a failover of topics with `offsets = "same"`. `strait-failover` has the rule.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use strait_client::{Cluster, Connection, IsolationLevel, ListOffsetsAt};
-use strait_failover::jump::LastKnown;
+use strait_failover::jump::LEAST_JUMP;
+use strait_failover::operation::Side;
 use strait_failover::report::Findings;
 use strait_replicator_core::copy::{Identity, Round, RoundOutcome};
-use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::same_offsets::{leader_ends, send_round};
+use strait_replicator_flow::state_topic::Isolation;
+use strait_wire::error_code::ErrorCode;
+use tokio::time::Instant;
 
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, Place, ends_at, named};
+use super::progress::{Leg, Offsets, Place, ends_at, named, newest_source_id};
+use super::source_growth::SourceGrowth;
 use super::steps::Steps;
-use strait_failover::operation::Side;
 
 const JUMP: &str = "operation-jump";
-/// The rate of a partition is measured over this time before the source's last answer.
-const RATE_WINDOW_MS: i64 = 60_000;
+/// A long jump reports its progress this often, which extends the deadline of its step.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// The markers of one request, for all its partitions together.
 const MOST_MARKERS: i64 = 20_000;
 
 /// The id of an operation, and the offset to which each remote partition jumps in it.
 type StoredJump = (String, Vec<(Place, i64)>);
 
+/// A partition that keeps its offsets, and whose clients move.
+struct Jumping {
+    source: Place,
+    remote: Place,
+    /// The source offset up to which it is stored as copied.
+    position: i64,
+    /// The offsets that the flow was still filling.
+    padded: Option<(i64, i64)>,
+}
+
+/// The offsets by which partitions are short of their goals after an attempt.
+struct Extended {
+    left: Offsets,
+    /// The target refuses their markers.
+    refused: Offsets,
+}
+
 impl Steps {
     /// Extends the remote partitions with markers. Returns what was done, or `None` if no topic keeps its offsets.
-    pub(super) async fn jump(&self, findings: &mut Findings) -> Result<Option<String>, NotDone> {
+    pub(super) async fn jump(
+        &self,
+        growth: &SourceGrowth,
+        findings: &mut Findings,
+    ) -> Result<Option<String>, NotDone> {
         let flow = self.flow()?;
         if !flow.may_keep_offsets() {
             return Ok(None);
@@ -36,7 +62,9 @@ impl Steps {
         let goals = match stored.filter(|(id, _)| *id == self.asked.id) {
             Some((_, goals)) => goals,
             None => {
-                let goals = Vec::from_iter(self.jump_goals(&flow, &target).await?);
+                let jumping = self.jumping(&flow, &target).await?;
+                let likely_ends = growth.likely_ends(&self.context, &flow);
+                let goals = goals(&target, &flow.target, &jumping, &likely_ends, findings).await?;
                 self.store(JUMP, &(&self.asked.id, &goals)).await?;
                 goals
             }
@@ -55,8 +83,19 @@ impl Steps {
             let connection = target.connection_to(leader).await.map_err(|error| failed(error.to_string()))?;
             extend(&connection, goals).await.map_err(failed)
         });
-        let refused: Offsets =
-            futures_util::future::try_join_all(extended).await?.into_iter().flatten().collect();
+        let (mut left, mut refused) = (Offsets::new(), Offsets::new());
+        for one in futures_util::future::try_join_all(extended).await? {
+            left.extend(one.left);
+            refused.extend(one.refused);
+        }
+        if !left.is_empty() {
+            let progress = goals.iter().map(|(_, goal)| goal).sum::<i64>() - left.values().sum::<i64>();
+            let reason = format!(
+                "the target's offsets are jumping past the source's likely end; offsets left: {}",
+                named(&left)
+            );
+            return Err(NotDone::not_yet(reason).at(progress));
+        }
         let topics =
             Vec::from_iter(goals.iter().map(|((topic, _), _)| topic.clone()).collect::<BTreeSet<_>>());
         let replicated = ends_at(&target, &flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
@@ -72,6 +111,9 @@ impl Steps {
                 named(&missing)
             )));
         }
+        let padded =
+            self.jumping(&flow, &target).await?.into_iter().filter_map(|one| Some((one.remote, one.padded?)));
+        delete_fillers(&target, &flow.target, padded.collect(), &replicated, findings).await?;
         if !refused.is_empty() {
             findings.note_gap(format!(
                 "{} refuses the transaction markers that would advance its offsets past the source's end, so an \
@@ -86,33 +128,33 @@ impl Steps {
         )))
     }
 
-    async fn jump_goals(&self, flow: &Flow, target: &Cluster) -> Result<Offsets, NotDone> {
+    /// The remote partitions that jump, each with its source partition and the position that the flow has stored for it.
+    async fn jumping(&self, flow: &Flow, target: &Cluster) -> Result<Vec<Jumping>, NotDone> {
         let mut copied = self.copied_by(flow).await?;
         copied.retain(|topic, _| flow.keeps_offsets(topic) && !self.asked.already_moved.contains(topic));
-        let topics: Vec<String> = copied.into_values().collect();
-        let ends = ends_at(target, &flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
-        let (now_ms, status) = (unix_ms(), self.context.status.flow(&self.id));
-        let contact_ms = status.as_ref().and_then(|status| status.lag_measured_at_ms).unwrap_or(now_ms);
-        let known = status.into_iter().flat_map(|status| status.partitions).filter_map(|one| {
-            let unseen_ms = u64::try_from(now_ms - one.lag_measured_at_ms?).unwrap_or(0);
-            Some(((one.remote_topic, one.partition), (one.source_end?, unseen_ms)))
+        let known = self.state(&flow.target);
+        let state = known.read(target, &flow.target, Isolation::OutsideTransactions).await?;
+        let source_id = newest_source_id(&state, &self.id);
+        let jumping = state.iter().filter_map(|record| {
+            let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =
+                record
+            else {
+                return None;
+            };
+            let is_current = *flow == self.id && source_id.as_ref().is_none_or(|id| id == source_cluster_id);
+            let remote = (copied.get(topic).filter(|_| is_current)?.clone(), *partition);
+            let padded = position
+                .alignment()
+                .filter(|alignment| alignment.is_padding)
+                .and_then(|alignment| alignment.padded);
+            Some(Jumping {
+                source: (topic.clone(), *partition),
+                remote,
+                position: position.source_offset,
+                padded,
+            })
         });
-        let known: BTreeMap<Place, (i64, u64)> = known.collect();
-        let places: Vec<Place> = ends.keys().cloned().collect();
-        let since = ListOffsetsAt::Timestamp(contact_ms - RATE_WINDOW_MS);
-        let listed = target.list_offsets(&places, since, IsolationLevel::ReadUncommitted).await;
-        let listed = listed.map_err(|error| NotDone::at_cluster(&flow.target, &error))?.into_iter();
-        let recent: BTreeMap<Place, _> =
-            listed.filter_map(|(place, at)| Some((place, at.ok().filter(|at| at.offset >= 0)?))).collect();
-        let goal = |(place, target_end): (Place, i64)| {
-            let offsets_per_second = recent.get(&place).map_or(0.0, |first| {
-                (target_end - first.offset) as f64 * 1_000.0
-                    / (contact_ms - first.timestamp).clamp(1_000, RATE_WINDOW_MS) as f64
-            });
-            let last = LastKnown { target_end, source_end: known.get(&place).copied(), offsets_per_second };
-            (place, last.jump_to(flow.failover_jump_ms))
-        };
-        Ok(ends.into_iter().map(goal).collect())
+        Ok(jumping.collect())
     }
 
     /// Reports whether the records that were never copied lie below the offsets at which the target continued.
@@ -143,8 +185,74 @@ impl Steps {
     }
 }
 
-/// Writes markers until each partition has reached its goal. Returns those whose markers were refused, with the missing offsets.
-async fn extend(connection: &Connection, mut goals: Offsets) -> Result<Offsets, String> {
+/// The offset of each remote partition's next record.
+async fn goals(
+    target: &Cluster,
+    alias: &str,
+    jumping: &[Jumping],
+    likely_ends: &Offsets,
+    findings: &mut Findings,
+) -> Result<Vec<(Place, i64)>, NotDone> {
+    let topics = Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
+    let mut ends = ends_at(target, alias, &topics, IsolationLevel::ReadUncommitted).await?;
+    let mut unmeasured = Offsets::new();
+    for one in jumping {
+        let Some(end) = ends.get_mut(&one.remote) else { continue };
+        *end = one.position.max(*end);
+        match likely_ends.get(&one.source) {
+            Some(likely_end) => *end = (*likely_end).max(*end),
+            None => _ = unmeasured.insert(one.remote.clone(), *end + LEAST_JUMP),
+        }
+    }
+    if !unmeasured.is_empty() {
+        findings.note(format!(
+            "Strait had not yet measured where some source partitions end, so their offsets jump by only {LEAST_JUMP} beyond the \
+             copy, which may be too little. They continue at: {}",
+            named(&unmeasured)
+        ));
+    }
+    Ok(ends.into_iter().map(|(place, end)| (place, end + LEAST_JUMP)).collect())
+}
+
+/// Deletes the fillers of partitions that were being padded, which consumers would read as empty records.
+async fn delete_fillers(
+    target: &Cluster,
+    alias: &str,
+    padded: BTreeMap<Place, (i64, i64)>,
+    ends: &Offsets,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    if padded.is_empty() {
+        return Ok(());
+    }
+    let failed = |error| NotDone::at_cluster(alias, &error);
+    let places = Vec::from_iter(padded.keys().cloned());
+    let starts = target.list_offsets(&places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await;
+    let mut deleted = Vec::new();
+    for (place, start) in starts.map_err(failed)? {
+        let start = start.map_err(|error| NotDone::at_cluster(alias, &error))?.offset;
+        let Some(((from, to), end)) = padded.get(&place).zip(ends.get(&place)) else { continue };
+        // Padding behind records that must stay consists of markers.
+        let below = *to.min(end);
+        if (*from..below).contains(&start) {
+            deleted.push((place, below));
+        }
+    }
+    for ((topic, partition), result) in target.delete_records(&deleted).await.map_err(failed)? {
+        // A compacted topic refuses the request, and is padded with markers too.
+        if let Some(error) = result.err().filter(|error| error.code != ErrorCode::POLICY_VIOLATION) {
+            findings.note_gap(format!(
+                "{topic}-{partition} was being padded, and consumers may read its fillers as empty records, because {alias} did \
+                 not delete them: {error}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Writes markers until each partition has reached its goal, or until it is time to show the progress.
+async fn extend(connection: &Connection, mut goals: Offsets) -> Result<Extended, String> {
+    let began = Instant::now();
     let places: Vec<Place> = goals.keys().cloned().collect();
     let asked = leader_ends(connection, &places).map_err(|error| error.to_string())?;
     let mut ends = Offsets::new();
@@ -158,7 +266,11 @@ async fn extend(connection: &Connection, mut goals: Offsets) -> Result<Offsets, 
         goals.retain(|place, goal| {
             ends.get(place).is_some_and(|end| end < goal) && !refused.contains_key(place)
         });
-        let Some(each) = MOST_MARKERS.checked_div(goals.len() as i64) else { return Ok(refused) };
+        if goals.is_empty() || began.elapsed() >= PROGRESS_INTERVAL {
+            let left = goals.iter().map(|(place, goal)| (place.clone(), goal - ends[place])).collect();
+            return Ok(Extended { left, refused });
+        }
+        let each = MOST_MARKERS / goals.len() as i64;
         let round = |(place, goal): (&Place, &i64)| {
             (
                 place.clone(),

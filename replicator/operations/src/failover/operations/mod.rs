@@ -59,6 +59,8 @@ mod running;
 mod settle;
 // The Schema Registries of both sides.
 mod schemas;
+// How fast the source grows.
+mod source_growth;
 // What the steps work with.
 mod steps;
 // Writes at the side that clients have left.
@@ -97,6 +99,7 @@ pub use plan::Plan;
 pub(super) use progress::Leg;
 pub use request::{Asked, OperationError};
 use runner::Runner;
+use source_growth::SourceGrowth;
 use stray_writes::StrayWrites;
 
 /// A failover that waits for its approval while another operation is still running.
@@ -111,6 +114,7 @@ pub struct FailoverOperations {
     readiness: Evaluations,
     verifications: Verifications,
     stray_writes: StrayWrites,
+    source_growth: SourceGrowth,
     wake: Arc<Notify>,
     /// The flows for which this daemon is changing a cluster.
     busy: Arc<Mutex<BTreeSet<String>>>,
@@ -124,8 +128,8 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        let (stray_writes, wake, busy, storing) = Default::default();
-        Self { context, readiness, verifications, stray_writes, wake, busy, storing }
+        let (stray_writes, source_growth, wake, busy, storing) = Default::default();
+        Self { context, readiness, verifications, stray_writes, source_growth, wake, busy, storing }
     }
 
     /// The newest operation of a flow.
@@ -203,6 +207,7 @@ impl FailoverOperations {
             self.carry_out(),
             self.guard(),
             self.stray_writes.watch(context),
+            self.source_growth.watch(self),
             grants::keep_stored(context)
         );
     }

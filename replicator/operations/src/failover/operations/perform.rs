@@ -32,8 +32,8 @@ impl Steps {
                 self.needs_at_source().await?;
                 self.close(Side::Target, operation, findings).await
             }
-            Step::OpenSource => self.open(Side::Source, operation, findings).await,
-            Step::OpenTarget => self.open(Side::Target, operation, findings).await,
+            Step::OpenSource => self.open(Side::Source, with, operation, findings).await,
+            Step::OpenTarget => self.open(Side::Target, with, operation, findings).await,
             Step::AwaitQuietSource => self.await_quiet(Forward, operation).await,
             Step::AwaitQuietTarget => self.await_quiet(Back, operation).await,
             Step::CatchUpBack => self.catch_up(Back).await,
@@ -93,13 +93,19 @@ impl Steps {
         Ok(drained.and(self.sync_groups(direction, findings).await?))
     }
 
-    pub(super) async fn open(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+    pub(super) async fn open(
+        &self,
+        side: Side,
+        with: &FailoverOperations,
+        operation: &Operation,
+        findings: &mut Findings,
+    ) -> Tried {
         let moves_clients = operation.state == OperationState::Running;
         let mut jumped = None;
         if side == Side::Target && moves_clients {
             // Once the switch point is stored, applications may have written.
             if operation.kind == OperationKind::Failover && self.switch_point().operation != operation.id {
-                jumped = self.jump(findings).await?;
+                jumped = self.jump(&with.source_growth, findings).await?;
             }
             self.mark_switch_point(findings).await?;
         }

@@ -21,18 +21,18 @@ type Connected = (configuration::Cluster, Cluster);
 type Slot = Arc<tokio::sync::Mutex<Option<Connected>>>;
 
 #[derive(Clone)]
-pub(super) struct Clusters {
+pub(in crate::failover) struct Clusters {
     context: FailoverContext,
     slots: Arc<Mutex<BTreeMap<String, Slot>>>,
 }
 
 impl Clusters {
-    pub(super) fn new(context: FailoverContext) -> Self {
+    pub(in crate::failover) fn new(context: FailoverContext) -> Self {
         Self { context, slots: Arc::default() }
     }
 
     /// Asks a cluster something. One that is known not to answer is not waited for.
-    pub(super) async fn ask<T, F: Future<Output = Known<T>>>(
+    pub(in crate::failover) async fn ask<T, F: Future<Output = Known<T>>>(
         &self,
         alias: &str,
         question: impl FnOnce(Cluster) -> F,

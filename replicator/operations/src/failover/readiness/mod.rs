@@ -37,7 +37,7 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
 use super::FailoverContext;
-use clusters::Clusters;
+pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;
 use look::Looker;

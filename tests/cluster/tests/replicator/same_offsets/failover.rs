@@ -2,9 +2,12 @@
 
 use serde_json::json;
 use strait_cluster_tests::bridge::{Bridge, FLOW};
-use strait_cluster_tests::{topic, wait};
+use strait_cluster_tests::topic;
+use strait_cluster_tests::wait::{self, Attempt};
 
-use super::logs::{assert_equal, committed, wait_for_bounds, write_now, write_transactions};
+use super::logs::{
+    assert_equal, committed, create_at_offset, read, wait_for_bounds, write_now, write_transactions,
+};
 use super::{wait_for_check, wait_for_level};
 
 const SAME_FOR_ORDERS: &str =
@@ -69,6 +72,32 @@ fn a_failover_jumps_past_the_tail_and_a_promote_needs_no_jump() {
     wait_for_bounds(&mut strait, [east, west], "orders", wait::HANG);
     assert_eq!((after_tail(east).len(), after_tail(east)), (60, after_tail(west)));
     wait_for_check(&mut strait, "ok");
+}
+
+#[test]
+fn a_daemon_that_starts_after_the_loss_jumps_past_the_lag_and_leaves_no_fillers() {
+    let bridge = Bridge::enter_ours(&[], &[]);
+    let (east, west) = (&*bridge.east, &*bridge.west);
+    create_at_offset(east, "orders", 5_000);
+    write_now(east, "orders", 0..3_000);
+    let source_end = topic::ends(east, "orders").expect("the end")[&0];
+    let mut strait =
+        bridge.strait("padded", "orders", &format!("{SAME_FOR_ORDERS}\npadding_rate_limit = 50"));
+    let ready = wait::until("fillers are written and the source's end is stored", wait::HANG, || {
+        let stored = read(west, "__strait_state", "read_uncommitted").map(|records| format!("{records:?}"));
+        let has_fillers = topic::ends(west, "orders").is_ok_and(|ends| ends.get(&0) > Some(&0));
+        let is_stored = stored.is_ok_and(|records| records.contains(&format!(":{source_end},")));
+        Ok(if has_fillers && is_stored { Attempt::Done(()) } else { Attempt::NotYet(String::new()) })
+    });
+    ready.and_then(|()| strait.stop(wait::HANG)).expect("stopped while it pads");
+    east.kill().and_then(|()| strait.restart()).expect("the source is lost");
+    strait.wait_up().expect("started again");
+
+    let report = strait.operate(FLOW, "failover", &json!({ "force": true })).expect("failed over");
+    assert_eq!(report["operation"]["state"], "done", "{report:#}");
+    write_now(west, "orders", 9_000..9_001);
+    let offsets = Vec::from_iter(committed(west, "orders").into_iter().map(|(offset, ..)| offset));
+    assert!(matches!(offsets[..], [offset] if offset >= source_end), "{offsets:?}");
 }
 
 #[test]
