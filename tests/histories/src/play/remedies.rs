@@ -212,8 +212,10 @@ impl Remedies {
                 }
                 (_, "refused") => update(stage, &flow.to_string(), &[("on_refused", "skip")]).await,
                 (Some(topic), _) if is_second || state == "shifted" => {
-                    let is_held = partition.detail.contains("`--to-earliest` to copy all records");
-                    let reset = is_held.then_some(TopicCommand::ResetToEarliest);
+                    let advice =
+                        ["`--to-earliest` to copy all records", "reset the partition to the earliest offset"];
+                    let advises_reset = advice.iter().any(|advice| partition.detail.contains(advice));
+                    let reset = advises_reset.then_some(TopicCommand::ResetToEarliest);
                     for command in [TopicCommand::Recopy].into_iter().chain(reset) {
                         stage.tell(Command::Topic { flow, topic, command });
                         if change_topic(stage, flow, topic, command).await.0.is_ok() {
