@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use strait_client::IsolationLevel;
+use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -23,7 +23,9 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let ends = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
     await_transactions(leg, &topics, &ends, &producers).await?;
     let repair = steps.find_damage(leg).await?;
-    let positions = copied_until(leg, &ends, &producers, repair.as_ref()).await?;
+    let starts = log_starts(leg, &ends).await?;
+    let positions = copied_until(leg, (&starts, &ends), &producers, repair.as_ref()).await?;
+    let expired = expired(steps, leg, &starts, &positions, repair.as_ref()).await?;
     let begun: Vec<(Place, i64)> =
         positions.clone().into_iter().filter(|(place, from)| *from < ends[place]).collect();
     let counted = stream::iter(begun).map(|(place, from)| {
@@ -45,10 +47,21 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     }
     findings.partitions = steps.accounts(Direction::Forward, &positions, Some(&ends)).await?;
     findings.has_source_lost_records = repair.is_some();
-    findings.unsent = (repair.is_none() || records > 0).then_some(unsent);
+    findings.unsent = (repair.is_none() && expired.is_empty() || records > 0).then_some(unsent);
     steps.check_jump(leg, findings);
     let (source, target) = (&leg.flow.source, &leg.flow.target);
+    if !expired.is_empty() {
+        findings.note_gap(format!(
+            "{source} has deleted offsets that were never copied, so their records are at neither cluster and cannot be counted: {}",
+            named(&expired)
+        ));
+    }
     let Some(repair) = repair else {
+        if !expired.is_empty() {
+            return unchanged(format!(
+                "{source} still has {records} of the records that never reached {target}, and has deleted others"
+            ));
+        }
         return unchanged(format!("{records} records of {source} never reached {target}"));
     };
     let damaged = repair.places().count();
@@ -95,10 +108,47 @@ async fn await_transactions(
     }
 }
 
+/// The first offset of each of these source partitions.
+async fn log_starts(leg: &Leg, ends: &Offsets) -> Result<Offsets, NotDone> {
+    let places = Vec::from_iter(ends.keys().cloned());
+    let listed =
+        leg.source.list_offsets(&places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await;
+    let listed = listed.map_err(|error| leg.source_failed(&error))?.into_iter();
+    listed
+        .map(|(place, start)| {
+            Ok((place, start.map_err(|error| NotDone::at_cluster(&leg.flow.source, &error))?.offset))
+        })
+        .collect()
+}
+
+/// How many offsets retention has removed behind the end of the copy. Those that the reverse flow wrote are no loss, so nothing is
+/// known while it runs, and the operation that started it has reported them.
+async fn expired(
+    steps: &Steps,
+    leg: &Leg,
+    starts: &Offsets,
+    positions: &Offsets,
+    repair: Option<&Repair>,
+) -> Result<Offsets, NotDone> {
+    if steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|reverse| !reverse.paused) {
+        return Ok(Offsets::new());
+    }
+    let (copied, returned) = (leg.stored().await?, steps.leg(Direction::Back).await?.stored().await?);
+    let intact =
+        copied.into_keys().filter(|place| repair.is_none_or(|repair| repair.damage(place).is_none()));
+    let expired = intact.filter_map(|place| {
+        let returned =
+            returned.get(&(leg.remote_topic(&place.0), place.1)).map_or(0, |position| position.target_offset);
+        let offsets = starts.get(&place)? - returned.max(*positions.get(&place)?);
+        (offsets > 0).then_some((place, offsets))
+    });
+    Ok(expired.collect())
+}
+
 /// For each partition of the source, the offset after the last record that the target has.
 async fn copied_until(
     leg: &Leg,
-    ends: &Offsets,
+    (starts, ends): (&Offsets, &Offsets),
     producers: &Arc<BTreeSet<i64>>,
     repair: Option<&Repair>,
 ) -> Result<Offsets, NotDone> {
@@ -112,7 +162,10 @@ async fn copied_until(
             (None, Some(stored)) if stored.source_offset >= end => stored.source_offset,
             (None, Some(stored)) => {
                 let reader = leg.copied_reader(&place).committed().without(producers.clone());
-                pass(&reader, stored.source_offset, leg.copied_beyond(&place, stored).await?).await?.1
+                let beyond = leg.copied_beyond(&place, stored).await?;
+                let deleted =
+                    starts.get(&place).map_or(0, |start| start - stored.source_offset).min(beyond).max(0);
+                pass(&reader, stored.source_offset + deleted, beyond - deleted).await?.1
             }
         };
         Ok((place, offset))

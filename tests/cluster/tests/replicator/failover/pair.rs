@@ -12,7 +12,7 @@ use strait_cluster_tests::kafka::OURS;
 use strait_cluster_tests::strait::{Plan, Strait};
 use strait_cluster_tests::wait::{self, Attempt, HANG};
 use strait_cluster_tests::world::World;
-use strait_cluster_tests::{groups, settings, topic};
+use strait_cluster_tests::{admin, groups, settings, topic};
 
 use super::site::{Authorizer, PARTITIONS, Site};
 
@@ -316,5 +316,23 @@ fn a_daemon_that_starts_again_leaves_moved_topics_out_from_its_first_round() -> 
         Ok(if is_copied { Attempt::Done(()) } else { Attempt::NotYet("not yet".to_owned()) })
     })?;
     assert_eq!(pair.west.values("east.orders")?.len(), 10);
+    Ok(())
+}
+
+#[test]
+fn unsent_records_that_retention_has_removed_do_not_count_as_none() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    pair.strait.kill()?;
+    pair.east.write("orders", "unsent", 6, false)?;
+    admin::delete_records(&pair.east.kafka, "orders", 0, 8)?;
+    admin::delete_records(&pair.east.kafka, "orders", 1, 8)?;
+    pair.east.kafka.kill()?;
+    pair.strait.restart()?;
+    pair.strait.wait_answer(ACTIVE, |active| active["side"] == "source")?;
+    pair.pass(FLOW, "failover", &json!({}))?;
+    pair.east.kafka.restart()?;
+    let report = pair.strait.operate(FLOW, "reverse", &json!({}))?;
+    assert_eq!((&report["result"], &report["findings"]["unsent"]), (&json!("incomplete"), &Value::Null));
+    assert!(report["findings"]["gaps"].to_string().contains("orders-0 (3), orders-1 (3)"), "{report:#}");
     Ok(())
 }
