@@ -1,6 +1,6 @@
 //! Looks after a pair between operations: it does at a cluster that returns what an operation could not do while it was away.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -137,7 +137,15 @@ impl FailoverOperations {
             found.push(steps.open(side, self, operation, &mut findings).await?.found);
         }
         if leftover.closes_source {
-            found.push(steps.keep_out(Side::Source, operation, &mut findings).await?.found);
+            // Earlier failovers of other topics could not close the source either.
+            let topics = if operation.topics.is_empty() {
+                BTreeSet::new()
+            } else {
+                &operation.topics | &record.moved_topics
+            };
+            let all_moved = Operation { topics, already_moved: BTreeSet::new(), ..operation.clone() };
+            let steps = Steps::new(self.context.clone(), &all_moved);
+            found.push(steps.keep_out(Side::Source, &all_moved, &mut findings).await?.found);
         }
         info!(
             flow = operation.flow,

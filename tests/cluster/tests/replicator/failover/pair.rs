@@ -336,3 +336,18 @@ fn unsent_records_that_retention_has_removed_do_not_count_as_none() -> Result<()
     assert!(report["findings"]["gaps"].to_string().contains("orders-0 (3), orders-1 (3)"), "{report:#}");
     Ok(())
 }
+
+#[test]
+fn a_returning_source_is_closed_for_the_topics_of_every_failover() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::Strict)?;
+    pair.east.admit_application(&["payments"], "billing")?;
+    pair.east.kafka.kill()?;
+    for topic in ["orders", "payments"] {
+        pair.strait.operate(FLOW, "failover", &json!({ "topics": [topic], "force": true }))?;
+    }
+    pair.east.kafka.restart()?;
+    wait::until("both topics are closed", HANG, || {
+        let closed = [pair.east.is_closed("orders")?, pair.east.is_closed("payments")?];
+        Ok(if closed == [true; 2] { Attempt::Done(()) } else { Attempt::NotYet(format!("{closed:?}")) })
+    })
+}
