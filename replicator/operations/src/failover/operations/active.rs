@@ -37,8 +37,18 @@ impl FailoverOperations {
     pub fn active(&self, flow: &str, topic: Option<&str>) -> Result<ActiveSide, OperationError> {
         let known = self.flow(flow)?;
         let record = self.context.active_record(&known)?;
+        let moving = self
+            .running_of(&known)
+            .filter(|operation| topic.is_some_and(|topic| operation.topics.contains(topic)));
         let (writes, groups) = match &record {
             None => (Some(known.source.as_str()), known.source.as_str()),
+            // The record has only where topics are between operations, while producers and consumers move at different steps.
+            Some(record)
+                if let Some(operation) = moving.filter(|operation| operation.flow == record.flow()) =>
+            {
+                let open = [Side::Source, Side::Target].into_iter().find(|side| operation.is_open(*side));
+                (open.map(|side| record.cluster(side)), record.cluster(operation.groups_side()))
+            }
             Some(record) if topic.is_some_and(|topic| record.moved_topics.contains(topic)) => {
                 (Some(record.target.as_str()), record.target.as_str())
             }

@@ -351,3 +351,15 @@ fn a_returning_source_is_closed_for_the_topics_of_every_failover() -> Result<()>
         Ok(if closed == [true; 2] { Attempt::Done(()) } else { Attempt::NotYet(format!("{closed:?}")) })
     })
 }
+
+#[test]
+fn a_moving_topic_has_no_side_between_closing_and_opening() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    let options = json!({ "topics": ["orders"], "force": true, "quiet_ms": 600_000 });
+    pair.strait.begin_operation(FLOW, "promote", &options)?;
+    let moving =
+        pair.strait.wait_answer(&format!("{ACTIVE}?topic=orders"), |active| active["side"].is_null())?;
+    assert_eq!(moving["groups_side"], "source");
+    assert_eq!(pair.strait.get(&format!("{ACTIVE}?topic=payments"))?["side"], "source");
+    Ok(())
+}
