@@ -145,7 +145,7 @@ impl AclRules {
         AclPlan { remove, forget, ..plan }
     }
 
-    /// ACLs that let clients write at the target as those of the source do there. The plan leaves them out: they are for a failover.
+    /// The ACLs for WRITE and ALL that clients need at the target. The plan leaves them out: they are for a failover.
     pub fn write_permissions(
         &self,
         source: &BTreeSet<TopicAcl>,
@@ -158,9 +158,11 @@ impl AclRules {
         };
         let at_target = |acl: &TopicAcl| {
             let topics = self.topics_at_target(&acl.topics, topics)?.ok()?;
-            let (granted, _) =
-                restrictions.apply(acl, TopicAcl { topics, operation: Operation::WRITE, ..acl.clone() });
-            (!is_placeholder(&granted)).then_some(granted)
+            // A DENY that the target cannot enforce may rule out ALL, and still leave WRITE.
+            let granted = [acl.operation, Operation::WRITE].map(|operation| {
+                restrictions.apply(acl, TopicAcl { topics: topics.clone(), operation, ..acl.clone() }).0
+            });
+            granted.into_iter().find(|granted| !is_placeholder(granted))
         };
         source.iter().filter(lets_write).filter_map(at_target).collect()
     }

@@ -459,6 +459,15 @@ fn a_failover_grants_no_write_that_an_unenforced_deny_limits() {
     assert_eq!(granted(SubnetSupport { at_source: true, at_target: true }), [write].into());
 }
 
+#[test]
+fn a_failover_grants_all_operations_unless_an_unenforced_deny_limits_one() {
+    let all = allow(literal("orders"), Operation::ALL);
+    let source = [all.clone(), from("10.0.0.0/8", deny(literal("orders"), Operation::READ))].into();
+    let granted = |subnets| rules(identity()).write_permissions(&source, &["orders".to_owned()], subnets);
+    assert_eq!(granted(SubnetSupport::default()), [allow(literal("orders"), Operation::WRITE)].into());
+    assert_eq!(granted(SubnetSupport { at_source: true, at_target: true }), [all].into());
+}
+
 fn any_acl() -> impl Strategy<Value = TopicAcl> {
     let names = ["orders", "or", "a.orders", "a.or", "secret", "x-orders", "*", "b.t"];
     let name = proptest::sample::select(names.to_vec());

@@ -44,6 +44,9 @@ struct WritePermission {
     is_prefix: bool,
     principal: String,
     host: String,
+    /// It allows every operation.
+    #[serde(default)]
+    is_all: bool,
 }
 
 impl WritePermission {
@@ -54,6 +57,7 @@ impl WritePermission {
             is_prefix: acl.topics.kind == PatternType::Prefixed,
             principal,
             host,
+            is_all: acl.operation == Operation::ALL,
         }
     }
 
@@ -67,7 +71,7 @@ impl WritePermission {
             topics,
             principal: self.principal,
             host: self.host,
-            operation: Operation::WRITE,
+            operation: if self.is_all { Operation::ALL } else { Operation::WRITE },
             permission: Permission::Allow,
         }
     }
