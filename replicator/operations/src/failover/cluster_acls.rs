@@ -1,6 +1,6 @@
 //! Reads the ACLs of topics, groups and transactional ids at a cluster.
 
-use strait_client::{Acl, ClientError, Cluster, ErrorCode};
+use strait_client::{Acl, ClientError, Cluster, ConnectionError, ErrorCode};
 use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
 use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
 use strait_replicator_flow::configuration::{self, Configuration};
@@ -10,12 +10,13 @@ pub(super) const TOPIC: i8 = 2;
 const GROUP: i8 = 3;
 const TRANSACTIONAL_ID: i8 = 5;
 
-/// Returns `None` if the cluster has no authorizer.
+/// Returns `None` if the cluster has no authorizer, or does not offer the ACL requests, as Azure Event Hubs does not.
 pub(super) async fn read(cluster: &Cluster) -> Result<Option<ClusterAcls>, ClientError> {
     let described = match cluster.describe_acls().await {
         Err(ClientError::Broker { error, .. }) if error.code == ErrorCode::SECURITY_DISABLED => {
             return Ok(None);
         }
+        Err(ClientError::Connection(ConnectionError::Unsupported(_))) => return Ok(None),
         described => described?,
     };
     let mut acls = ClusterAcls::default();

@@ -133,7 +133,10 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     let alias = &steps.alias(side)?;
     let Some(known) = read_acls(&steps.cluster(side).await?, alias).await?.map(|acls| acls.of_topics) else {
         let done = Done { found: "no ACL denies writes".to_owned(), has_changed: false };
-        return Ok(Denied { done, still_open: Some(format!("{alias} has no authorizer")) });
+        return Ok(Denied {
+            done,
+            still_open: Some(format!("{alias} has no authorizer that Strait can use")),
+        });
     };
     let mut guarded = Guarded::open(steps, side).await?;
     if side == Side::Target {
@@ -169,7 +172,7 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
              producers that move: {reason}"));
     }
     let Some(present) = read_acls(&cluster, alias).await? else {
-        return changed(format!("{alias} has no authorizer, so everybody may write"));
+        return changed(format!("{alias} has no authorizer that Strait can use, so no ACL was changed"));
     };
     let lasting = needs.missing_acls(&present);
     // An ACL of one group that is refused must not keep all producers out.

@@ -43,7 +43,7 @@ impl AccessChecker {
             Err(reason) => self.last_of_source.as_ref().ok_or(reason),
         };
         let still_open = source.clone().map(|acls| match acls {
-            None => Some(format!("{} has no authorizer", flow.source)),
+            None => Some(format!("{} has no authorizer that Strait can use", flow.source)),
             Some(acls) => {
                 let topics: Vec<String> = topics.iter().map(|topic| (*topic).to_owned()).collect();
                 Closing::of_open_topics(&acls.of_topics, &topics).still_open(&flow.source).or_else(|| {
