@@ -5,6 +5,8 @@ use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
 use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
 use strait_replicator_flow::configuration::{self, Configuration};
 
+use super::readiness::own_subject;
+
 /// Kafka's resource types in ACLs.
 pub(super) const TOPIC: i8 = 2;
 const GROUP: i8 = 3;
@@ -65,6 +67,17 @@ pub(super) fn open_to_iam(alias: &str, cluster: Option<&configuration::Cluster>)
 /// The principal that Strait has at a cluster, if its configuration shows it.
 pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
     configuration.clusters.get(alias)?.own_principal()
+}
+
+/// The same, or else the principal that a broker derives from Strait's client certificate unless it has mapping rules: its subject.
+pub(super) async fn likely_own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
+    let cluster = configuration.clusters.get(alias)?;
+    if cluster.own_principal().is_some() || cluster.sasl.is_some() {
+        return cluster.own_principal();
+    }
+    let config = cluster.client_config();
+    let subject = tokio::task::spawn_blocking(move || own_subject(&config)).await.ok()??;
+    Some(format!("User:{subject}"))
 }
 
 #[cfg(test)]

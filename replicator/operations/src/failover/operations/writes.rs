@@ -16,7 +16,7 @@ use super::grants::{Needs, read_acls};
 use super::outcome::{Done, NotDone, Tried, changed};
 use super::producer_ids;
 use super::steps::Steps;
-use crate::failover::cluster_acls::{open_to_iam, own_principal};
+use crate::failover::cluster_acls::{likely_own_principal, open_to_iam};
 
 /// ACLs in one request, and in one write to the state topic.
 const ACLS_AT_ONCE: usize = 500;
@@ -145,7 +145,7 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
     let revoked = guarded.delete(Permission::Allow).await?;
     let topics = steps.topics_at(side).await?;
     let configuration = steps.context.control.configuration();
-    let own = Vec::from_iter(own_principal(&configuration, alias));
+    let own = Vec::from_iter(likely_own_principal(&configuration, alias).await);
     let closing = permissions::close(&known, &topics, &own);
     let missing = closing.deny.difference(&known).cloned().collect();
     guarded.create(&missing).await?;

@@ -71,10 +71,7 @@ fn of_files(config: &ClientConfig) -> Vec<Credential> {
         found.push(Credential { name, ends_at_ms: Err(error.to_string()), is_renewed: false });
         return found;
     }
-    let inline = config.transport.inline_pem().map(InlinePem::read_identity).and_then(Result::ok).flatten();
-    if let Some(identity) = inline.or_else(|| security.tls.as_ref()?.identity.as_ref()?.read().ok()) {
-        found.extend(identity.chain.first().map(|certificate| certificate_of("Strait's", certificate)));
-    }
+    found.extend(own_certificate(config).map(|certificate| certificate_of("Strait's", &certificate)));
     if let Some(SaslConfig::OauthBearer { token_file, .. }) = &security.sasl
         && let Ok(token) = SecretSource::File(token_file.clone()).read()
     {
@@ -82,6 +79,18 @@ fn of_files(config: &ClientConfig) -> Vec<Credential> {
         found.push(Credential { name, ends_at_ms: Ok(end_of_token(token.expose())), is_renewed: true });
     }
     found
+}
+
+/// Strait's client certificate in DER. It reads files, and may block.
+fn own_certificate(config: &ClientConfig) -> Option<Vec<u8>> {
+    let inline = config.transport.inline_pem().map(InlinePem::read_identity).and_then(Result::ok).flatten();
+    let identity = inline.or_else(|| config.security.tls.as_ref()?.identity.as_ref()?.read().ok())?;
+    Some(identity.chain.first()?.to_vec())
+}
+
+/// The subject of that certificate, such as `CN=strait,O=Example`.
+pub(in crate::failover) fn own_subject(config: &ClientConfig) -> Option<String> {
+    Some(Certificate::from_der(&own_certificate(config)?).ok()?.tbs_certificate().subject().to_string())
 }
 
 async fn of_brokers(cluster: Cluster) -> Known<Vec<Credential>> {
