@@ -14,6 +14,7 @@ use utoipa::ToSchema;
 
 use super::desired::{Asked, RESTART, request_name};
 use super::edit::offsets;
+use super::plan::ChangeKind;
 use super::{Control, ControlError, Edit, How, ResetTo};
 
 /// For each step of a recopy.
@@ -97,15 +98,17 @@ impl Control {
         }
         // These pauses are steps of the recopy, not changes of the configuration.
         let step = How { author: how.author.clone(), ..How::default() };
-        let was_paused = sides.flow.paused_topics.iter().any(|name| name == topic);
+        let seemed_paused = sides.flow.paused_topics.iter().any(|name| name == topic);
         let set_paused =
             |is_paused| self.edit(id, Edit::PauseTopics { names: vec![topic.to_owned()], is_paused }, &step);
-        set_paused(true).await.map_err(|error| match error {
-            ControlError::Target { .. } if !was_paused => ControlError::Unfinished(format!(
+        let pause = set_paused(true).await.map_err(|error| match error {
+            ControlError::Target { .. } if !seemed_paused => ControlError::Unfinished(format!(
                 "the recopy has not begun: {error}. If the topic is paused now, run `strait flow topic resume {id} {topic}`"
             )),
             error => error,
         })?;
+        // Only the edit has read the newest settings. What seemed to be a pause may have been a step of another daemon's recopy.
+        let was_paused = pause.kind == ChangeKind::Unchanged;
         let deleted = async {
             self.wait_until_paused(id, topic).await?;
             delete(&sides, &planned, how).await
