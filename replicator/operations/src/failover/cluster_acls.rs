@@ -5,7 +5,7 @@ use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
 use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
 use strait_replicator_flow::configuration::{self, Configuration};
 
-use super::readiness::own_subject;
+use super::client_certificate::own_subject;
 
 /// Kafka's resource types in ACLs.
 pub(super) const TOPIC: i8 = 2;

@@ -3,6 +3,8 @@
 
 // Records that drills write.
 mod canary;
+// Strait's own certificate.
+mod client_certificate;
 // The ACLs of a cluster.
 mod cluster_acls;
 // What all of it has in common.

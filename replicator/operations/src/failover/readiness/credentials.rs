@@ -7,7 +7,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
-use strait_client::{ClientConfig, Cluster, InlinePem, SaslConfig, SecretSource};
+use strait_client::{ClientConfig, Cluster, SaslConfig, SecretSource};
 use strait_failover::readiness::facts::{Credential, Known};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration;
@@ -18,6 +18,7 @@ use x509_cert::der::Decode;
 use super::clusters::Clusters;
 use super::lock;
 use crate::failover::FailoverContext;
+use crate::failover::client_certificate::own_certificate;
 
 /// Key stores are slow to open.
 const CHECKED_FOR: Duration = Duration::from_secs(8);
@@ -79,18 +80,6 @@ fn of_files(config: &ClientConfig) -> Vec<Credential> {
         found.push(Credential { name, ends_at_ms: Ok(end_of_token(token.expose())), is_renewed: true });
     }
     found
-}
-
-/// Strait's client certificate in DER. It reads files, and may block.
-fn own_certificate(config: &ClientConfig) -> Option<Vec<u8>> {
-    let inline = config.transport.inline_pem().map(InlinePem::read_identity).and_then(Result::ok).flatten();
-    let identity = inline.or_else(|| config.security.tls.as_ref()?.identity.as_ref()?.read().ok())?;
-    Some(identity.chain.first()?.to_vec())
-}
-
-/// The subject of that certificate, such as `CN=strait,O=Example`.
-pub(in crate::failover) fn own_subject(config: &ClientConfig) -> Option<String> {
-    Some(Certificate::from_der(&own_certificate(config)?).ok()?.tbs_certificate().subject().to_string())
 }
 
 async fn of_brokers(cluster: Cluster) -> Known<Vec<Credential>> {

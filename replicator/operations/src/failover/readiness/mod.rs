@@ -39,7 +39,6 @@ use strait_replicator_flow::configuration::Flow;
 use super::FailoverContext;
 pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
-pub(super) use credentials::own_subject;
 use history::KeptHistory;
 use look::Looker;
 

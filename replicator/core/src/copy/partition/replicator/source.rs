@@ -196,7 +196,7 @@ impl PartitionReplicator {
         self.history.due_truncation(self.phase.window()?)
     }
 
-    /// Whether the partition may go on with the source's new records. Otherwise it now waits until no request with lost ones can arrive.
+    /// Whether the partition may continue with the source's new records. Otherwise it now waits until no request with lost ones can arrive.
     pub(crate) fn may_leave_truncation(&mut self) -> bool {
         self.event(|this| {
             let prepared = this.counter().map_or(Ok(()), |(counter, _)| counter.prepare_jump());
