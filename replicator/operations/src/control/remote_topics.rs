@@ -1,5 +1,6 @@
 //! Deletes remote topics: to copy a topic again from its beginning, or because the source no longer has it.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -201,6 +202,13 @@ impl Control {
                  promote or failover creates it again"
             ));
         }
+        if partition.remote_topic == topic && leads_back(flow, &self.applied_flows().flows) {
+            let target = &flow.target;
+            return conflict(&format!(
+                "it has the same name on both clusters and the flows form a ring, so {target} may hold records that were first written \
+                 there, and no flow copies a record back to the cluster that it came from"
+            ));
+        }
         Ok(partition.remote_topic.clone())
     }
 
@@ -305,6 +313,17 @@ impl Sides {
     }
 }
 
+/// Whether a chain of flows leads from the target of `flow` to its source.
+fn leads_back(flow: &Flow, flows: &[Flow]) -> bool {
+    let mut reached = BTreeSet::from([&flow.target]);
+    while let Some(next) =
+        flows.iter().find(|one| reached.contains(&one.source) && !reached.contains(&one.target))
+    {
+        reached.insert(&next.target);
+    }
+    reached.contains(&flow.source)
+}
+
 async fn wait(deadline: Instant, failure: &str) -> Result<(), ControlError> {
     if Instant::now() >= deadline {
         return Err(ControlError::Unfinished(format!("{failure} within {STEP_LIMIT:?}")));
@@ -368,4 +387,22 @@ async fn span(cluster: &Cluster, topic: &Topic) -> Result<i64, String> {
 async fn is_recreated(target: &Cluster, remote: &str, partitions: usize) -> bool {
     let Ok(Some(topic)) = describe(target, remote).await else { return false };
     topic.partitions.len() >= partitions && offset_sum(target, &topic, ListOffsetsAt::Latest).await == Ok(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_ring_leads_back() {
+        let flow = |(source, target): (&str, &str)| -> Flow {
+            serde_json::from_value(json!({ "source": source, "target": target })).expect("a flow")
+        };
+        for (last, is_ring) in
+            [(("north", "east"), true), (("east", "north"), false), (("north", "west"), false)]
+        {
+            let flows = [last, ("west", "north"), ("east", "west")].map(flow);
+            assert_eq!(leads_back(&flows[2], &flows), is_ring, "{last:?}");
+        }
+    }
 }
