@@ -1,18 +1,20 @@
 //! Reads every committed record of a topic with librdkafka, checksums checked.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::KafkaError;
 use rdkafka::message::BorrowedMessage;
-use rdkafka::{Offset, TopicPartitionList};
+use rdkafka::{Message, Offset, TopicPartitionList};
 
 use crate::kafka::Kafka;
 use crate::wait::Attempt;
 use crate::{topic, wait};
 
+/// Records that were written after a read began are followed for this long.
+const LONGEST_CHASE: Duration = Duration::from_secs(10);
 const SILENCE: Duration = Duration::from_secs(60);
 
 /// Shows each record to `visit`, in order within its partition, and gives the topic's partitions.
@@ -51,22 +53,32 @@ fn read(
         assignment.add_partition_offset(topic, *partition, Offset::Beginning)?;
     }
     consumer.assign(&assignment)?;
-    drain(&consumer, topic, bounds.keys().copied().collect(), &mut visit)?;
+    drain(
+        &consumer,
+        topic,
+        bounds.iter().map(|(partition, (_, end))| (*partition, *end)).collect(),
+        &mut visit,
+    )?;
     Ok(bounds.into_keys().collect())
 }
 
+/// `unfinished` has the end offset that each partition had at first. A partition that keeps growing may never report its end.
 fn drain(
     consumer: &BaseConsumer,
     topic: &str,
-    mut unfinished: BTreeSet<i32>,
+    mut unfinished: BTreeMap<i32, i64>,
     visit: &mut impl FnMut(&BorrowedMessage<'_>),
 ) -> Result<()> {
-    let mut heard = Instant::now();
+    let (began, mut heard) = (Instant::now(), Instant::now());
     while !unfinished.is_empty() {
         match consumer.poll(Duration::from_millis(500)) {
             None => {}
             Some(Ok(message)) => {
                 visit(&message);
+                let is_new = unfinished.get(&message.partition()).is_some_and(|end| message.offset() >= *end);
+                if is_new && began.elapsed() > LONGEST_CHASE {
+                    unfinished.remove(&message.partition());
+                }
                 heard = Instant::now();
             }
             Some(Err(KafkaError::PartitionEOF(partition))) => {
