@@ -128,7 +128,7 @@ public abstract class Application {
                 LockSupport.parkNanos(BREATH_NANOS);
             } else {
                 String address = order.substring("move ".length());
-                addresses.remove(address);
+                addresses.remove(addresses.size() == 1 ? addresses.getFirst() : address);
                 addresses.addFirst(address);
             }
         }

@@ -146,7 +146,8 @@ impl Application {
         Ok(Self { name, journal, orders, running: Some(running) })
     }
 
-    /// Tells it to finish what it has begun, and to replace its client by one with this address.
+    /// Tells it to finish what it has begun, and to replace its client by one with this address. An application with a single address
+    /// forgets its former one.
     pub fn move_to(&mut self, address: &str) -> Result<()> {
         (self.orders)(Order::Move(address.to_owned())).with_context(|| self.ended())
     }

@@ -80,7 +80,7 @@ fn run(work: &mut dyn Work, options: &Options, journal: &Shared, orders: &Receiv
         match outcome {
             Ok(Order::Stop) => return,
             Ok(Order::Move(address)) => {
-                addresses.retain(|other| *other != address);
+                addresses.retain(|other| *other != address && options.bootstrap.len() > 1);
                 addresses.insert(0, address);
             }
             Err(_) => {

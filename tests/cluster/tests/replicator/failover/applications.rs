@@ -1,6 +1,6 @@
 //! Applications moved from one cluster to the other and back, with Java's client and librdkafka: no acknowledged record is lost or twice, no
 //! group skips one, and the reports say what an independent count says. By hand: `STRAIT_FAILOVER_RATE` (400) is how many records all
-//! producers write in a second, `STRAIT_FAILOVERS` (1) how often the source is killed.
+//! producers write in a second, `STRAIT_FAILOVERS` (1) how often the applications move to the target.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -40,6 +40,7 @@ struct Shop {
     east: Kafka,
     west: Kafka,
     strait: Strait,
+    habit: Producers,
     producers: Vec<Application>,
     consumers: Vec<Application>,
 }
@@ -61,8 +62,18 @@ fn allow(kafka: &Kafka) {
     created.expect("answered").into_iter().for_each(|created| created.expect("created"));
 }
 
+/// How producers find the active side.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Producers {
+    /// They move when Strait says that the side is open, as the manual asks.
+    FollowTheActiveSide,
+    /// They try both clusters in turn. A side that opens between two requests refuses the first and accepts the second, so these
+    /// producers can reorder their own records.
+    TryBothSides,
+}
+
 impl Shop {
-    fn open() -> Self {
+    fn open(habit: Producers) -> Self {
         let world = World::enter();
         let (east, west) = [kafka::source(), kafka::target()]
             .map(|release| Kafka::start_for_application(release).expect("a cluster"))
@@ -78,11 +89,14 @@ impl Shop {
         let rate = u32::try_from(settings::number("STRAIT_FAILOVER_RATE", 400)).expect("a rate");
         let start = |(kind, name): (Kind, &str), role| {
             let addresses = [&east, &west].map(|kafka| kafka.application_address().expect("it has names"));
+            let follows = habit == Producers::FollowTheActiveSide && matches!(role, Role::Producer { .. });
+            let bootstrap =
+                Vec::from_iter(addresses.iter().take(if follows { 1 } else { 2 }).map(String::as_str));
             let (user, password) = APPLICATION;
             let options = Options {
                 partitions: PARTITIONS,
                 login: Some((user.to_owned(), password.to_owned())),
-                ..Options::new(name, &[&addresses[0], &addresses[1]], &TOPICS)
+                ..Options::new(name, &bootstrap, &TOPICS)
             };
             Application::start(kind, role, options).expect("an application")
         };
@@ -90,7 +104,7 @@ impl Shop {
         let consumer =
             |kind: (Kind, &str)| start(kind, Role::Consumer { group: format!("{}-group", kind.1) });
         let (producers, consumers) = (KINDS.map(producer).into(), KINDS.map(consumer).into());
-        Self { _world: world, east, west, strait, producers, consumers }
+        Self { _world: world, east, west, strait, habit, producers, consumers }
     }
 
     fn id(kafka: &Kafka) -> String {
@@ -104,24 +118,28 @@ impl Shop {
         }
     }
 
-    /// Consumers follow to a side's cluster once their offsets are there.
-    fn move_consumers(&mut self, side: &str) {
-        self.strait
-            .wait_answer(&format!("/v1/flows/{FLOW}/active"), |active| active["groups_side"] == side)
-            .expect("they can follow");
+    /// Producers follow to a side's cluster once it is open, and consumers once their offsets are there.
+    fn move_applications(&mut self, side: &str) {
         let kafka = if side == "source" { &self.east } else { &self.west };
         let address = kafka.application_address().expect("it has names");
-        for consumer in &mut self.consumers {
-            consumer.move_to(&address).expect("told");
+        let producers =
+            (self.habit == Producers::FollowTheActiveSide).then_some(("side", &mut self.producers));
+        for (field, applications) in producers.into_iter().chain([("groups_side", &mut self.consumers)]) {
+            self.strait
+                .wait_answer(&format!("/v1/flows/{FLOW}/active"), |active| active[field] == side)
+                .expect("they can follow");
+            for application in applications {
+                application.move_to(&address).expect("told");
+            }
         }
     }
 
-    /// Begins an operation, moves the consumers when it is time, and gives its report once it is done.
+    /// Begins an operation, moves the applications when it is time, and gives its report once it is done.
     fn operate(&mut self, verb: &str, options: &Value) -> Value {
         let id = self.strait.begin_operation(FLOW, verb, options).expect("begun");
         match verb {
-            "promote" => self.move_consumers("target"),
-            "failback" => self.move_consumers("source"),
+            "promote" => self.move_applications("target"),
+            "failback" => self.move_applications("source"),
             _ => {}
         }
         let report = self.strait.wait_operation(FLOW, &id).expect("it ends");
@@ -161,9 +179,13 @@ impl Shop {
         }
         let (east, west) = (&self.east, &self.west);
         let look = |_: &Strait| {
-            let spans = TOPICS.map(|name| (topic::span(east, name), topic::span(west, name)));
-            let counts: i64 = spans.iter().map(|(_, west)| *west).sum();
-            Ok(if counts >= total as i64 { Attempt::Done(()) } else { Attempt::NotYet(format!("{spans:?}")) })
+            let spans =
+                [east, west].map(|kafka| TOPICS.iter().map(|name| topic::span(kafka, name)).sum::<i64>());
+            Ok(if spans.iter().all(|span| *span >= total as i64) {
+                Attempt::Done(())
+            } else {
+                Attempt::NotYet(format!("{spans:?}"))
+            })
         };
         self.strait.wait("both clusters level", LIMIT, look).expect("level");
         let read: Vec<Journal> = self.consumers.drain(..).map(|one| one.stop().expect("stopped")).collect();
@@ -199,12 +221,18 @@ fn unsent(report: &Value) -> u64 {
 
 #[test]
 fn a_planned_move_loses_and_repeats_nothing() {
-    let mut shop = Shop::open();
+    let mut shop = Shop::open(Producers::FollowTheActiveSide);
     let (at_east, at_west) = (Shop::id(&shop.east), Shop::id(&shop.west));
     shop.wait_at(&at_east);
     let report = shop.operate("promote", &json!({}));
     assert_eq!(report["findings"]["granted_acls"], 1, "{report:#}");
     shop.wait_at(&at_west);
+    for _ in 1..settings::number("STRAIT_FAILOVERS", 1) {
+        shop.operate("failback", &json!({}));
+        shop.wait_at(&at_east);
+        shop.operate("promote", &json!({}));
+        shop.wait_at(&at_west);
+    }
     let outcome = shop.close();
     println!("{outcome}");
     assert!(outcome.is_exact(), "{outcome}");
@@ -212,7 +240,7 @@ fn a_planned_move_loses_and_repeats_nothing() {
 
 #[test]
 fn what_a_dead_source_took_along_is_reported_and_returns() {
-    let mut shop = Shop::open();
+    let mut shop = Shop::open(Producers::TryBothSides);
     let (at_east, at_west) = (Shop::id(&shop.east), Shop::id(&shop.west));
     let mut written_again = 0;
     for round in 1..=settings::number("STRAIT_FAILOVERS", 1) {
