@@ -80,6 +80,13 @@ fn copy_and_stop(bridge: &Bridge) {
         Ok(if is_there { Attempt::Done(()) } else { Attempt::NotYet(format!("{positions:?}")) })
     });
     caught_up.expect("caught up");
+    // A stop has a time limit, within which a busy broker may not create the 25 partitions.
+    let is_created = strait.wait("the first positions are handed over", LIMIT, |_| {
+        let keys =
+            if topic::names(&bridge.west)?.contains(POSITIONS) { positions(&bridge.west).len() } else { 0 };
+        Ok(if keys == TOPICS.len() { Attempt::Done(()) } else { Attempt::NotYet(format!("{keys} keys")) })
+    });
+    is_created.expect("handed over");
     assert_eq!(strait.stop(STOP_LIMIT).expect("stopped"), Some(0));
 }
 
