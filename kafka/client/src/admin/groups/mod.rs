@@ -4,6 +4,8 @@
 mod coordinators;
 // Lists, descriptions, deletions.
 mod describe;
+// What members read.
+mod assignments;
 // Committed offsets, and commits for groups without members.
 mod committer;
 mod offsets;
