@@ -186,10 +186,16 @@ impl LeaderSessions {
         &mut self.sessions[number]
     }
 
-    /// A request got no response, or an error that concerns its whole session.
+    /// A request got no response.
     pub fn on_failed(&mut self, session: usize) {
         self.sessions[session].is_fetching = false;
         self.sessions[session].state.reset();
+    }
+
+    /// A response had an error that concerns its whole session. The leader sends that at once, so the next request waits.
+    pub fn on_refused(&mut self, session: usize, now_ms: u64) {
+        self.on_failed(session);
+        self.backoff_until_ms = now_ms + ERROR_BACKOFF_MS;
     }
 
     pub fn on_response(&mut self, session: usize, response: SessionResponse, now_ms: u64) {

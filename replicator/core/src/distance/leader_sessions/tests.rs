@@ -149,3 +149,13 @@ fn the_leader_is_told_when_the_last_partition_leaves() {
     link.answer(0, 0);
     assert_eq!((link.send(), link.sessions.is_watched(0)), (vec![], false));
 }
+
+#[test]
+fn a_refused_session_delays_the_next_request() {
+    let mut link = Link::new();
+    link.send();
+    link.sessions.on_refused(0, link.now_ms);
+    assert!(link.send().is_empty());
+    link.now_ms += ERROR_BACKOFF_MS;
+    assert_eq!(link.send(), [0]);
+}

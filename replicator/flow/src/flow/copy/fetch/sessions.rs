@@ -155,7 +155,7 @@ impl CopyTask {
                 self.on_session_response(id, session, response, now_ms);
             }
             Ok(response) => {
-                side.sessions.on_failed(session);
+                side.sessions.on_refused(session, now_ms);
                 let code = ErrorCode(response.error_code);
                 debug!(flow = %self.context.flow.id(), broker = id, %code, "fetch session starts over");
             }
