@@ -21,6 +21,8 @@ use strait_replicator_flow::last_failure::LastFailure;
 use strait_replicator_flow::state_topic::StateError;
 use strait_replicator_flow::status::{DaemonStatus, WorkerStatus};
 use strait_replicator_flow::store::Store;
+use strait_wire::codec::Request;
+use strait_wire::message::describe_groups::DescribeGroupsRequest;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tracing::{debug, error, info, warn};
@@ -32,6 +34,10 @@ pub use registry::{WorkerHandle, WorkerRegistry};
 const SESSION_TIMEOUT: Duration = Duration::from_secs(6);
 /// Members answer a round at their next heartbeat: shares continue meanwhile.
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(6);
+/// A dead member is removed within this time, even if a rebalance has renewed its session.
+const DEAD_MEMBER_LIMIT: Duration = SESSION_TIMEOUT.saturating_mul(2).saturating_add(REBALANCE_TIMEOUT);
+/// Between two questions whether the group still has that member.
+const LISTING_INTERVAL: Duration = Duration::from_secs(1);
 /// Between looks at shares that ended or are to start.
 const TICK: Duration = Duration::from_millis(250);
 /// Ticks between heartbeats.
@@ -137,6 +143,11 @@ impl Worker<'_> {
                 Err(error) => match error.code() {
                     ErrorCode::REBALANCE_IN_PROGRESS => "the worker group is rebalancing",
                     ErrorCode::FENCED_INSTANCE_ID => {
+                        self.drop_shares(&error);
+                        if !self.has_duplicate().await {
+                            reason = "the coordinator had lost the worker's member id";
+                            continue;
+                        }
                         let (group, instance) = (&self.parts.group, &self.parts.instance);
                         error!(code = "duplicate_instance_id", %group, %instance, "fenced: another worker with the same instance_id joined \
                             the group, so this worker has stopped; give each worker its own instance_id");
@@ -154,6 +165,26 @@ impl Worker<'_> {
                 },
             };
         }
+    }
+
+    /// Whether the member that has fenced this worker is alive. A coordinator that has lost the end of its log knows the worker under an
+    /// earlier member id, and that member's session expires.
+    async fn has_duplicate(&mut self) -> bool {
+        let mut listed_for = Duration::ZERO;
+        while listed_for < DEAD_MEMBER_LIMIT {
+            self.shares.reap();
+            self.show();
+            match self.parts.is_listed().await {
+                Ok(true) => listed_for += LISTING_INTERVAL,
+                Ok(false) => return false,
+                Err(error) => {
+                    self.say(&error);
+                    listed_for = Duration::ZERO;
+                }
+            }
+            tokio::time::sleep(LISTING_INTERVAL).await;
+        }
+        true
     }
 
     /// Whether this worker has a shard of each of its flows, and no shard that it does not know. Kafka does not rebalance when a
@@ -277,6 +308,22 @@ impl Worker<'_> {
 }
 
 impl WorkerContext {
+    /// Whether the group has a member with this worker's instance id.
+    async fn is_listed(&self) -> Result<bool, GroupError> {
+        let cluster = Cluster::connect(self.target.client_config()).await?;
+        let described = cluster.describe_groups(std::slice::from_ref(&self.group)).await?;
+        match described.into_iter().next().map(|(_, description)| description) {
+            Some(Ok(group)) => Ok(group
+                .members
+                .iter()
+                .any(|member| member.group_instance_id.as_ref() == Some(&self.instance))),
+            Some(Err(error)) if error.code != ErrorCode::GROUP_ID_NOT_FOUND => {
+                Err(ClientError::Broker { api: DescribeGroupsRequest::KEY, error }.into())
+            }
+            Some(Err(_)) | None => Ok(false),
+        }
+    }
+
     fn membership(&self) -> MembershipConfig {
         MembershipConfig {
             group: self.group.clone(),
