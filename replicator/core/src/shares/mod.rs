@@ -53,7 +53,7 @@ impl Shard {
 
     /// Whether a partition of a source topic belongs to it.
     pub fn has(&self, topic: &str, partition: i32) -> bool {
-        self.share.is_none_or(|share| share.has(topic, partition))
+        self.share.is_none_or(|share| share.index_of(topic, partition) == share.index)
     }
 
     /// Whether it does what is to be done once for a flow.
@@ -69,13 +69,13 @@ impl Shard {
 }
 
 impl Share {
-    /// Neighbours among a topic's partitions are in different shares; topics begin at different ones.
-    fn has(self, topic: &str, partition: i32) -> bool {
+    /// The share that has a partition. Neighbours among a topic's partitions are in different shares; topics begin at different ones.
+    pub fn index_of(self, topic: &str, partition: i32) -> u16 {
         let first = topic.bytes().fold(0x811c_9dc5_u32, |hash, byte| {
             (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193) // FNV-1a
         });
         let place = u64::from(first) + u64::from(partition.unsigned_abs());
-        place % u64::from(self.of.max(1)) == u64::from(self.index)
+        (place % u64::from(self.of.max(1))) as u16
     }
 }
 

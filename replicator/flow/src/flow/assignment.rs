@@ -41,6 +41,10 @@ pub struct Assignment {
     pub(crate) source_is_compacted: bool,
     /// Batches below this source offset are copied even if they came from the target, which has lost them.
     pub(crate) refills_until: i64,
+    /// How many shards have partitions of the flow, and so share its rate limits.
+    pub(crate) shards_of_flow: u32,
+    /// The same for the table of `topic_settings` that limits the partition's rate.
+    pub(crate) shards_of_table: u32,
 }
 
 impl Assignment {

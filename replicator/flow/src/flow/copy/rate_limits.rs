@@ -16,6 +16,20 @@ impl CopyTask {
         self.topic_rate_limits = limits.map(|limit| TokenBucket::new(limit, shards, now_ms)).collect();
     }
 
+    /// Gives this shard its part of each limit, which depends on where the partitions are.
+    pub(super) fn share_rate_limits(&mut self) {
+        let flow = &self.context.flow;
+        self.padding_limit.set_limit(flow.padding_rate_limit, self.shard_count());
+        for copied in self.copied.iter().flatten() {
+            let Some(table) = copied.rate_limit else { continue };
+            if let Some((bucket, settings)) =
+                self.topic_rate_limits.get_mut(table).zip(flow.topic_settings.get(table))
+            {
+                bucket.set_limit(settings.rate_limit_bytes.unwrap_or(0), copied.assignment.shards_of_table);
+            }
+        }
+    }
+
     pub(super) fn refill_rate_limits(&mut self) {
         let now_ms = self.now_ms();
         // The flow's limit depends on the time of day.
@@ -60,8 +74,8 @@ impl CopyTask {
         }
     }
 
-    /// Each shard of the flow gets an equal part of every limit.
+    /// Each shard that has partitions gets an equal part of the flow's limits.
     fn shard_count(&self) -> u32 {
-        self.context.shard.share.map_or(1, |share| u32::from(share.of))
+        self.copied.iter().flatten().next().map_or(1, |copied| copied.assignment.shards_of_flow)
     }
 }

@@ -18,6 +18,7 @@ impl CopyTask {
                 self.touch(index);
             }
         }
+        self.share_rate_limits();
         if changed.iter().any(|key| key.name().starts_with("on_") || key.name() == "topic_settings") {
             for index in 0..self.copied.len() {
                 self.apply_loss_rules(index, |rules| rules.on_policies_changed());
