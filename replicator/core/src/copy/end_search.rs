@@ -1,5 +1,7 @@
 //! Finds what a remote partition holds of ours beyond a position: from the leader's producer state, or else from the log.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use strait_wire::batch::{BatchError, ClosedBatch, ControlKind, Entry, closed_batches, control_record};
 
@@ -47,6 +49,9 @@ pub struct EndSearch<'a> {
     /// `None` once somebody else's batch was found.
     own_markers: Option<i64>,
     first_transaction: FirstTransaction,
+    /// By producer id: the offset behind the last record of each open transaction of the flow.
+    open_ends: BTreeMap<i64, i64>,
+    committed_end: i64,
 }
 
 /// What a search has found of the flow's first transaction in the searched part of the log.
@@ -89,6 +94,8 @@ impl<'a> EndSearch<'a> {
             extent: None,
             own_markers: question.needs_batches.then_some(0),
             first_transaction: FirstTransaction::NotFound { from: question.from },
+            open_ends: BTreeMap::new(),
+            committed_end: 0,
         }
     }
 
@@ -132,6 +139,10 @@ impl<'a> EndSearch<'a> {
             } else if header.next_offset() > asked && header.attributes.is_transactional() {
                 self.on_transactional_batch(&batch)?;
             }
+            if header.attributes.is_transactional() && self.identities.has_transactions_as(header.producer_id)
+            {
+                self.follow_commits(&batch)?;
+            }
             if let Some(origin) = self.identities.origin_of(header.producer_id)
                 && let Some(base_sequence) = Sequence::new(header.base_sequence)
             {
@@ -147,10 +158,23 @@ impl<'a> EndSearch<'a> {
         if self.empty_responses < MOST_EMPTY_RESPONSES { Ok(()) } else { Err(not_returned(asked)) }
     }
 
+    fn follow_commits(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
+        let header = batch.header();
+        if !header.attributes.is_control() {
+            self.open_ends.insert(header.producer_id, header.next_offset());
+        } else if let Some(end) = self.open_ends.remove(&header.producer_id)
+            && control_record(batch)?.kind == ControlKind::Commit
+        {
+            self.committed_end = self.committed_end.max(end);
+        }
+        Ok(())
+    }
+
     /// The first marker of the flow's transactions decides what the search began with. If it aborts, those records are no copies. A
     /// coordinator also writes a marker to a log that has lost the transaction's records, so a marker may be in the place of a copy.
     fn on_transactional_batch(&mut self, batch: &ClosedBatch) -> Result<(), BatchError> {
         let header = batch.header();
+
         self.first_transaction = match self.first_transaction {
             FirstTransaction::Ended => FirstTransaction::Ended,
             _ if !header.attributes.is_control() => FirstTransaction::Open,
@@ -175,6 +199,17 @@ impl<'a> EndSearch<'a> {
         is_explained
     }
 
+    /// The search has failed, and the broker holds its log locally from this offset on. Returns true if tiered storage cannot explain
+    /// the empty responses. Damage or the log cleaner has then removed the rest of the log, and the search is over.
+    pub fn on_local_start(&mut self, local_start: i64) -> bool {
+        let is_hole = self.empty_responses >= MOST_EMPTY_RESPONSES
+            && self.next_offset.is_some_and(|asked| (0..=asked).contains(&local_start));
+        if is_hole {
+            (self.next_offset, self.own_markers) = (None, None);
+        }
+        is_hole
+    }
+
     pub fn finish(self) -> TargetEnd {
         let mut sequences = self.found;
         for (origin, sequence) in self.remembered.iter() {
@@ -185,7 +220,13 @@ impl<'a> EndSearch<'a> {
             self.own_markers.filter(|_| is_complete && self.first_transaction != FirstTransaction::Open);
         let extent =
             self.extent.map(|(log_start, leader_end)| LogExtent { log_start, leader_end, own_markers });
-        TargetEnd { sequences, log_end: self.log_end, batches: self.batches, extent }
+        TargetEnd {
+            sequences,
+            log_end: self.log_end,
+            batches: self.batches,
+            extent,
+            committed_end: self.committed_end,
+        }
     }
 }
 
@@ -251,6 +292,8 @@ mod tests {
         let mut search = EndSearch::new(QUESTION, &identities, 12, []);
         let failure = (0..MOST_EMPTY_RESPONSES).try_for_each(|_| search.on_records(Bytes::new()));
         assert_eq!(failure, Err(not_returned(10)));
+        assert!(!search.on_local_start(11), "the offset is in tiered storage");
+        assert!(search.on_local_start(10) && search.next_offset().is_none());
     }
 
     #[test]

@@ -117,6 +117,32 @@ pub(super) fn claims(state: &State) -> BTreeSet<(&str, &str, &str)> {
     claims.collect()
 }
 
+/// The origins whose records the flow has copied from another source cluster than its present one.
+pub(super) fn origins_of_replaced_sources(route: &Route, target: &State) -> BTreeSet<String> {
+    let earlier = claims(target)
+        .into_iter()
+        .filter(|(flow, source, _)| *flow == route.flow && *source != route.source_cluster_id);
+    earlier.map(|(.., origin)| origin.to_owned()).collect()
+}
+
+/// The flows into the source, each with one of `origins`, whose records of that origin have all passed this flow before.
+pub(super) fn circulated<'a>(
+    route: &Route,
+    source: &'a State,
+    origins: &BTreeSet<String>,
+) -> BTreeSet<(&'a str, &'a str)> {
+    let (mut passed, mut others) = (BTreeSet::new(), BTreeSet::new());
+    for record in source.iter_from(first_key("")).take_while(|_| !origins.is_empty()) {
+        let (Key::Feed { flow, origin_cluster_id, .. }, Value::Feed(feed)) = record else { break };
+        // A ring has at least two other flows. In a chain, different daemons may give their flows the same name.
+        let has_passed = origins.contains(origin_cluster_id)
+            && feed.path.iter().rev().skip(2).any(|earlier| *earlier == route.flow);
+        if has_passed { &mut passed } else { &mut others }
+            .insert((flow.as_str(), origin_cluster_id.as_str()));
+    }
+    &passed - &others
+}
+
 /// The origins whose records a flow may, or must not, copy to one remote topic.
 #[derive(Clone, Debug, Default)]
 pub struct Admissions(Vec<(Origin, Result<(), String>)>);

@@ -4,6 +4,7 @@ use strait_wire::batch::{BatchError, BatchIter, Entry, closed_batches};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::fetch::PartitionData;
 
+use super::EmptiedTarget;
 use super::feeds::Admissions;
 use super::identity::Origin;
 use super::losses::EpochEnd;
@@ -93,6 +94,11 @@ pub enum IntakeError {
     /// The flow that writes to the source deletes these when it has finished padding.
     #[error("the source has fillers from offset {offset} on")]
     Fillers { offset: i64 },
+    /// The caller enters the range into the ledger, clears the position's [`EmptiedTarget`], and fetches again.
+    #[error(
+        "the target has lost its own records, whose copies are among the source offsets {first_offset} to {last_offset}"
+    )]
+    LostAtOrigin { first_offset: i64, last_offset: i64 },
 }
 
 /// Takes the batches of a response through provenance and the rewriter to a partition's machine. Everything before a batch that cannot
@@ -128,11 +134,17 @@ impl Intake<'_> {
                 Ok(entry) if is_data_below(&entry, fetch_offset) => {}
                 Ok(entry) => {
                     let verdict = self.verdict_on(&entry).ok_or(IntakeError::UnknownProducers)?;
-                    if let Some(obstacle) = self.obstacle(&entry, verdict, rewriter.rules()) {
-                        read = Err(obstacle);
-                        break;
+                    let verdict = match self.obstacle(&entry, verdict, rewriter.rules()) {
+                        Some(obstacle) => Err(obstacle),
+                        None => unless_lost(&entry, verdict, replicator.position().emptied),
+                    };
+                    match verdict {
+                        Ok(verdict) => entries.push((entry, verdict)),
+                        Err(obstacle) => {
+                            read = Err(obstacle);
+                            break;
+                        }
                     }
-                    entries.push((entry, verdict));
                 }
                 Err(error) => read = Err(error.into()),
             }
@@ -199,6 +211,25 @@ impl Intake<'_> {
             }
             _ => None,
         }
+    }
+}
+
+/// A batch that came from the target is dropped in silence only if the target can still have it.
+fn unless_lost(
+    entry: &Entry,
+    verdict: Verdict,
+    emptied: Option<EmptiedTarget>,
+) -> Result<Verdict, IntakeError> {
+    let (Verdict::Return, Entry::Closed(batch)) = (verdict, entry) else { return Ok(verdict) };
+    let first_offset = batch.header().base_offset;
+    match emptied {
+        Some(EmptiedTarget::RefillUntil(end)) if first_offset < end => Ok(Verdict::Copy(Origin::SOURCE)),
+        Some(EmptiedTarget::ReportUntil(end))
+            if first_offset < end && !batch.header().attributes.is_control() =>
+        {
+            Err(IntakeError::LostAtOrigin { first_offset, last_offset: end - 1 })
+        }
+        _ => Ok(verdict),
     }
 }
 

@@ -1,5 +1,7 @@
 //! The producer ids under which batches are written: one producer id for each cluster that records come from first.
 
+use std::collections::BTreeSet;
+
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// No cluster allocates producer ids with more bits.
@@ -61,12 +63,14 @@ impl Identity {
 pub struct Identities {
     by_origin: Vec<Option<Identity>>,
     transactional: Option<Identity>,
+    /// Every producer id under which some shard of the flow had written transactions when this one started.
+    earlier_transactional: BTreeSet<i64>,
 }
 
 impl Identities {
     /// Of a flow that writes what its source cluster's producers wrote.
     pub fn new(source: Identity) -> Self {
-        Self { by_origin: vec![Some(source)], transactional: None }
+        Self { by_origin: vec![Some(source)], ..Self::default() }
     }
 
     pub fn of(&self, origin: Origin) -> Option<Identity> {
@@ -99,6 +103,16 @@ impl Identities {
     /// The identity of batches in transactions.
     pub fn transactional(&self) -> Option<Identity> {
         self.transactional
+    }
+
+    pub(super) fn add_earlier_transactional(&mut self, producer_id: i64) {
+        self.earlier_transactional.insert(producer_id);
+    }
+
+    /// Whether the flow writes or has written transactions under this producer id.
+    pub(super) fn has_transactions_as(&self, producer_id: i64) -> bool {
+        self.earlier_transactional.contains(&producer_id)
+            || self.transactional.is_some_and(|own| own.producer_id == producer_id)
     }
 
     pub fn set_transactional(&mut self, identity: Identity) {

@@ -49,6 +49,25 @@ pub struct StoredLoss {
     pub at_ms: i64,
 }
 
+impl StoredLoss {
+    /// The entry in a record of the state topic, if it is about this source cluster.
+    pub fn of(record: (&Key, &Value), source_id: &str) -> Option<Self> {
+        let (
+            Key::Loss { source_cluster_id, topic, partition, first_offset, .. },
+            Value::Loss { reason, last_offset, at_ms },
+        ) = record
+        else {
+            return None;
+        };
+        (source_cluster_id == source_id).then(|| Self {
+            name: TopicPartition::new(topic, *partition),
+            reason: reason.clone(),
+            range: (*first_offset, *last_offset),
+            at_ms: *at_ms,
+        })
+    }
+}
+
 /// The losses of one partition. As in the state topic, an entry replaces an earlier one with the same first offset.
 #[derive(Clone, Debug, Default)]
 pub struct PartitionLedger(BTreeMap<i64, (Loss, i64)>);

@@ -240,6 +240,21 @@ impl LossRules<'_> {
         actions
     }
 
+    /// The remote partition has lost its own records before anything was copied to it, so its end shows no loss. The partition has
+    /// dropped their copies at the source, whose log begins at `log_start`, and reads those again.
+    pub fn on_emptied_target(&mut self, log_start: i64) -> Vec<LossAction> {
+        let position = self.replicator.position();
+        let accounted = self.ledger.losses().map(|loss| loss.last_offset + 1);
+        let from = accounted.fold(log_start.max(self.replicator.map().begin().source), i64::max);
+        let has_only_dropped =
+            position.target_offset == 0 && position.alignment.is_none() && from < position.source_offset;
+        if has_only_dropped && self.replicator.is_idle() && !self.replicator.state().is_stopped() {
+            self.reset(from)
+        } else {
+            Vec::new()
+        }
+    }
+
     /// The source topic was deleted and created again, and the old one had been copied up to `stopped_at`.
     pub fn on_recreated(&mut self, stopped_at: i64) -> Vec<LossAction> {
         if self.policies.on_recreated == LossPolicy::Stop {

@@ -73,7 +73,9 @@ pub use partition::{
     Progress, RefusedRecord, RequestRoom, Settings, TransactionUse, UnansweredRequests, Wants, WriteRules,
     old_after_ms,
 };
-pub use position::{Beyond, LogExtent, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
+pub use position::{
+    Beyond, EmptiedTarget, LogExtent, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond,
+};
 pub use provenance::{
     BatchProducer, FlowProducers, OtherWriters, UnpublishedOrigin, Verdict, Verdicts, copying_producers,
 };

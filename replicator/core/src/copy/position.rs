@@ -1,5 +1,7 @@
 //! Positions and sequences: how far a partition was copied, at the source and at the target.
 
+// A remote partition that has lost its own records.
+mod emptied;
 // A loss at which the partition has stopped.
 mod noticed_loss;
 // The form in which the state topic keeps a position.
@@ -12,6 +14,7 @@ use strait_wire::ids::Uuid;
 
 use super::alignment::Alignment;
 use super::identity::Origin;
+pub use emptied::EmptiedTarget;
 pub use noticed_loss::NoticedLoss;
 pub(crate) use noticed_loss::{Truncation, TruncationKind};
 
@@ -115,6 +118,7 @@ pub struct Position {
     /// The source has, or may have, lost records that were copied, so the remote partition may hold their only copy.
     pub outlives_source: bool,
     pub noticed_loss: NoticedLoss,
+    pub emptied: Option<EmptiedTarget>,
     /// Set if the partition is copied with `offsets = "same"`.
     pub alignment: Option<Alignment>,
     /// The newest part of the offset map, where the position is stored or was.
@@ -137,6 +141,7 @@ impl Position {
             continues_by_sequence: false,
             outlives_source: false,
             noticed_loss: NoticedLoss::default(),
+            emptied: None,
             alignment: None,
             map: Bytes::new(),
         }
@@ -181,6 +186,8 @@ pub struct TargetEnd {
     pub batches: Option<Vec<WrittenBatch>>,
     /// Only for a partition that keeps its offsets, or whose last look at the end was inconclusive.
     pub extent: Option<LogExtent>,
+    /// The offset behind the last record that the search has found in a committed transaction of the flow, or 0.
+    pub committed_end: i64,
 }
 
 /// What a partition may also need to know of the remote partition.
@@ -262,7 +269,13 @@ mod tests {
     }
 
     fn tail(offset: i64, log_end: i64) -> TargetEnd {
-        TargetEnd { sequences: Sequences::beginning_at(offset), log_end, batches: None, extent: None }
+        TargetEnd {
+            sequences: Sequences::beginning_at(offset),
+            log_end,
+            batches: None,
+            extent: None,
+            committed_end: 0,
+        }
     }
 
     #[test]

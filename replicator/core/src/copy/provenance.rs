@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::feeds::claims;
+use super::feeds::{circulated, claims, origins_of_replaced_sources};
 use super::identity::{Identities, Identity, Origin};
 use super::partition::Delivery;
 use super::route::Route;
@@ -80,13 +80,15 @@ pub struct FlowProducers {
     delivery: Delivery,
     identities: Identities,
     origins: Vec<String>,
+    /// The origins whose records the flow has copied from an earlier source.
+    earlier_origins: BTreeSet<String>,
 }
 
 impl FlowProducers {
     /// Knows no producer id yet.
     pub fn new(route: Route, delivery: Delivery) -> Self {
         let origins = vec![route.source_cluster_id.clone()];
-        Self { route, delivery, identities: Identities::default(), origins }
+        Self { route, delivery, identities: Identities::default(), origins, earlier_origins: BTreeSet::new() }
     }
 
     pub fn route(&self) -> &Route {
@@ -114,10 +116,16 @@ impl FlowProducers {
 
     /// Takes in the ids that the target's state topic has for this flow. A flow that copies at least once uses none.
     pub fn learn_published(&mut self, target: &State) {
+        self.earlier_origins = origins_of_replaced_sources(&self.route, target);
         if self.delivery == Delivery::AtLeastOnce {
             return;
         }
         for published in published_at(target, &self.route.target_cluster_id) {
+            if published.is_transactional
+                && published.flow.parse::<Shard>().is_ok_and(|shard| shard.flow == self.route.flow)
+            {
+                self.identities.add_earlier_transactional(published.identity.producer_id);
+            }
             if published.is_transactional || published.flow != self.route.flow {
                 continue;
             }
@@ -138,7 +146,7 @@ impl FlowProducers {
         source: &State,
         producers: &[BatchProducer],
     ) -> Result<Vec<(BatchProducer, Verdict)>, UnpublishedOrigin> {
-        let is_returning = returning(&self.route, source);
+        let is_returning = returning(&self.route, source, &self.earlier_origins);
         let flows = published_at(source, &self.route.source_cluster_id).map(|published| {
             let Published { identity, is_transactional, origin, .. } = published;
             let origin = if is_returning(&published) { &self.route.target_cluster_id } else { origin };
@@ -183,7 +191,9 @@ pub struct OtherWriters {
 impl OtherWriters {
     /// According to the state topics of both clusters.
     pub fn of(route: &Route, source: &State, target: &State) -> Self {
-        let returning = published_at(source, &route.source_cluster_id).filter(returning(route, source));
+        let earlier_origins = origins_of_replaced_sources(route, target);
+        let returning =
+            published_at(source, &route.source_cluster_id).filter(returning(route, source, &earlier_origins));
         let is_own = |flow: &str| flow.parse::<Shard>().is_ok_and(|shard| shard.flow == route.flow);
         let others = published_at(target, &route.target_cluster_id)
             .filter(|published| !is_own(published.flow) && published.origin != route.source_cluster_id);
@@ -208,8 +218,13 @@ pub fn copying_producers(route: &Route, target: &State) -> BTreeSet<i64> {
 }
 
 /// Tells whether the target already has the records of a producer at the source. Between a hub and its spokes, these need not have been
-/// produced to the target first.
-fn returning<'a>(route: &'a Route, source: &'a State) -> impl Fn(&Published<'_>) -> bool + 'a {
+/// produced to the target first. In a ring whose origin was replaced, no cluster recognizes them as its own.
+fn returning<'a>(
+    route: &'a Route,
+    source: &'a State,
+    earlier_origins: &'a BTreeSet<String>,
+) -> impl Fn(&Published<'_>) -> bool + 'a {
+    let circulated = circulated(route, source, earlier_origins);
     let (claims, target) = (claims(source), route.target_cluster_id.as_str());
     move |published| {
         // Earlier versions claimed no feeds, but their positions name their source too.
@@ -221,6 +236,7 @@ fn returning<'a>(route: &'a Route, source: &'a State) -> impl Fn(&Published<'_>)
         published.origin == target
             || has_position
             || claims.contains(&(published.flow, target, published.origin))
+            || circulated.contains(&(published.flow, published.origin))
     }
 }
 
@@ -309,6 +325,31 @@ mod tests {
             |target| FlowProducers::new(route("north", target), Delivery::Once).classify(&north, &asked);
         assert_eq!(classify("west"), Ok(vec![(asked[0], Verdict::Return)]));
         assert_eq!(classify("south"), Err(UnpublishedOrigin("east".to_owned())));
+    }
+
+    #[test]
+    fn records_pass_a_ring_once_although_their_origin_was_replaced() {
+        let of = crate::copy::CopiedTopic {
+            topic: "orders".to_owned(),
+            remote_topic: "orders".to_owned(),
+            remote_topic_id: Default::default(),
+        };
+        let feed = crate::copy::Feed { of, origin_cluster_id: "old-east".to_owned() };
+        let pass = |route: Route, source: &State| {
+            State::restored(vec![route.producer_record("old-east", identity(4)), feed.claim(&route, source)])
+        };
+        let west = pass(
+            Route { source_cluster_id: "old-east".to_owned(), ..route("east", "west") },
+            &State::default(),
+        );
+        let asked = [BatchProducer { producer_id: 4, is_transactional: false }];
+        let verdict = |north: &State| {
+            let mut producers = FlowProducers::new(route("east", "west"), Delivery::Once);
+            producers.learn_published(&west);
+            producers.classify(&pass(route("north", "east"), north), &asked).expect("a known origin")[0].1
+        };
+        assert_eq!(verdict(&pass(route("west", "north"), &west)), Verdict::Return);
+        assert_eq!(verdict(&pass(route("old-east", "north"), &State::default())), Verdict::Copy(Origin(1)));
     }
 
     #[test]

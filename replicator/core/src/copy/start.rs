@@ -25,7 +25,7 @@ pub enum StartStep {
     /// Write these records to the state topic.
     Write(Vec<(Key, Value)>),
     /// The shard can be copied.
-    Done(Restored),
+    Done(Box<Restored>),
 }
 
 /// The state topic does not have the producer id that was just written to it.
@@ -97,7 +97,7 @@ impl StartUp {
                 (Phase::RenewedPositions, StartStep::Write(self.renewed_positions(state)))
             }
             Phase::ReadCommitted | Phase::PublishedProducerId | Phase::RenewedPositions => {
-                (self.phase, StartStep::Done(self.restored(state)))
+                (self.phase, StartStep::Done(Box::new(self.restored(state))))
             }
         };
         self.phase = phase;
@@ -159,16 +159,7 @@ impl StartUp {
                     let position = Position::from_stored(stored, self.producers.origins());
                     positions.insert(TopicPartition::new(topic, *partition), position);
                 }
-                (
-                    Key::Loss { source_cluster_id, topic, partition, first_offset, .. },
-                    Value::Loss { reason, last_offset, at_ms },
-                ) if self.is_source(source_cluster_id) => losses.push(StoredLoss {
-                    name: TopicPartition::new(topic, *partition),
-                    reason: reason.clone(),
-                    range: (*first_offset, *last_offset),
-                    at_ms: *at_ms,
-                }),
-                _ => {}
+                _ => losses.extend(StoredLoss::of(entry, &self.producers.route().source_cluster_id)),
             }
         }
         Restored { producers: self.producers.clone(), positions, losses }

@@ -39,7 +39,13 @@ impl PartitionSlot for PartitionReplicator {
 
 /// A target partition with so many records, all of them ours.
 pub(super) fn target_with(records: i64) -> TargetEnd {
-    TargetEnd { sequences: Sequences::beginning_at(records), log_end: records, batches: None, extent: None }
+    TargetEnd {
+        sequences: Sequences::beginning_at(records),
+        log_end: records,
+        batches: None,
+        extent: None,
+        committed_end: 0,
+    }
 }
 
 /// A partition at `offset` in leader epoch 0, whose target has `at_target` records.

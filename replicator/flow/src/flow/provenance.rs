@@ -9,10 +9,12 @@ use strait_replicator_core::copy::{
     BatchProducer, CopiedTopic, Feed, FlowProducers, Identities, Identity, Origin, OtherWriters,
     ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of, padded_ranges,
 };
+use strait_replicator_core::state_record::Key;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{debug, warn};
 
+use super::notes::has_operation_between;
 use super::restart::restart_record;
 use crate::configuration::Flow;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
@@ -53,6 +55,13 @@ pub(super) struct WritersBeside {
     pub(super) at_source: Arc<BTreeSet<i64>>,
     pub(super) at_target: Arc<BTreeSet<i64>>,
     pub(super) own: BTreeSet<i64>,
+}
+
+/// What the source's state topic says about the records that came from the target.
+pub(super) struct Returned {
+    /// The topics that flows have copied to the source, by their names at the clusters that they came from.
+    pub(super) topics: BTreeSet<String>,
+    pub(super) have_clients_moved: bool,
 }
 
 /// The ends of a flow that provenance looks at.
@@ -220,6 +229,23 @@ impl Provenance {
         let OtherWriters { at_source, at_target, own } =
             OtherWriters::of(self.producers.route(), &self.source_view.state, &self.target_view.state);
         Ok(WritersBeside { at_source: Arc::new(at_source), at_target: Arc::new(at_target), own })
+    }
+
+    /// Which records of the target the source may hold. `None` if no flow has brought any.
+    pub(super) async fn returned(&mut self, flow: &Flow) -> Result<Option<Returned>, StateError> {
+        self.read_source().await?;
+        let source = &self.source_view.state;
+        if OtherWriters::of(self.producers.route(), source, &self.target_view.state).at_source.is_empty() {
+            return Ok(None);
+        }
+        let topics = source.iter().filter_map(|(key, _)| match key {
+            Key::Position { topic, partition: 0, .. } => Some(topic.clone()),
+            _ => None,
+        });
+        Ok(Some(Returned {
+            topics: topics.collect(),
+            have_clients_moved: has_operation_between(source, flow),
+        }))
     }
 
     /// Gives an origin a producer id. Another shard may have published one before, which then counts.

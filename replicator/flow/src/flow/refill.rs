@@ -30,6 +30,20 @@ impl Refill {
         (key, Value::Setting(Setting { value, at_ms: unix_ms(), ..Setting::default() }))
     }
 
+    /// The records that end a flow's refills at these offsets. The source has other records from there on, which a refill would copy to the
+    /// cluster that they came from.
+    pub fn cut(state: &State, flow: &str, limits: &BTreeMap<(String, i32), i64>) -> Vec<(Key, Value)> {
+        let mut topics = BTreeMap::<String, (BTreeMap<i32, i64>, bool)>::new();
+        for (TopicPartition { topic, partition }, end) in Self::ends(state, flow) {
+            let limit = limits.get(&(topic.clone(), partition)).copied().unwrap_or(end);
+            let (until, is_cut) = topics.entry(topic).or_default();
+            until.insert(partition, end.min(limit));
+            *is_cut |= limit < end;
+        }
+        let cut = topics.into_iter().filter(|(_, (_, is_cut))| *is_cut);
+        cut.map(|(topic, (until, _))| Self { topic, until }.record(flow)).collect()
+    }
+
     /// The offset below which each partition of a flow is refilled.
     pub fn ends(state: &State, flow: &str) -> BTreeMap<TopicPartition, i64> {
         let refills = state.iter().filter_map(|record| match record {

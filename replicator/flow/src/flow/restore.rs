@@ -100,7 +100,7 @@ async fn start_up(
                 publish_producer_id(&route, &route.source_cluster_id, &ends.target, state, view).await?;
             }
             StartStep::Write(records) => state.write(records).await?,
-            StartStep::Done(restored) => return Ok((restored, view, unfenced)),
+            StartStep::Done(restored) => return Ok((*restored, view, unfenced)),
         }
     }
 }

@@ -87,7 +87,7 @@ impl FlowContext {
                     self.state.catch_up(&mut view, Isolation::Committed).await?;
                 }
                 StartStep::Write(records) => self.state.write(&records).await?,
-                StartStep::Done(restored) => return Ok(restored),
+                StartStep::Done(restored) => return Ok(*restored),
             }
         }
     }

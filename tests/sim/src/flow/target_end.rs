@@ -22,8 +22,13 @@ impl Copy {
             let (copy, place) = (self.clone(), copied.place.clone());
             if self.context.flow.has(Bug::ResendsWithoutLook) && !copied.replicator.adopts_sequences() {
                 let sequences = copied.replicator.position().sequences.clone();
-                let end =
-                    TargetEnd { sequences, log_end: question.from, batches: Some(Vec::new()), extent: None };
+                let end = TargetEnd {
+                    sequences,
+                    log_end: question.from,
+                    batches: Some(Vec::new()),
+                    extent: None,
+                    committed_end: 0,
+                };
                 self.context.spawn(async move { copy.on_target_end(index, question, Ok(end)) });
                 continue;
             }

@@ -61,6 +61,17 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         Beyond::Records(written) => written,
         Beyond::Truncated { missing } => return EndVerdict::truncated(position, missing),
     };
+    if basis == SequenceBasis::Exact && tail.committed_end > position.target_offset {
+        let detail = format!(
+            "the target has lost the latest position of this partition, but not the records that were committed with it: its offsets {} \
+             to {} are copies from source offset {} on. Run `strait flow topic recopy`, or run `strait flow topic reset` with \
+             `--to-offset` and the first source offset that the target lacks, or with `--to-earliest` to copy all records",
+            position.target_offset,
+            tail.committed_end - 1,
+            position.source_offset
+        );
+        return EndVerdict::Stop(PartitionState::Diverged { detail });
+    }
     let records: i64 = written.iter().map(|(_, records)| records).sum();
     let is_replicated = tail.extent.is_none_or(|extent| extent.leader_end <= tail.log_end);
     match (position.target_offset + records).cmp(&tail.log_end) {
@@ -145,6 +156,7 @@ mod tests {
                 log_end: 40,
                 batches: Some(Vec::new()),
                 extent,
+                committed_end: 0,
             };
             judge(&position, SequenceBasis::Exact, &tail)
         };
@@ -160,12 +172,33 @@ mod tests {
         let position = Position::resuming_at(Uuid::ZERO, 100, 40);
         let verdict = |leader_end| {
             let extent = Some(LogExtent { log_start: 0, leader_end, own_markers: None });
-            let tail =
-                TargetEnd { sequences: Sequences::beginning_at(110), log_end: 50, batches: None, extent };
+            let tail = TargetEnd {
+                sequences: Sequences::beginning_at(110),
+                log_end: 50,
+                batches: None,
+                extent,
+                committed_end: 0,
+            };
             judge(&position, SequenceBasis::Exact, &tail)
         };
         assert!(matches!(verdict(50), EndVerdict::Count(uncounted) if uncounted.total() == 10));
         assert!(matches!(verdict(56), EndVerdict::SearchLog), "six of the records may be another writer's");
+    }
+
+    #[test]
+    fn committed_records_beyond_the_position_are_not_copied_again() {
+        let position = Position::resuming_at(Default::default(), 100, 100);
+        let verdict = |committed_end| {
+            judge(
+                &position,
+                SequenceBasis::Exact,
+                &TargetEnd { log_end: 151, committed_end, ..TargetEnd::default() },
+            )
+        };
+        assert!(
+            matches!(verdict(150), EndVerdict::Stop(PartitionState::Diverged { detail }) if detail.contains("100 to 149"))
+        );
+        assert!(matches!(verdict(100), EndVerdict::Count(_)), "the later records were aborted");
     }
 
     #[test]
@@ -187,8 +220,13 @@ mod tests {
             (40, 90, 30, None, "truncated"),
         ] {
             let position = Position::resuming_at(Uuid::ZERO, 100, target_offset);
-            let tail =
-                TargetEnd { sequences: Sequences::beginning_at(sequence), log_end, batches, extent: None };
+            let tail = TargetEnd {
+                sequences: Sequences::beginning_at(sequence),
+                log_end,
+                batches,
+                extent: None,
+                committed_end: 0,
+            };
             let verdict = match judge(&position, SequenceBasis::Exact, &tail) {
                 EndVerdict::Count(uncounted) => format!("count {}", uncounted.total()),
                 EndVerdict::Stop(state) => state.name().to_string(),

@@ -21,6 +21,9 @@ pub struct UnansweredRequests {
 }
 
 impl UnansweredRequests {
+    /// How long after an owner has stopped its requests are assumed to arrive at the latest.
+    pub const LONGEST_DELAY_MS: u64 = LONGEST_DELAY_MS;
+
     /// For a shard whose clock begins at 0.
     pub fn at_start(follows_clean_stop: bool) -> Self {
         Self { until_ms: if follows_clean_stop { 0 } else { LONGEST_DELAY_MS } }

@@ -48,7 +48,13 @@ fn position(offset: i64) -> Position {
 }
 
 fn ours(offset: i64) -> TargetEnd {
-    TargetEnd { sequences: Sequences::beginning_at(offset), log_end: offset, batches: None, extent: None }
+    TargetEnd {
+        sequences: Sequences::beginning_at(offset),
+        log_end: offset,
+        batches: None,
+        extent: None,
+        committed_end: 0,
+    }
 }
 
 fn nothing() -> TargetEnd {

@@ -4,7 +4,7 @@
 //! not know. Values that were added later are listed there under names that no cluster has, so that workers of an
 //! earlier version can still read the record during a rolling upgrade or after a rollback.
 
-use super::{Alignment, NoticedLoss, Origin, Position, Sequence};
+use super::{Alignment, EmptiedTarget, NoticedLoss, Origin, Position, Sequence};
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
@@ -29,6 +29,7 @@ impl Position {
         ];
         let added = added.into_iter().filter(|(_, value)| *value != 0);
         let names = self.alignment.iter().flat_map(Alignment::to_names).chain(self.noticed_loss.to_names());
+        let names = names.chain(self.emptied.map(EmptiedTarget::to_name));
         StoredPosition {
             generation,
             source_topic_id: self.source_topic_id,
@@ -66,6 +67,7 @@ impl Position {
             continues_by_sequence: added(CONTINUES_BY_SEQUENCE) != 0,
             outlives_source: added(OUTLIVES_SOURCE) != 0,
             noticed_loss: NoticedLoss::from_names(stored.sequences.iter().map(|(name, _)| name.as_str())),
+            emptied: stored.emptied(),
             alignment: stored.alignment(),
             map: stored.map.clone(),
         }
@@ -90,6 +92,57 @@ impl StoredPosition {
         let others = self.sequences.iter().filter(|(name, _)| !old_names.contains(name)).cloned();
         let sequences = others.chain(alignment.to_names().map(|name| (name, 1))).collect();
         (alignment != before).then(|| Self { sequences, ..self.clone() })
+    }
+
+    /// The sum of the sequences of all origins. `None` if the position has none.
+    pub fn total_sequence(&self) -> Option<Sequence> {
+        let sequences = self.sequences.iter().filter(|(name, _)| !name.starts_with('#'));
+        sequences
+            .map(|(_, sequence)| i64::from(*sequence))
+            .reduce(i64::wrapping_add)
+            .map(Sequence::from_offset)
+    }
+
+    /// The target offset behind the copy, including the marker of its last transaction.
+    pub fn copy_end(&self) -> i64 {
+        self.target_offset + i64::from(self.sequences.iter().any(|(name, _)| name == MARKER_FOLLOWS))
+    }
+
+    /// This position behind source offsets that have only copies of the target's records, whose originals are below `target_end`. `None`
+    /// if the partition has unfinished work at this position.
+    pub fn passing_to(&self, source_offset: i64, target_end: i64) -> Option<Self> {
+        let Position { emptied, noticed_loss, alignment, .. } = Position::from_stored(self, &[]);
+        let is_unaligned = |alignment: &Alignment| {
+            alignment.is_padding
+                || alignment.left_position.is_some()
+                || self.source_offset != self.target_offset
+                || target_end < source_offset
+        };
+        let is_refilling = emptied.is_some() && !(1..=self.source_offset).contains(&self.refills_until());
+        if is_refilling
+            || noticed_loss != NoticedLoss::default()
+            || alignment.as_ref().is_some_and(is_unaligned)
+        {
+            return None;
+        }
+        let mut passed = Self { source_offset, leader_epoch: -1, ..self.clone() };
+        passed.sequences.retain(|(name, _)| name != CONTINUES_BY_SEQUENCE);
+        // Without sequences, a flow takes everything behind its target offset for records that it may write twice.
+        if alignment.is_some() || self.total_sequence().is_none() {
+            passed.target_offset =
+                if alignment.is_some() { source_offset } else { target_end.max(self.target_offset) };
+            passed.sequences.retain(|(name, _)| name != MARKER_FOLLOWS);
+        }
+        Some(passed)
+    }
+
+    fn emptied(&self) -> Option<EmptiedTarget> {
+        self.sequences.iter().find_map(|(name, _)| EmptiedTarget::from_name(name))
+    }
+
+    /// The source offset below which the batches that came from the target are copied too.
+    pub fn refills_until(&self) -> i64 {
+        if let Some(EmptiedTarget::RefillUntil(end)) = self.emptied() { end } else { 0 }
     }
 
     /// See [`Position::remote_topic`].

@@ -24,6 +24,7 @@ impl CopyTask {
                 self.remove(index);
             }
         }
+        self.share_rate_limits();
         let copied = &self.copied;
         self.has_topic_without_id =
             copied.iter().flatten().any(|copied| copied.assignment.source.topic_id.is_zero());

@@ -18,6 +18,8 @@ mod counting;
 mod dead_letter;
 // Records that the source has deleted are deleted at the target.
 mod deletions;
+// Remote partitions that are found empty.
+mod empty_targets;
 // Fetch requests and their responses.
 mod fetch;
 // Losses in log, status and state topic.
@@ -217,6 +219,7 @@ enum Event {
     OffsetSyncsWritten(Result<(), InternalTopicError>),
     HandedOver(Handed, Result<(), InternalTopicError>),
     SourceRange(SourceRange),
+    EmptyTargets(Result<empty_targets::Answers, String>),
     OpenTransactions(Vec<OpenTransaction>),
     LogStarts(Vec<deletions::LogStart>),
     Deleted(Vec<deletions::Deleted>),
@@ -255,6 +258,7 @@ pub(super) struct CopyTask {
     verdicts: Verdicts,
     admissions: TopicAdmissions,
     unknown_producers: UnknownProducers,
+    empty_targets: empty_targets::EmptyTargets,
     transaction: TransactionCycle,
     transaction_client: TransactionClient,
     publisher: PositionPublisher,
@@ -321,6 +325,7 @@ impl CopyTask {
             verdicts: Verdicts::default(),
             admissions: TopicAdmissions::default(),
             unknown_producers: UnknownProducers::default(),
+            empty_targets: empty_targets::EmptyTargets::default(),
             transaction: TransactionCycle::default(),
             publisher: PositionPublisher::default(),
             needing_loss_rules: BTreeSet::new(),
@@ -450,6 +455,7 @@ impl CopyTask {
         if self.owns_flow() {
             self.poll_loss_rules();
             self.read_target_ends();
+            self.ask_about_empty_targets();
             self.advance_transaction(now_ms);
             self.publish_positions();
             if self.may_send() {
@@ -495,6 +501,7 @@ impl CopyTask {
             Event::BlockedIds(found) => self.on_blocked_ids(found),
             Event::SetAside(set_aside) => self.on_set_aside(set_aside),
             Event::SourceRange(range) => self.on_source_range(range),
+            Event::EmptyTargets(answers) => self.on_empty_targets(answers),
             Event::PositionsWritten(stored, result) => self.on_positions_written(stored, result),
             Event::OffsetSyncsWritten(result) => self.on_offset_syncs_written(result),
             Event::HandedOver(handed, result) => self.on_handed_over(handed, result),

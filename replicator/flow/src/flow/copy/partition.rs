@@ -59,6 +59,8 @@ pub(in crate::flow) struct CopiedPartition {
     pub(super) stalled_at: Option<i64>,
     /// Something is being asked about it before it can be fetched again.
     pub(in crate::flow) is_asking: bool,
+    /// The remote partition was found empty, and it is not known yet whether it has lost records of its own.
+    pub(super) has_empty_target: bool,
     pub(super) awaited: Option<Awaited>,
     pub(super) deletions: PendingDeletions,
     /// The newest leader epoch in which the source's log is known to have continued what was copied.
@@ -143,6 +145,7 @@ impl CopiedPartition {
             is_listed_behind: false,
             stalled_at: None,
             is_asking: false,
+            has_empty_target: false,
             awaited: None,
             deletions: PendingDeletions::default(),
             policies: flow.loss_policies(&assignment.name.topic),
@@ -202,7 +205,9 @@ impl CopiedPartition {
 
     /// From where a session's response is taken in; `None` while it is dropped.
     pub(super) fn session_offset(&self) -> Option<i64> {
-        self.replicator.fetch_offset().filter(|_| !self.is_asking && self.ranges.is_none())
+        self.replicator
+            .fetch_offset()
+            .filter(|_| !self.is_asking && !self.has_empty_target && self.ranges.is_none())
     }
 
     pub(super) fn ranges(&mut self) -> Option<&mut ReadAhead<PartitionData>> {

@@ -175,11 +175,15 @@ impl CopyTask {
             );
         }
         let is_stopped = copied.replicator.state().is_stopped();
+        let is_empty = end.log_end == 0 && copied.replicator.is_idle();
         if let PartitionState::Diverged { .. } = copied.replicator.state() {
             self.say_stopped(
                 index,
                 "the records at the end of the remote partition do not match what Strait has copied",
             );
+        }
+        if is_empty {
+            self.on_empty_target(index);
         }
         if effect.must_store_position {
             self.publisher.store_position(index, &mut self.copied);

@@ -6,7 +6,7 @@ use super::super::rules::Delivery;
 use super::{Copied, NewestCopy};
 use crate::copy::alignment::LateRange;
 use crate::copy::identity::Origin;
-use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, WrittenBatch, beyond};
+use crate::copy::position::{Beyond, Position, Sequence, Sequences, TargetEnd, beyond};
 use crate::offset_map::{Located, Translation};
 use crate::offsets::Downstream;
 
@@ -104,6 +104,13 @@ impl Copied {
         from.inspect(|from| self.jump_to(*from))
     }
 
+    /// Whether the map knows that no record was copied to this target offset.
+    fn is_gap(&self, offset: i64) -> bool {
+        let [at, behind] =
+            [offset, offset + 1].map(|offset| self.map.locate_back(Downstream::offset(offset)));
+        matches!(at, Located::Known(Translation::Exact(_))) && at == behind
+    }
+
     /// What of the source follows the target's last record, after it lost some.
     fn source_of_end(&self, kept_end: i64, tail: &TargetEnd) -> Option<i64> {
         let sequences = &tail.sequences;
@@ -119,16 +126,23 @@ impl Copied {
             return behind(self.position.sequences.get(Origin::SOURCE).since(sequence));
         }
         // Other writers may have taken the offsets of lost copies, so an offset counts only if the record before it is a copy.
-        let is_copy = |batch: &WrittenBatch| batch.contains(kept_end - 1);
-        if kept_end >= self.position.target_offset
-            || has_other_writers(tail) && !tail.batches.iter().flatten().any(is_copy)
+        let ends_with_copy = tail.batches.iter().flatten().any(|batch| batch.contains(kept_end - 1));
+        if kept_end >= self.position.target_offset || has_other_writers(tail) && !ends_with_copy {
+            return None;
+        }
+        let ends_with_marker =
+            tail.extent.and_then(|extent| extent.own_markers).is_some_and(|markers| markers > 0);
+        let keeps_offsets = self.position.alignment.is_some();
+        if keeps_offsets
+            && ends_with_marker
+            && !ends_with_copy
+            && (sequences.is_empty() || !self.is_gap(kept_end - 1))
         {
+            // The markers for a later gap may have taken the offsets of any number of copies.
             return None;
         }
         // A marker may have been written after the loss, in the place of a copy. If not, the map gives the same answer for its offset.
-        let ends_with_marker = self.position.alignment.is_none()
-            && tail.extent.and_then(|extent| extent.own_markers).is_some_and(|markers| markers > 0);
-        let kept_end = kept_end - i64::from(ends_with_marker);
+        let kept_end = kept_end - i64::from(ends_with_marker && !keeps_offsets);
         match self.map.locate_back(Downstream::offset(kept_end)) {
             Located::Known(Translation::Exact(source)) => Some(source.value()),
             _ if is_counted => behind(self.position.target_offset - kept_end),

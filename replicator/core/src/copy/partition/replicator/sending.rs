@@ -122,11 +122,7 @@ impl PartitionReplicator {
         let Some(window) = self.phase.window_mut() else { return Progress::default() };
         self.attempts.forget_failures();
         let progress = window.on_acked(sent, base_offset, &mut self.copied);
-        // With equal offsets, every look at the end reads the log anyway.
-        if !sent.transactional
-            && self.rules.settings.delivery == Delivery::Once
-            && self.writer.appending().is_some()
-        {
+        if !sent.transactional && self.rules.settings.delivery == Delivery::Once {
             self.copied.note_newest_copy(sent.origin);
         }
         let continued = self.writer.on_acked(window, &mut self.copied);

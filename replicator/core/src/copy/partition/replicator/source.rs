@@ -230,6 +230,7 @@ impl PartitionReplicator {
         self.move_to(truncation.offset.min(self.position().source_offset));
         // With the epoch the source can report a second truncation before any new record has been fetched.
         self.copied.position.leader_epoch = truncation.leader_epoch;
+        self.set_emptied_target(self.position().emptied.map(|emptied| emptied.truncated(truncation.offset)));
         self.resume(now_ms);
     }
 

@@ -1,6 +1,7 @@
 //! The calls by which a driver reads the end of the remote partition: after a start or a failure, and to see a transaction's marker.
 
 use super::PartitionReplicator;
+use crate::copy::EmptiedTarget;
 use crate::copy::end_search::EndQuestion;
 use crate::copy::partition::end_verdict::EndVerdict;
 use crate::copy::partition::outcome::Interruption;
@@ -186,6 +187,12 @@ impl PartitionReplicator {
         self.copied.position.filter_hash = filter_hash;
         self.copied.mark_changed();
         true
+    }
+
+    /// The caller stores the position before anything else is fetched, so that a restart counts the same batches.
+    pub fn set_emptied_target(&mut self, emptied: Option<EmptiedTarget>) {
+        self.copied.position.emptied = emptied;
+        self.copied.mark_changed();
     }
 
     /// The tail could not be read.

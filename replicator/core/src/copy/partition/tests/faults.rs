@@ -89,7 +89,13 @@ impl Target {
             Some((origin, Sequence::new(next)?))
         });
         let batches = with_batches.then(|| self.batches.clone());
-        TargetEnd { sequences: known.collect(), log_end: self.log_end, batches, extent: None }
+        TargetEnd {
+            sequences: known.collect(),
+            log_end: self.log_end,
+            batches,
+            extent: None,
+            committed_end: 0,
+        }
     }
 }
 

@@ -204,8 +204,11 @@ fn the_marker_does_not_pass_for_a_record_that_only_the_leader_has() {
 #[test]
 fn records_of_another_origin_are_counted_only_up_to_the_first_gap() {
     let sequences = [(Origin(1), Sequence::from_offset(10))].into_iter().collect();
-    let mut replicator =
-        started(position(0), true, &TargetEnd { sequences, log_end: 10, batches: None, extent: None });
+    let mut replicator = started(
+        position(0),
+        true,
+        &TargetEnd { sequences, log_end: 10, batches: None, extent: None, committed_end: 0 },
+    );
     let foreign = |base, count| Prepared { origin: Origin(1), ..batch_at(base, count, RECENT) };
     fetch(&mut replicator, vec![foreign(0, 4), foreign(8, 7)]);
     assert_eq!((replicator.position().source_offset, replicator.repeated()), (4, 6));

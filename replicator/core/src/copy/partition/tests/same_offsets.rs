@@ -42,6 +42,7 @@ fn target(markers: i64, records: i64) -> TargetEnd {
         log_end,
         batches: Some(vec![written]),
         extent: Some(LogExtent { log_start: 0, leader_end: log_end, own_markers: Some(markers) }),
+        committed_end: 0,
     }
 }
 

@@ -109,6 +109,9 @@ impl CopyTask {
                 self.await_at(index, offset, Cause::Schema(id))
             }
             IntakeError::Fillers { offset } => self.await_at(index, offset, Cause::Padding),
+            IntakeError::LostAtOrigin { first_offset, last_offset } => {
+                self.on_lost_at_origin(index, (first_offset, last_offset))
+            }
             IntakeError::SecondPath(conflict) => self.stop_when_drained(
                 index,
                 conflict,

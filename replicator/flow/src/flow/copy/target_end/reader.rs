@@ -17,6 +17,7 @@ use crate::flow::same_offsets::leader_ends;
 
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
+const EARLIEST_LOCAL: i64 = -4;
 const SCAN_BYTES: i32 = 1 << 20;
 /// The fetched offset is below the log's end, so the broker waits only for a read from tiered storage.
 const SCAN_WAIT_MS: i32 = 5_000;
@@ -127,11 +128,25 @@ impl EndReader {
                         return Err(error);
                     }
                 }
-                fetched => search.on_records(fetched?).map_err(|source| EndError::Batch {
-                    topic: place.0.clone(),
-                    partition: place.1,
-                    source,
-                })?,
+                fetched => {
+                    if let Err(source) = search.on_records(fetched?) {
+                        // A broker without this question has no tiered storage.
+                        let has_tiers = self.connection.version_of::<ListOffsetsRequest>()? >= 8;
+                        let starts = self
+                            .offsets(
+                                std::slice::from_ref(asked),
+                                if has_tiers { EARLIEST_LOCAL } else { EARLIEST },
+                            )
+                            .await?;
+                        if !starts.into_values().flatten().any(|start| search.on_local_start(start)) {
+                            return Err(EndError::Batch {
+                                topic: place.0.clone(),
+                                partition: place.1,
+                                source,
+                            });
+                        }
+                    }
+                }
             }
         }
         Ok(search.finish())

@@ -1,0 +1,59 @@
+//! A remote partition that was seen empty has none of the records that once came from it, whoever wrote them to the source.
+
+const REFILLS: &str = "#refill:";
+const REPORTS: &str = "#unreturned:";
+
+/// What becomes of the batches that came from the target and are no longer there. Each variant has an offset that the source had
+/// reached before the remote partition was seen empty. Later batches from the target are dropped as usual.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum EmptiedTarget {
+    /// They are copied. Clients have moved between the two clusters, so the target is a standby and must get everything.
+    RefillUntil(i64),
+    /// They are entered into the ledger. Applications and other flows may write to the target, so a copy could double a record, or put
+    /// an old value behind a new one.
+    ReportUntil(i64),
+}
+
+impl EmptiedTarget {
+    /// After the source has lost its records from `offset` on.
+    pub(crate) fn truncated(self, offset: i64) -> Self {
+        match self {
+            Self::RefillUntil(end) => Self::RefillUntil(end.min(offset)),
+            Self::ReportUntil(end) => Self::ReportUntil(end.min(offset)),
+        }
+    }
+
+    pub(super) fn to_name(self) -> String {
+        match self {
+            Self::RefillUntil(end) => format!("{REFILLS}{end}"),
+            Self::ReportUntil(end) => format!("{REPORTS}{end}"),
+        }
+    }
+
+    pub(super) fn from_name(name: &str) -> Option<Self> {
+        let end = |prefix| name.strip_prefix(prefix)?.parse().ok();
+        end(REFILLS).map(Self::RefillUntil).or_else(|| end(REPORTS).map(Self::ReportUntil))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::copy::Position;
+
+    #[test]
+    fn it_is_stored_with_the_position() {
+        for emptied in [None, Some(EmptiedTarget::RefillUntil(1 << 40)), Some(EmptiedTarget::ReportUntil(7))]
+        {
+            let position = Position { emptied, ..Position::beginning_at(Default::default(), 0) };
+            assert_eq!(Position::from_stored(&position.to_stored(&[], 1), &[]).emptied, emptied);
+        }
+    }
+
+    #[test]
+    fn it_does_not_cover_records_that_replace_lost_ones() {
+        assert_eq!(EmptiedTarget::RefillUntil(10).truncated(4), EmptiedTarget::RefillUntil(4));
+        assert_eq!(EmptiedTarget::ReportUntil(10).truncated(12), EmptiedTarget::ReportUntil(10));
+    }
+}

@@ -1,0 +1,147 @@
+//! Remote partitions that are found empty. The source may hold records that came from them, which the flow would drop as if they were
+//! still there. So such a partition fetches nothing until its position has the right [`EmptiedTarget`].
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
+use strait_replicator_core::copy::{EmptiedTarget, Loss, StateName};
+
+use super::{CopyTask, Event};
+use crate::flow::provenance::Returned;
+
+/// A partition without a leader holds the others up for at most this long.
+const PATIENCE: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL_MS: u64 = 1_000;
+
+type Place = (String, i32);
+
+/// One question is in flight at a time, for all partitions that wait.
+#[derive(Default)]
+pub(super) struct EmptyTargets {
+    waiting: BTreeSet<usize>,
+    asking: BTreeSet<usize>,
+    retry_at_ms: u64,
+}
+
+/// By partition, with the start of the source's log. One whose ends could not be read is missing.
+pub(super) type Answers = BTreeMap<usize, Option<(EmptiedTarget, i64)>>;
+
+struct Question {
+    index: usize,
+    source: Place,
+    target: Place,
+    /// Only the flow writes to such a partition, and it may have begun to pad it.
+    keeps_offsets: bool,
+}
+
+impl CopyTask {
+    pub(super) fn on_empty_target(&mut self, index: usize) {
+        self.with_partition(index, |copied| copied.has_empty_target = true);
+        self.empty_targets.waiting.insert(index);
+    }
+
+    pub(super) fn ask_about_empty_targets(&mut self) {
+        let EmptyTargets { waiting, asking, retry_at_ms } = &self.empty_targets;
+        if waiting.is_empty() || !asking.is_empty() || self.now_ms() < *retry_at_ms {
+            return;
+        }
+        let questions = std::mem::take(&mut self.empty_targets.waiting).into_iter().filter_map(|index| {
+            let copied = self.copied[index].as_ref()?;
+            let (name, remote_topic) = (&copied.assignment.name, copied.assignment.target.topic.clone());
+            Some(Question {
+                index,
+                source: (name.topic.clone(), name.partition),
+                target: (remote_topic, name.partition),
+                keeps_offsets: copied.replicator.position().alignment.is_some(),
+            })
+        });
+        let questions = Vec::from_iter(questions);
+        if questions.is_empty() {
+            return;
+        }
+        self.empty_targets.asking = questions.iter().map(|question| question.index).collect();
+        let (provenance, flow) = (self.context.provenance.clone(), self.context.flow.clone());
+        let (source, target) = (self.context.source.clone(), self.context.target.clone());
+        self.events.push(Box::pin(async move {
+            let returned = provenance.lock().await.returned(&flow).await;
+            Event::EmptyTargets(match returned {
+                Ok(Some(returned)) => answers(&source, &target, &returned, questions).await,
+                Ok(None) => Ok(questions.iter().map(|question| (question.index, None)).collect()),
+                Err(error) => Err(format!("source: {error}")),
+            })
+        }));
+    }
+
+    pub(super) fn on_empty_targets(&mut self, answers: Result<Answers, String>) {
+        let mut answers = answers.inspect_err(|error| self.report(error)).unwrap_or_default();
+        for index in std::mem::take(&mut self.empty_targets.asking) {
+            let Some(emptied) = answers.remove(&index) else {
+                self.empty_targets.waiting.insert(index);
+                self.empty_targets.retry_at_ms = self.now_ms() + RETRY_INTERVAL_MS;
+                continue;
+            };
+            let Some(copied) = self.copied[index].as_mut() else { continue };
+            copied.has_empty_target = self.empty_targets.waiting.contains(&index);
+            if let Some((emptied, log_start)) = emptied
+                && Some(emptied) != copied.replicator.position().emptied
+            {
+                copied.replicator.set_emptied_target(Some(emptied));
+                self.apply_loss_rules(index, |rules| rules.on_emptied_target(log_start));
+                self.publisher.store_position(index, &mut self.copied);
+            }
+            self.touch(index);
+        }
+    }
+
+    pub(super) fn on_lost_at_origin(&mut self, index: usize, range: (i64, i64)) {
+        let Some(name) = self.copied[index].as_ref().map(|copied| copied.assignment.name.clone()) else {
+            return;
+        };
+        self.record_loss(&name, Loss::new(StateName::Truncated, range));
+        self.with_partition(index, |copied| {
+            copied.end_ranges();
+            copied.replicator.set_emptied_target(None);
+        });
+    }
+}
+
+/// The target is asked after the source, because it may still have a record that has reached the source since it was seen empty.
+async fn answers(
+    source: &Cluster,
+    target: &Cluster,
+    returned: &Returned,
+    questions: Vec<Question>,
+) -> Result<Answers, String> {
+    // A topic that is copied under a new name never had the records that came from its cluster.
+    let (questions, others): (Vec<_>, Vec<_>) =
+        questions.into_iter().partition(|question| returned.topics.contains(&question.target.0));
+    let at_source = || questions.iter().map(|question| &question.source);
+    let (source_starts, source_ends) = tokio::try_join!(
+        offsets(source, "source", ListOffsetsAt::Earliest, at_source()),
+        offsets(source, "source", ListOffsetsAt::Latest, at_source())
+    )?;
+    let target_ends =
+        offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
+            .await?;
+    let until =
+        if returned.have_clients_moved { EmptiedTarget::RefillUntil } else { EmptiedTarget::ReportUntil };
+    let answers = questions.iter().filter_map(|question| {
+        let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);
+        let is_empty = question.keeps_offsets || *target_ends.get(&question.target)? == 0;
+        Some((question.index, (is_empty && end > 0).then(|| (until(end), start))))
+    });
+    Ok(answers.chain(others.iter().map(|question| (question.index, None))).collect())
+}
+
+async fn offsets(
+    cluster: &Cluster,
+    side: &str,
+    at: ListOffsetsAt,
+    places: impl Iterator<Item = &Place>,
+) -> Result<BTreeMap<Place, i64>, String> {
+    let places = Vec::from_iter(places.cloned());
+    let listed = cluster.list_offsets_within(PATIENCE, &places, at, IsolationLevel::ReadUncommitted).await;
+    let listed = listed.map_err(|error| format!("{side}: {error}"))?;
+    Ok(listed.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect())
+}
