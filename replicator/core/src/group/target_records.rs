@@ -18,6 +18,37 @@ pub struct TargetRecords {
 }
 
 impl TargetRecords {
+    /// The map of a reverse flow begins at the move, so it cannot translate the offset of a group that is further behind. If the record at
+    /// that offset is a copy, the group continues at its original. `following` is the opposite flow's answer for the next offset.
+    pub fn or_original(own: Translated, opposite: Translated, following: Translated) -> Translated {
+        match (own, opposite) {
+            (Translated::NoMapping, Translated::Exact(original)) if following.offset() > Some(original) => {
+                opposite
+            }
+            _ => own,
+        }
+    }
+
+    /// If the flow has copied nothing since clients came back, its map ends before all that they wrote at the target. A group that has read
+    /// the copy of such a record continues behind the original: whatever follows that copy at the source reaches the target later.
+    ///
+    /// `preceding` is the opposite flow's answer for the previous offset, or else the original of its last copy.
+    pub fn past_originals(
+        own: Translated,
+        own_end: Option<i64>,
+        opposite: Translated,
+        preceding: Translated,
+    ) -> Translated {
+        let last_read = preceding
+            .exact()
+            .filter(|original| Some(*original) < opposite.offset() && own.offset() == own_end);
+        match (own, last_read) {
+            (Translated::Exact(offset), Some(read)) => Translated::Exact(offset.max(read + 1)),
+            (Translated::NotYetCopied(offset), Some(read)) => Translated::NotYetCopied(offset.max(read + 1)),
+            _ => own,
+        }
+    }
+
     /// Corrects `own`, this flow's translation of a group's offset.
     ///
     /// `opposite` is the same offset by the map of the opposite flow: the target offset of the next record that it copied, or else the
@@ -41,6 +72,27 @@ impl TargetRecords {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_continues_behind_the_original_of_the_last_copy_that_it_has_read() {
+        use Translated::{Exact, NoMapping, NotYetCopied};
+        for (own, own_end, opposite, preceding, expected) in [
+            (Exact(5), 5, NotYetCopied(9), Exact(7), Exact(8)),
+            (Exact(5), 5, Exact(7), Exact(6), Exact(7)),
+            // The previous offset has no copy.
+            (Exact(5), 5, Exact(7), Exact(7), Exact(5)),
+            (Exact(5), 5, NotYetCopied(9), NoMapping, Exact(5)),
+            // The target may have lost the originals, and got an unread record in their place.
+            (Exact(5), 6, NotYetCopied(9), Exact(7), Exact(5)),
+            (NotYetCopied(5), 5, NotYetCopied(9), Exact(7), NotYetCopied(8)),
+        ] {
+            assert_eq!(
+                TargetRecords::past_originals(own, Some(own_end), opposite, preceding),
+                expected,
+                "{own:?} {opposite:?} {preceding:?}"
+            );
+        }
+    }
 
     #[test]
     fn a_group_stops_at_the_first_record_of_the_target_that_it_cannot_have_read() {

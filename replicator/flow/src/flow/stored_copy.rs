@@ -11,7 +11,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use tokio::sync::Mutex;
 
 use super::offsets::chunk_topic::ChunkTopic;
-use super::offsets::peers::{CopiedPartition, PeerOffsets};
+use super::offsets::peers::{CopiedPartition, PeerOffsets, Sought};
 use super::offsets::question::Direction;
 use super::offsets::translator::{InTurn, Translator};
 use super::provenance::{FlowClusters, Provenance};
@@ -69,9 +69,10 @@ impl StoredCopy {
     pub(in crate::flow) async fn copied_from(
         &self,
         offsets: &ByPartition<Vec<i64>>,
+        sought: Sought,
         asks_target: bool,
     ) -> Result<InTurn, StateError> {
-        self.translator.copied_from(offsets, asks_target).await
+        self.translator.copied_from(offsets, sought, asks_target).await
     }
 
     /// See [`PeerOffsets::copied_pairs`].
@@ -98,8 +99,9 @@ impl StoredCopy {
     }
 
     /// The offset at the other side of the record at an offset, or of the next one that was copied. Nothing where that is not known.
+    /// The answer may be a few seconds old, but never older than the last one of [`Self::partitions`].
     pub async fn translate(&self, direction: Direction, name: &TopicPartition, offset: i64) -> Option<i64> {
-        let answers = self.offsets.answers(direction, &[(name.clone(), vec![offset])]).await;
+        let answers = self.offsets.recent().answers(direction, &[(name.clone(), vec![offset])]).await;
         let answer = answers.into_iter().flatten().next()?;
         self.translator.finish(direction, name, offset, answer).await.exact()
     }

@@ -91,6 +91,14 @@ pub struct TranslatedPartition {
 }
 
 impl GroupSnapshot {
+    /// The source partitions in which a group has an offset, and which the copy task did not have during the round.
+    pub(crate) fn uncopied_partitions(&self) -> impl Iterator<Item = (&str, i32)> {
+        self.groups.iter().flat_map(|group| group.topics.values()).flat_map(|topic| {
+            let uncopied = topic.partitions.iter().filter(|(_, one)| one.translated == Translated::NotCopied);
+            uncopied.map(|(partition, _)| (&*topic.source, *partition))
+        })
+    }
+
     /// Of all groups, with their ids.
     pub fn states(&self) -> impl Iterator<Item = (&str, GroupState)> {
         self.reasons().map(|(id, state, _)| (id, state))

@@ -7,6 +7,7 @@ use strait_replicator_core::group::{ByPartition, TargetRecords, Translated, each
 
 use super::{Direction, GroupTask, SyncError};
 use crate::configuration::Routes;
+use crate::flow::offsets::peers::Sought;
 use crate::flow::offsets::translator::InTurn;
 use crate::flow::stored_copy::StoredCopy;
 
@@ -15,14 +16,41 @@ use crate::flow::stored_copy::StoredCopy;
 pub(super) struct FromTarget {
     records: BTreeMap<String, TargetRecords>,
     opposite: InTurn,
+    /// The same for the offset after each one. It is known only if clients have moved.
+    following: InTurn,
+    /// The same for the offset before each one, or for the opposite flow's last copy if that is earlier.
+    preceding: InTurn,
+    /// The end of this flow's own copy in each partition. It is known only if clients have moved.
+    own_ends: InTurn,
     /// The partitions in which this flow wrote the record at the end of the opposite flow's copy.
     own_copies: BTreeMap<String, BTreeSet<i32>>,
+    /// Copies that the flow does not select, and whose offsets become those of their originals at the target.
+    pub(super) originals: BTreeMap<String, String>,
 }
 
 impl FromTarget {
     /// Corrects the translation of the partition's next offset, in the order in which they were asked about.
     pub(super) fn limit_next(&mut self, topic: &str, partition: i32, own: Translated) -> Translated {
         let opposite = self.opposite.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
+        let following =
+            self.following.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
+        let own = opposite
+            .zip(following)
+            .map_or(own, |(opposite, following)| TargetRecords::or_original(own, opposite, following));
+        let preceding =
+            self.preceding.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
+        let own_end = self
+            .own_ends
+            .get(topic)
+            .and_then(|of_topic| of_topic.get(&partition)?.as_slice().first()?.offset());
+        let own = opposite.zip(preceding).map_or(own, |(opposite, preceding)| {
+            TargetRecords::past_originals(own, own_end, opposite, preceding)
+        });
+        if self.originals.contains_key(topic) {
+            return opposite
+                .and_then(|opposite| opposite.offset())
+                .map_or(Translated::NoMapping, Translated::Exact);
+        }
         let is_own_copy =
             self.own_copies.get(topic).is_some_and(|partitions| partitions.contains(&partition));
         self.records
@@ -46,9 +74,22 @@ impl GroupTask {
         }
         let Some(reverse) = &*reverse else { return Ok(FromTarget::default()) };
         // The opposite flow knows each topic by its name at our target.
-        let remote = |topic: &str| self.policy.remote_topic(flow.name_of_source(), topic);
-        let asked = offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();
-        let mut answers = reverse.copied_from(&asked, asks_source).await?;
+        // Only a failover translates copies back. In the periodic sync, that would undo each reset of an idle group.
+        let original = |topic: &String| {
+            let original = self.policy.upstream_topic(topic).filter(|original| original != topic)?;
+            (!asks_source && !self.topics.selects(topic).is_selected())
+                .then(|| (topic.clone(), original.to_owned()))
+        };
+        let mut originals = BTreeMap::from_iter(offsets.keys().filter_map(original));
+        let remote = |topic: &str| {
+            originals
+                .get(topic)
+                .cloned()
+                .unwrap_or_else(|| self.policy.remote_topic(flow.name_of_source(), topic))
+        };
+        let asked: ByPartition<Vec<i64>> =
+            offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();
+        let mut answers = reverse.copied_from(&asked, Sought::Next, asks_source).await?;
         // Its map says nothing about our topic if it copies the remote topic to another one.
         let pairs = offsets.keys().map(|topic| (remote(topic), topic));
         let pairs = reverse.copied_pairs(&opposite_flow, pairs).await.into_iter();
@@ -70,7 +111,31 @@ impl GroupTask {
             records.come_around = remote(topic) == *topic && (records.come_around || hops > Some(1));
         }
         let own_copies = self.own_copies(&opposite).await?;
-        Ok(FromTarget { records, opposite, own_copies })
+        let [mut following, mut preceding, mut own_ends] = [(); 3].map(|()| InTurn::new());
+        if records.values().any(|records| records.have_clients_moved) {
+            for (found, step, sought) in
+                [(&mut following, 1, Sought::Next), (&mut preceding, -1, Sought::NextOrLast)]
+            {
+                let mut asked = asked.clone();
+                asked
+                    .values_mut()
+                    .flat_map(|partitions| partitions.iter_mut().flat_map(|(_, offsets)| offsets))
+                    .for_each(|offset| *offset = offset.saturating_add(step));
+                let mut answers = reverse.copied_from(&asked, sought, false).await?;
+                found.extend(
+                    opposite
+                        .keys()
+                        .filter_map(|topic| Some((topic.clone(), answers.remove(&remote(topic))?))),
+                );
+            }
+            own_ends = self
+                .context
+                .translator
+                .translate(Direction::ToTarget, one_each(&opposite, |_| Some(i64::MAX)))
+                .await?;
+        }
+        originals.retain(|topic, _| opposite.contains_key(topic));
+        Ok(FromTarget { records, opposite, following, preceding, own_ends, own_copies, originals })
     }
 
     /// An offset of the target holds a copy of ours if it is the translation of its own translation.

@@ -46,6 +46,10 @@ pub use questions::{GroupOffsets, GroupQuestion, Groups, Side};
 pub use source_offsets::group_kind;
 use sync_round::{AtTarget, SyncRound};
 
+/// The first round can come before the copy task has its partitions. It is then repeated after these delays, and not a whole interval later.
+const EARLY_REPEATS: [Duration; 3] =
+    [Duration::from_millis(500), Duration::from_secs(1), Duration::from_secs(2)];
+
 /// What the task is made with.
 pub(super) struct GroupContext {
     pub(super) flow: Flow,
@@ -150,6 +154,7 @@ impl GroupTask {
         let mut ticks = interval(Duration::from_millis(self.context.flow.group_interval_ms));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let urgent = self.context.urgent.clone();
+        let mut early_repeats = EARLY_REPEATS.into_iter();
         loop {
             let question = tokio::select! {
                 _ = ticks.tick() => None,
@@ -165,7 +170,14 @@ impl GroupTask {
                 () = work => {}
                 () = urgent.notified() => {}
             }
+            if let Some(delay) = early_repeats.next().filter(|_| self.has_missed_selected_partition()) {
+                ticks.reset_after(delay.min(ticks.period()));
+            }
         }
+    }
+
+    fn has_missed_selected_partition(&self) -> bool {
+        self.found.borrow().uncopied_partitions().any(|(topic, _)| self.topics.selects(topic).is_selected())
     }
 
     async fn pass_and_say(&mut self) {

@@ -209,12 +209,14 @@ impl GroupTask {
                 of_topic.entry(*partition).or_default().push(committed.offset.max(0));
             }
         }
+        let mut from_target = self.copied_from_target(&asked, asks_source).await?;
         let both_names = |topic: &String| {
             let remote = self.policy.remote_topic(self.context.flow.name_of_source(), topic);
+            let remote = from_target.originals.get(topic).cloned().unwrap_or(remote);
             (topic.clone(), (Arc::from(topic.as_str()), Arc::from(remote)))
         };
         let names: BTreeMap<String, (Arc<str>, Arc<str>)> = asked.keys().map(both_names).collect();
-        let mut from_target = self.copied_from_target(&asked, asks_source).await?;
+
         let mut answers = self.context.translator.translate(Direction::ToTarget, asked).await?;
         let translated = groups.into_iter().map(|group| {
             let topics = group.offsets.into_iter().filter_map(|(topic, partitions)| {

@@ -20,13 +20,15 @@ use tracing::warn;
 use super::chunk_topic::{ChunkTopic, StoredChunks};
 use super::question::{Answer, Asked, Direction, Location, answer};
 use crate::configuration::Flow;
+use crate::flow::notes::has_operation_between;
 use crate::flow::ownership::liveness::OwnerLiveness;
-use crate::flow::planner::has_operation_between;
 use crate::flow::provenance::FlowClusters;
 use crate::flow::refill::Refill;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::MISSED_TOMBSTONES;
 
+/// How long [`PeerOffsets::recent`] relies on one read of the state topic.
+const RECENT: Duration = Duration::from_secs(5);
 /// Between readings of all chunks, where one is asked for.
 const CHUNKS_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -40,6 +42,8 @@ pub(in crate::flow) struct PeerOffsets {
     state: StateTopic,
     map_topic: ChunkTopic,
     known: Arc<Mutex<Known>>,
+    /// A read of the state topic that is younger than this is not repeated.
+    max_age: Duration,
 }
 
 /// A partition as it was copied until now.
@@ -58,6 +62,15 @@ pub struct CopiedPartition {
     pub refills_until: i64,
 }
 
+/// Which copied record is sought near an offset of the target.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::flow) enum Sought {
+    /// The first one at that offset or after it.
+    Next,
+    /// The same, but the last one of all if none follows.
+    NextOrLast,
+}
+
 /// What the target's topics say, as of the last look.
 #[derive(Default)]
 struct Known {
@@ -65,6 +78,7 @@ struct Known {
     liveness: OwnerLiveness,
     chunks: StoredChunks,
     chunks_read_at: Option<Instant>,
+    followed_at: Option<Instant>,
 }
 
 impl PeerOffsets {
@@ -93,6 +107,7 @@ impl PeerOffsets {
             state,
             map_topic,
             known: Arc::default(),
+            max_age: Duration::ZERO,
         }
     }
 
@@ -110,7 +125,14 @@ impl PeerOffsets {
             state,
             map_topic,
             known: Arc::default(),
+            max_age: Duration::ZERO,
         }
+    }
+
+    /// The same maps for a caller that asks about thousands of offsets one by one, and cannot afford a round trip for each. Its answers
+    /// are at least as new as the earlier answers of `self`.
+    pub(in crate::flow) fn recent(&self) -> Self {
+        Self { max_age: RECENT, ..self.clone() }
     }
 
     /// All partitions of the flow, as far as they are copied.
@@ -139,7 +161,7 @@ impl PeerOffsets {
                 begin: map.translates_from(),
                 end: map.end(),
                 losses: losses.remove(&name).unwrap_or_default(),
-                refills_until: refills.get(&name).copied().unwrap_or(0),
+                refills_until: refills.get(&name).copied().unwrap_or(0).max(position.refills_until()),
                 name,
             });
         }
@@ -212,10 +234,11 @@ impl PeerOffsets {
     pub(in crate::flow) async fn copied_from(
         &self,
         asked: &[Asked],
+        sought: Sought,
         asks_target: bool,
     ) -> Result<Vec<Vec<Answer>>, StateError> {
         let mut known = self.known.lock().await;
-        if asks_target {
+        if asks_target && self.is_outdated(&known) {
             let looked_at = Instant::now();
             self.follow(&mut known).await?;
             known.liveness.look(&known.view.state, looked_at);
@@ -223,6 +246,9 @@ impl PeerOffsets {
         // The copy can begin in the middle of the target's log, after records that applications wrote there.
         let locate = |map: &OffsetMap, offset: i64| match offset.max(map.translates_from().target) {
             offset if offset < map.end().target => Direction::ToSource.locate(map, offset),
+            _ if matches!(sought, Sought::NextOrLast) => {
+                Direction::ToSource.locate(map, map.end().target - 1)
+            }
             _ => Located::Known(Translation::NotYetReplicated(map.end().source)),
         };
         let mut answers = self.look_up(&mut known, Direction::ToSource, asked, locate).await;
@@ -328,7 +354,15 @@ impl PeerOffsets {
     }
 
     async fn follow(&self, known: &mut Known) -> Result<(), StateError> {
-        self.state.catch_up(&mut known.view, Isolation::Committed).await
+        if self.is_outdated(known) {
+            self.state.catch_up(&mut known.view, Isolation::Committed).await?;
+            known.followed_at = Some(Instant::now());
+        }
+        Ok(())
+    }
+
+    fn is_outdated(&self, known: &Known) -> bool {
+        known.followed_at.is_none_or(|at| at.elapsed() >= self.max_age)
     }
 
     fn position<'a>(&self, state: &'a State, name: &TopicPartition) -> Option<&'a StoredPosition> {

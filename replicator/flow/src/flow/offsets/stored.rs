@@ -5,7 +5,7 @@ use strait_replicator_core::group::ByPartition;
 use strait_replicator_core::state_record::{Key, Value};
 
 use super::chunk_topic::ChunkTopic;
-use super::peers::{CopiedPartition, PeerOffsets};
+use super::peers::{CopiedPartition, PeerOffsets, Sought};
 use super::question::Direction;
 use super::translator::{InTurn, Translator};
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
@@ -14,6 +14,7 @@ use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 pub struct StoredOffsets {
     offsets: PeerOffsets,
     translator: Translator,
+    chunks: ChunkTopic,
 }
 
 impl StoredOffsets {
@@ -36,7 +37,16 @@ impl StoredOffsets {
         let chunks =
             ChunkTopic::new(target.clone(), state.offset_map(), -1, flow.to_owned(), source_id.clone());
         let offsets = PeerOffsets::without_source(flow, source_id.clone(), state, chunks.clone());
-        Ok(Some(Self { translator: Translator::of_stored(chunks, offsets.clone()), offsets }))
+        Ok(Some(Self::new(offsets, chunks)))
+    }
+
+    fn new(offsets: PeerOffsets, chunks: ChunkTopic) -> Self {
+        Self { translator: Translator::of_stored(chunks.clone(), offsets.clone()), offsets, chunks }
+    }
+
+    /// The same maps for many small questions: the target is asked only if the last read is more than a few seconds old.
+    pub fn recent(&self) -> Self {
+        Self::new(self.offsets.recent(), self.chunks.clone())
     }
 
     /// All partitions that the flow has copied.
@@ -56,6 +66,6 @@ impl StoredOffsets {
     /// For each offset of the target, gives the source offset of the first copied record at or after it. The answer is not exact
     /// if no copied record follows.
     pub async fn next_copied(&self, offsets: &ByPartition<Vec<i64>>) -> Result<InTurn, StateError> {
-        self.translator.copied_from(offsets, true).await
+        self.translator.copied_from(offsets, Sought::Next, true).await
     }
 }

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tracing::warn;
 
 use super::chunk_topic::{ChunkAt, ChunkTopic, ChunkTopicError};
-use super::peers::PeerOffsets;
+use super::peers::{PeerOffsets, Sought};
 use super::question::{Answer, Asked, Direction, Question};
 use crate::state_topic::StateError;
 
@@ -128,12 +128,13 @@ impl Translator {
     pub(in crate::flow) async fn copied_from(
         &self,
         offsets: &ByPartition<Vec<i64>>,
+        sought: Sought,
         asks_target: bool,
     ) -> Result<InTurn, StateError> {
         let mut translated = ByPartition::new();
         let Some(peers) = &self.peers else { return Ok(InTurn::new()) };
         for asked in questions(offsets) {
-            let answers = peers.copied_from(&asked, asks_target).await?;
+            let answers = peers.copied_from(&asked, sought, asks_target).await?;
             self.finish_all(Direction::ToSource, asked, answers, &mut translated).await;
         }
         Ok(in_turn(translated))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use strait_failover::operation::{OperationKind, OperationState, Side};
-use strait_failover::report::{GroupMove, Report};
+use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
@@ -24,7 +24,7 @@ impl Steps {
         leg: &Leg,
         copied_until: Option<&Offsets>,
     ) -> Result<Vec<GroupMove>, NotDone> {
-        let mut reports = self.context.reports::<Report>(&self.id, REPORT).into_iter();
+        let mut reports = self.context.reports(&self.id, REPORT).into_iter();
         let Some(last) = reports.find(|report| report.operation.state == OperationState::Done) else {
             return Ok(Vec::new());
         };
@@ -40,6 +40,18 @@ impl Steps {
         Ok(groups)
     }
 
+    /// A failover returns to a cluster whose unsent records still wait for a decision. The sync has moved groups past them.
+    pub(super) fn note_undecided(&self, findings: &mut Findings) -> Result<(), NotDone> {
+        let opposite = self.configured_flow()?.reversed();
+        let undecided =
+            self.context.control.role(&opposite.id()).unsent_records.filter(|records| *records > 0);
+        if let Some(records) = undecided.filter(|_| !findings.groups.is_empty()) {
+            findings.note_gap(format!("{} has {records} records from before the earlier failover that never reached {}, and groups that were up to date continue \
+                 after them; to read them, reset the groups to the offsets in the report of the last reverse", opposite.source, opposite.target));
+        }
+        Ok(())
+    }
+
     /// Compares each group's last offsets at the source with those that it began with at the target.
     async fn count(
         &self,
@@ -48,15 +60,22 @@ impl Steps {
         groups: &mut Vec<GroupMove>,
     ) -> Result<(), NotDone> {
         let (mut repeated, mut skipped, mut counted) = (Ranges::new(), Ranges::new(), Vec::new());
+        let (mut unsent, mut readers) = (Ranges::new(), Vec::new());
         for reader in
             self.readers_at(Side::Source).await?.into_iter().filter(|reader| !reader.offsets.is_empty())
         {
-            let Some(index) = groups.iter().position(|moved| moved.group == reader.id) else {
+            let index = groups.iter().position(|moved| moved.group == reader.id).unwrap_or_else(|| {
                 let reason =
                     "it had no offsets at the target, so auto.offset.reset decided where it began".to_owned();
                 groups.push(group_move(&reader.id, GroupState::NoMapping, reason, BTreeMap::new()));
-                continue;
-            };
+                groups.len() - 1
+            });
+            for (place, last) in &reader.offsets {
+                if let Some(end) = copied_until.get(place) {
+                    unsent.entry(place.clone()).or_default().push((index, *end..last.offset));
+                }
+            }
+            readers.push(index);
             if ![GroupState::Synced.as_str(), GroupState::NotYetCopied.as_str()]
                 .contains(&groups[index].state.as_str())
             {
@@ -72,6 +91,7 @@ impl Steps {
                     is_known = false;
                     continue;
                 };
+
                 let (began, last) = (end.min(*began), end.min(last.offset));
                 repeated.entry(place.clone()).or_default().push((index, began..last));
                 skipped.entry(place).or_default().push((index, last..began));
@@ -85,6 +105,10 @@ impl Steps {
         }
         let (repeated, skipped) =
             (count_all(leg, repeated, groups.len()).await?, count_all(leg, skipped, groups.len()).await?);
+        let unsent = count_all(leg, unsent, groups.len()).await?;
+        for index in readers {
+            groups[index].read_unsent = Some(unsent[index]);
+        }
         for index in counted {
             (groups[index].replayed, groups[index].skipped) = (Some(repeated[index]), Some(skipped[index]));
         }

@@ -3,12 +3,14 @@
 //! The operation commits them itself, so it works on any worker. Unlike a flow it also moves a group backwards: during a move,
 //! the side that clients leave knows what a group has read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
+use strait_failover::landing::{Landing, Repeats};
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
+use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::flow::Direction::ToSource;
 use strait_replicator_flow::status::GroupStatus;
@@ -18,11 +20,12 @@ use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Offsets, Place, named};
 use super::reader::Reader;
+use super::rewinds;
 use super::steps::Steps;
-use super::translation::{Landing, Repeats, Translation};
+use super::translation::Translation;
 use crate::failover::records::first_at;
 
-/// How long a failover waits for what the flow and the target know about groups.
+/// How long an operation waits for facts about groups that it can do without.
 const KNOWN_LIMIT: Duration = Duration::from_secs(3);
 /// A group that is further behind than this is taken to have records left, without a look at the log.
 const MOST_MARKERS: i64 = 1_000;
@@ -39,27 +42,48 @@ struct Round {
     repeats: Vec<(usize, Place, Repeats)>,
     /// Why groups cannot get their offsets yet.
     held: Vec<String>,
+    /// The last unsent offset of each partition at the side that clients move to.
+    last_unsent: Offsets,
+    /// By their places in `moves`: the groups that continue before such an offset.
+    before_unsent: BTreeSet<usize>,
 }
 
 impl Steps {
     /// Commits each group's offsets at the other side, and waits until the groups that still read have reached the end.
     pub(super) async fn sync_groups(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let from = if direction == Direction::Forward { Side::Source } else { Side::Target };
-        let translation = Translation::open(self, direction).await?;
-        let (leg, readers) = (&translation.out, self.readers_at(from).await?);
+        self.move_groups(from, self.readers_at(from).await?, !findings.is_closed_to_consumers, findings).await
+    }
+
+    async fn move_groups(
+        &self,
+        from: Side,
+        readers: Vec<Reader>,
+        awaits_readers: bool,
+        findings: &mut Findings,
+    ) -> Tried {
+        let translation = Translation::open(self, from.outgoing()).await?;
+        let leg = &translation.out;
         let ends = leg.ends_to_copy().await?;
         // A group may have committed an offset beyond the end.
         let clamped =
             |(place, at): (&Place, &CommittedOffset)| Some((place.clone(), at.offset.min(*ends.get(place)?)));
         let asked: Asked =
             readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(clamped)).collect();
-        let landings = translation.landings(&asked).await?;
+        let mut landings = translation.landings(&asked).await?;
+        self.unmapped_offsets.resolve(leg, &mut landings).await?;
         let read_until = translation.read_until(&landings).await?;
         let returning = translation.returning(&readers, &ends).await?;
         let arrived = self.readers_at(from.other()).await?;
         let arrived: BTreeMap<&str, &Reader> =
             arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
-        let mut round = Round::default();
+        let last_unsent = findings
+            .unsent
+            .iter()
+            .flatten()
+            .map(|one| ((one.topic.clone(), one.partition), one.last_offset))
+            .collect();
+        let mut round = Round { last_unsent, ..Round::default() };
         for reader in
             readers.iter().filter(|reader| !reader.offsets.is_empty() || reader.left_behind.is_some())
         {
@@ -69,10 +93,8 @@ impl Steps {
                 match (clamped((place, committed)), returning.get(&(place.clone(), committed.offset))) {
                     (Some(one), _) => {
                         let landing = landings.get(&one).cloned().unwrap_or(Landing::Unknown);
-                        let arrival = translation.arrival(place);
-                        let landing =
-                            landing.keeping(offset_at(there, &arrival), read_until.get(&one).copied());
-                        wanted.push((place, arrival, landing));
+                        let landing = landing.past(read_until.get(&one).copied());
+                        wanted.push((place, translation.arrival(place), landing));
                     }
                     (None, Some((original, offset))) if offset_at(there, original) < Some(*offset) => {
                         wanted.push((
@@ -96,7 +118,7 @@ impl Steps {
                 leg.flow.target
             )));
         }
-        if !findings.is_closed_to_consumers {
+        if awaits_readers {
             self.await_end_of_reading(&translation, &readers, &ends).await?;
         }
         findings.groups = round.counted(&translation).await?;
@@ -119,11 +141,31 @@ impl Steps {
         ends: &Offsets,
     ) -> Result<(), NotDone> {
         let (leg, mut behind, mut read) = (&translation.out, Offsets::new(), 0_i64);
+        let is_behind =
+            |reader: &Reader| reader.offsets.iter().any(|(place, at)| ends.get(place) > Some(&at.offset));
+        let asked = Vec::from_iter(
+            readers
+                .iter()
+                .filter(|reader| reader.has_members && is_behind(reader))
+                .map(|reader| reader.id.clone()),
+        );
+        // A group keeps its offsets in topics that it no longer reads. If those are not known, it is awaited in all of them.
+        let consumed = match asked.is_empty() {
+            true => BTreeMap::new(),
+            false => timeout(KNOWN_LIMIT, leg.source.consumed_topics(&asked))
+                .await
+                .ok()
+                .and_then(Result::ok)
+                .unwrap_or_default(),
+        };
         for reader in readers
             .iter()
             .filter(|reader| reader.left_behind.is_none() && self.group_progress.is_reading(reader))
         {
             for (place, CommittedOffset { offset, .. }) in &reader.offsets {
+                if consumed.get(&reader.id).is_some_and(|topics| !topics.contains(&place.0)) {
+                    continue;
+                }
                 read = read.saturating_add(*offset);
                 let left = ends.get(place).map_or(0, |end| end - offset);
                 // Consumers do not commit past the markers and aborted records at the end of a log.
@@ -156,7 +198,14 @@ impl Steps {
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
         let alias = self.alias(side)?;
-        for reader in self.readers_at(side).await? {
+        let known = BTreeSet::from_iter(findings.groups.iter().map(|moved| moved.group.clone()));
+        let readers = self.readers_at(side).await?.into_iter();
+        let (late, earlier): (Vec<_>, Vec<_>) =
+            readers.partition(|reader| !reader.offsets.is_empty() && !known.contains(&reader.id));
+        if !late.is_empty() {
+            self.move_latecomers(side, late, findings).await?;
+        }
+        for reader in earlier {
             let moved = findings.groups.iter_mut().find(|moved| moved.group == reader.id && is_synced(moved));
             let Some(moved) = moved.filter(|moved| moved.offsets != offsets_of(&reader)) else { continue };
             moved.reason = format!("it committed at {alias} after its offsets were moved");
@@ -170,9 +219,35 @@ impl Steps {
         Ok(())
     }
 
+    /// Moves the groups whose first commit came after the others were moved. Clients already work at the other side, so a group that
+    /// has begun there keeps its offsets.
+    async fn move_latecomers(
+        &self,
+        side: Side,
+        mut late: Vec<Reader>,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let (alias, ids) = (self.alias(side)?, Vec::from_iter(late.iter().map(|reader| reader.id.clone())));
+        let arrived = self.readers_at(side.other()).await?.into_iter();
+        let arrived = BTreeSet::from_iter(
+            arrived.filter(|there| there.has_members || !there.offsets.is_empty()).map(|there| there.id),
+        );
+        late.retain(|reader| !arrived.contains(&reader.id));
+        // Nobody waits for them to read to the end.
+        let mut found = Findings::default();
+        self.move_groups(side, late, false, &mut found).await?;
+        for id in
+            ids.iter().filter(|id| !found.groups.iter().any(|moved| moved.group == **id && is_synced(moved)))
+        {
+            findings.note_gap(format!("group {id} committed at {alias} after the groups were moved, and those offsets were not moved"));
+        }
+        findings.groups.extend(found.groups);
+        Ok(())
+    }
+
     /// Gives the groups the newest offsets that are known, without asking the source.
     pub(super) async fn commit_known_groups(&self, findings: &mut Findings) -> Tried {
-        if self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target) {
+        if self.have_groups_arrived()? {
             return unchanged("the consumer groups have already moved to the target");
         }
         let known = match self.context.flows.get(&self.id) {
@@ -192,13 +267,21 @@ impl Steps {
             _ => !group.partitions.is_empty(),
         });
         let (target, alias) = (self.cluster(Side::Target).await?, self.alias(Side::Target)?);
-        commit(&target, &alias, &set_back(&groups)).await?;
+        commit(&target, &alias, &rewinds::to_commit(self, &groups).await?).await?;
         findings.groups = groups.iter().map(known_move).collect();
+        let is_left =
+            |group: &&GroupStatus| matches!(group.state, GroupState::NoMapping | GroupState::Failed);
+        for GroupStatus { id, reason, .. } in groups.iter().filter(is_left) {
+            findings.note_gap(format!("group {id} was not moved to {alias}: {reason}"));
+        }
         if known.is_some() {
             return changed(format!(
                 "committed the newest known offsets of {}",
                 counted(groups.len(), "group")
             ));
+        }
+        if self.reverse_for(&self.flow()?).await?.way_back == WayBack::TwoWay {
+            findings.note_gap(format!("groups have no offsets in the topics that {alias} copies to the lost cluster, so auto.offset.reset decides where they begin"));
         }
         // This only adds detail to the report, so the failover does not wait for it.
         if let Ok(Ok(moves)) = timeout(KNOWN_LIMIT, self.groups_as_last_synced()).await {
@@ -297,6 +380,9 @@ impl Round {
             match landing {
                 Landing::At { offset, repeats } => {
                     self.repeats.push((self.moves.len(), place.clone(), repeats));
+                    self.before_unsent.extend(
+                        (self.last_unsent.get(&arrival) >= Some(&offset)).then_some(self.moves.len()),
+                    );
                     // Members that arrived after an earlier attempt have begun at the right offset.
                     if offset_at(there, &arrival) == Some(offset) || has_members && was_moved {
                         continue;
@@ -330,13 +416,20 @@ impl Round {
             self.held.push(format!("{} ({reason})", reader.id));
         }
         let skipped = (state == GroupState::Synced).then_some(0);
-        self.moves.push(GroupMove { skipped, ..group_move(&reader.id, state, reason, offsets) });
+        let read_unsent = before.and_then(|before| before.read_unsent);
+        self.moves.push(GroupMove { skipped, read_unsent, ..group_move(&reader.id, state, reason, offsets) });
     }
 
     /// The moves, with the records that each group reads again.
     async fn counted(mut self, translation: &Translation) -> Result<Vec<GroupMove>, NotDone> {
-        for moved in &mut self.moves {
-            moved.replayed = is_synced(moved).then_some(0);
+        for (index, moved) in self.moves.iter_mut().enumerate() {
+            let read_unsent = moved.read_unsent.unwrap_or(0);
+            moved.replayed = match translation.leaves_unsent_out {
+                _ if !is_synced(moved) => None,
+                false => Some(read_unsent),
+                // Dropped records stay in the source's log, and `read_unsent` does not say in which partitions the group had read them.
+                true => (read_unsent == 0 || !self.before_unsent.contains(&index)).then_some(0),
+            };
         }
         let mut counts: Vec<(&Place, &Repeats, Option<u64>)> = Vec::new();
         for (index, place, repeats) in
@@ -386,29 +479,9 @@ pub(super) fn group_move(
         reason,
         replayed: None,
         skipped: None,
+        read_unsent: None,
         offsets,
     }
-}
-
-/// A group that was rewound at the source is ahead at the target, and would skip records there.
-fn set_back(groups: &[GroupStatus]) -> Commits {
-    let mut commits = Commits::new();
-    for group in groups {
-        for partition in group.partitions.iter().filter(|partition| partition.sync == Some("ahead_at_target"))
-        {
-            let Some(offset) = partition.target_offset else { continue };
-            let of_topic = commits
-                .entry(group.id.clone())
-                .or_default()
-                .entry(partition.remote_topic.to_string())
-                .or_default();
-            of_topic.insert(
-                partition.partition,
-                CommittedOffset { offset, leader_epoch: -1, metadata: String::new() },
-            );
-        }
-    }
-    commits
 }
 
 fn known_move(group: &GroupStatus) -> GroupMove {

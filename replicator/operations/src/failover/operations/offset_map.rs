@@ -39,13 +39,16 @@ impl OffsetMaps {
                 .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
             maps.extend(found.map(|stored| (id.clone(), Arc::new(stored))));
         }
-        Ok(OffsetMap { stored: maps.get(&id).cloned(), running })
+        let stored = maps.get(&id).cloned();
+        Ok(OffsetMap { recent: stored.as_deref().map(StoredOffsets::recent), stored, running })
     }
 }
 
 /// The offset map of one flow. Topics have their names at that flow's source.
 pub(super) struct OffsetMap {
     stored: Option<Arc<StoredOffsets>>,
+    /// Answers the questions about single offsets.
+    recent: Option<StoredOffsets>,
     /// A flow that runs in this process knows more than it has stored.
     running: Option<FlowHandle>,
 }
@@ -57,7 +60,16 @@ impl OffsetMap {
 
     /// Offsets without an answer belong to partitions that the flow has not copied.
     pub(super) async fn translate(&self, way: Way, asked: &Asked) -> Result<Answers, NotDone> {
-        let mut answers = match &self.stored {
+        self.translate_by(self.stored(), way, asked).await
+    }
+
+    async fn translate_by(
+        &self,
+        stored: Option<&StoredOffsets>,
+        way: Way,
+        asked: &Asked,
+    ) -> Result<Answers, NotDone> {
+        let mut answers = match stored {
             Some(stored) => {
                 in_order(asked, stored.translate(way, &by_partition(asked)).await.map_err(NotDone::not_yet)?)
             }
@@ -80,18 +92,22 @@ impl OffsetMap {
         place: &Place,
         offset: i64,
     ) -> Result<Translated, NotDone> {
-        Ok(only(self.translate(way, &[(place.clone(), offset)].into()).await?))
+        Ok(only(self.translate_by(self.recent.as_ref(), way, &[(place.clone(), offset)].into()).await?))
     }
 
     /// For offsets of the flow's target: the source offset of the first copied record at or after each.
     pub(super) async fn next_copied(&self, asked: &Asked) -> Result<Answers, NotDone> {
-        let Some(stored) = &self.stored else { return Ok(Answers::new()) };
-        Ok(in_order(asked, stored.next_copied(&by_partition(asked)).await.map_err(NotDone::not_yet)?))
+        next_copied(self.stored(), asked).await
     }
 
     pub(super) async fn next_copied_one(&self, place: &Place, offset: i64) -> Result<Translated, NotDone> {
-        Ok(only(self.next_copied(&[(place.clone(), offset)].into()).await?))
+        Ok(only(next_copied(self.recent.as_ref(), &[(place.clone(), offset)].into()).await?))
     }
+}
+
+async fn next_copied(stored: Option<&StoredOffsets>, asked: &Asked) -> Result<Answers, NotDone> {
+    let Some(stored) = stored else { return Ok(Answers::new()) };
+    Ok(in_order(asked, stored.next_copied(&by_partition(asked)).await.map_err(NotDone::not_yet)?))
 }
 
 fn only(answers: Answers) -> Translated {

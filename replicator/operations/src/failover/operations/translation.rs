@@ -1,69 +1,27 @@
-//! Where a group continues at the other side. Both sides hold records that were written at either, so the maps of both flows
-//! are asked and the earlier offset counts: a group may read records again, but it never skips one.
+//! Asks the offset maps and the logs where a group continues at the other side. `strait-failover` has the rule.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
+use strait_failover::landing::{Evidence, Landing, Question, Repeats};
 use strait_failover::operation::{Direction, Unsent};
+use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::group::Translated;
 use strait_replicator_flow::flow::Direction as Way;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, ends_at, read_from};
+use super::progress::{Leg, Place, READ_AT_ONCE, ends_at, read_from};
 use super::repair::Repair;
 use super::steps::Steps;
-use super::switch_point::SwitchPoint;
 use crate::failover::records::first_at;
 
 /// Records that are read again are counted only in a range of at most this many offsets.
 const MOST_COUNTED_OFFSETS: i64 = 5_000_000;
-
-/// Where an offset of the side that clients leave is at the other side.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Landing {
-    At {
-        offset: i64,
-        repeats: Repeats,
-    },
-    /// The copy has not reached it, or has not stored that yet.
-    NotYetCopied,
-    Unknown,
-}
-
-/// Which records after a landing the group has already read.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Repeats {
-    Nothing,
-    /// Those in the range that a flow has written.
-    Copies(Range<i64>),
-    /// Those in the range that applications have written.
-    Originals(Range<i64>),
-    Unknown,
-}
-
-impl Landing {
-    /// The landing of a group that has `committed` at the other side, if all records there below `read_until` were read. The group is
-    /// never moved forward by this: it only keeps what it has.
-    pub(super) fn keeping(self, committed: Option<i64>, read_until: Option<i64>) -> Self {
-        match (self, committed.zip(read_until)) {
-            (Self::At { offset, .. }, Some((committed, until))) if offset < committed.min(until) => {
-                Self::At {
-                    offset: committed.min(until),
-                    repeats: if committed < until {
-                        Repeats::Originals(committed..until)
-                    } else {
-                        Repeats::Nothing
-                    },
-                }
-            }
-            (landing, _) => landing,
-        }
-    }
-}
 
 /// Translates in the direction in which clients move.
 pub(super) struct Translation {
@@ -74,10 +32,12 @@ pub(super) struct Translation {
     /// Both are known only on the way back to the source.
     switch_point: Option<SwitchPoint>,
     repair: Option<Repair>,
+    /// The topics at the side that clients leave which the opposite flow's map no longer describes.
+    recreated: BTreeSet<String>,
     /// Known once a promote has opened the target: producers may have written beyond it.
     opened_at: Option<SwitchPoint>,
     /// A failback drops or exports the records that never reached the target, so no group has to read them.
-    leaves_unsent_out: bool,
+    pub(super) leaves_unsent_out: bool,
 }
 
 impl Translation {
@@ -88,10 +48,11 @@ impl Translation {
             opposite: steps.leg(direction.opposite()).await?,
             out_map: steps.offset_map(direction).await?,
             opposite_map: steps.offset_map(direction.opposite()).await?,
-            switch_point: is_back.then(|| steps.switch_point()),
-            opened_at: Some(steps.switch_point())
+            switch_point: is_back.then(|| steps.switch_point()).transpose()?,
+            opened_at: Some(steps.switch_point()?)
                 .filter(|point| !is_back && point.operation == steps.asked.id),
-            repair: steps.pending_repair().filter(|_| is_back),
+            repair: steps.pending_repair()?.filter(|_| is_back),
+            recreated: if is_back { steps.recreated_topics().await? } else { BTreeSet::new() },
             leaves_unsent_out: is_back && matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
         })
     }
@@ -105,7 +66,7 @@ impl Translation {
         let own = self.out_map.translate(Way::ToTarget, asked).await?;
         let arriving = asked.iter().map(|(place, offset)| (self.arrival(place), *offset)).collect();
         let unread = self.opposite_map.next_copied(&arriving).await?;
-        let mut landings = BTreeMap::new();
+        let mut translated = Vec::new();
         for one @ (place, offset) in asked {
             let arrival = self.arrival(place);
             let lost_from = self
@@ -114,14 +75,20 @@ impl Translation {
                 .and_then(|repair| repair.damage(&arrival))
                 .map(|damage| damage.lost_from);
             // The other flow's map still names the offsets that the source has lost.
-            let is_valid =
-                |unread: &Translated| lost_from.is_none_or(|lost_from| unread.offset() < Some(lost_from));
+            let is_valid = |unread: &Translated| {
+                !self.recreated.contains(&place.0)
+                    && lost_from.is_none_or(|lost_from| unread.offset() < Some(lost_from))
+            };
             let unread =
                 unread.get(&(arrival, *offset)).copied().filter(is_valid).unwrap_or(Translated::NotCopied);
             let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
-            landings.insert(one.clone(), self.landing(place, *offset, own, unread).await?);
+            translated.push((one.clone(), own, unread));
         }
-        Ok(landings)
+        let landings = stream::iter(translated).map(|(one, own, unread)| async move {
+            let landing = self.landing(&one.0, one.1, own, unread).await?;
+            Ok((one, landing))
+        });
+        landings.buffered(READ_AT_ONCE).try_collect().await
     }
 
     /// An offset after the last record that was written at the side that is left lands where the copy of that record ends, which
@@ -167,7 +134,6 @@ impl Translation {
         Ok(read_until)
     }
 
-    /// `own` is the first unread record that was written at the side that is left, `unread` the first that came from the other.
     async fn landing(
         &self,
         place: &Place,
@@ -175,34 +141,22 @@ impl Translation {
         own: Translated,
         unread: Translated,
     ) -> Result<Landing, NotDone> {
-        let at = |offset, repeats| Landing::At { offset, repeats };
-        let unread = match (own, unread) {
-            (Translated::Exact(own), Translated::NotYetCopied(end)) if end < own => {
-                self.first_unmapped_original(place, end).await?.map_or(unread, Translated::Exact)
+        let mut evidence = Evidence::default();
+        // Each question is asked at most once.
+        loop {
+            match Landing::of(own, unread, evidence) {
+                Ok(landing) => return Ok(landing),
+                Err(Question::UnmappedOriginal { from }) => {
+                    evidence.unmapped_original = Some(self.first_unmapped_original(place, from).await?)
+                }
+                Err(Question::IsUnmappedCopy) => {
+                    evidence.is_unmapped_copy = Some(self.is_unmapped_copy(place, offset).await?)
+                }
+                Err(Question::IsCopyOf { original }) => {
+                    evidence.is_copy = Some(self.is_next_record(place, offset, original).await?)
+                }
             }
-            _ => unread,
-        };
-        Ok(match (own, unread) {
-            (Translated::NotYetCopied(_), _) => Landing::NotYetCopied,
-            (Translated::Exact(own), Translated::Exact(unread)) if unread < own => {
-                at(unread, Repeats::Copies(unread..own))
-            }
-            (Translated::Exact(own), Translated::NotYetCopied(end))
-                if end < own && self.is_unmapped_copy(place, offset).await? =>
-            {
-                at(end, Repeats::Unknown)
-            }
-            (Translated::Exact(own), Translated::Exact(unread) | Translated::NotYetCopied(unread))
-                if own < unread =>
-            {
-                at(own, Repeats::Originals(own..unread))
-            }
-            (Translated::Exact(own), _) => at(own, Repeats::Nothing),
-            (_, Translated::Exact(unread)) if self.is_next_record(place, offset, unread).await? => {
-                at(unread, Repeats::Nothing)
-            }
-            _ => Landing::Unknown,
-        })
+        }
     }
 
     /// The first record that applications wrote at the other side after `end`, where the map of the opposite flow ends. That flow

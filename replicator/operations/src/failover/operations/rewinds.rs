@@ -1,0 +1,126 @@
+//! Groups that were rewound at the source. The periodic sync never moves a group backwards, so a failover has to, or the group would
+//! skip records. The target stores these offsets for a daemon that has not synced the groups itself.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use strait_client::{CommittedOffset, CommittedOffsets};
+use strait_failover::operation::Side;
+use strait_replicator_core::group::PartitionSync;
+use strait_replicator_flow::last_failure::LastFailure;
+use strait_replicator_flow::status::{FlowStatus, GroupStatus};
+use tokio::time::sleep;
+use tracing::warn;
+
+use super::outcome::NotDone;
+use super::progress::Place;
+use super::steps::Steps;
+use crate::control::Document;
+use crate::failover::context::FailoverContext;
+
+const REWINDS: &Document<Rewinds> = &Document::new("group-rewinds");
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// By group.
+type Rewinds = BTreeMap<String, Vec<Rewind>>;
+
+#[derive(PartialEq, Serialize, Deserialize)]
+struct Rewind {
+    remote: Place,
+    /// The group's offset at the target. If that has changed, the rewind is outdated.
+    from: i64,
+    to: i64,
+}
+
+/// Keeps storing the rewinds of the flows whose groups this daemon syncs.
+pub(super) async fn keep_stored(context: &FailoverContext) {
+    let mut failures = BTreeMap::<String, LastFailure>::new();
+    loop {
+        sleep(INTERVAL).await;
+        for flow in &context.control.applied_flows().flows {
+            let id = flow.id();
+            if flow.paused || context.is_away(&flow.source) || context.is_away(&flow.target) {
+                continue;
+            }
+            let Some(found) = context.status.flow(&id).as_ref().and_then(rewinds_of) else { continue };
+            if context.control.document(&id, REWINDS).is_ok_and(|stored| stored.unwrap_or_default() == found)
+            {
+                continue;
+            }
+            match context.control.write_document(&id, REWINDS, &found).await {
+                Ok(()) => drop(failures.remove(&id)),
+                Err(error) => {
+                    if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {
+                        warn!(
+                            flow = id,
+                            error, "failed to store which groups a failover must rewind, retrying"
+                        );
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// `None` unless this daemon has compared the groups of both clusters.
+fn rewinds_of(status: &FlowStatus) -> Option<Rewinds> {
+    if status.is_synced_elsewhere
+        || status.holds_groups
+        || status.groups.at_ms == 0
+        || status.groups_error().is_some()
+    {
+        return None;
+    }
+    let mut rewinds = Rewinds::new();
+    for group in &status.groups.groups {
+        for (remote, topic) in &group.topics {
+            let synced =
+                status.groups.outcomes.get(&group.id).and_then(|outcome| outcome.partitions.get(&**remote));
+            for (partition, place) in topic.partitions.iter() {
+                if let Some(&PartitionSync::AheadAtTarget { committed: from }) =
+                    synced.and_then(|synced| synced.get(partition))
+                    && let Some(to) = place.translated.offset()
+                {
+                    rewinds.entry(group.id.clone()).or_default().push(Rewind {
+                        remote: (remote.to_string(), *partition),
+                        from,
+                        to,
+                    });
+                }
+            }
+        }
+    }
+    Some(rewinds)
+}
+
+/// The offsets that a failover commits, by group. The stored rewinds count only for groups that are not `known`.
+pub(super) async fn to_commit(
+    steps: &Steps,
+    known: &[GroupStatus],
+) -> Result<BTreeMap<String, CommittedOffsets>, NotDone> {
+    let mut commits = BTreeMap::<String, CommittedOffsets>::new();
+    let mut add = |group: &str, (topic, partition): Place, offset| {
+        let of_topic = commits.entry(group.to_owned()).or_default().entry(topic).or_default();
+        of_topic.insert(partition, CommittedOffset { offset, leader_epoch: -1, metadata: String::new() });
+    };
+    let mut stored = steps.context.control.document(&steps.id, REWINDS)?.unwrap_or_default();
+    for group in known.iter().filter(|group| !group.partitions.is_empty()) {
+        stored.remove(&group.id);
+        for one in group.partitions.iter().filter(|one| one.sync == Some("ahead_at_target")) {
+            if let Some(offset) = one.target_offset {
+                add(&group.id, (one.remote_topic.to_string(), one.partition), offset);
+            }
+        }
+    }
+    if !stored.is_empty() {
+        for reader in steps.readers_at(Side::Target).await?.into_iter().filter(|reader| !reader.has_members) {
+            for Rewind { remote, from, to } in stored.remove(&reader.id).unwrap_or_default() {
+                if reader.offsets.get(&remote).is_some_and(|committed| committed.offset == from) {
+                    add(&reader.id, remote, to);
+                }
+            }
+        }
+    }
+    Ok(commits)
+}
