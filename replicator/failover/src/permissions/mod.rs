@@ -2,12 +2,18 @@
 
 // ACLs of groups and transactional ids, which applications need besides those of their topics.
 mod applications;
+// ACLs that were changed while clients were away.
+mod changes;
+// Topics that are open to everybody until a move gives them an ACL.
+mod first_acls;
 
 use std::collections::BTreeSet;
 
 use strait_replicator_core::acl_plan::{ANY_HOST, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
 pub use applications::{ApplicationAcl, Applications, ClusterAcls, MissingAcl, ResourceKind};
+pub use changes::{AclChanges, Reconciliation};
+pub use first_acls::FirstAcls;
 
 /// How a side's topics are closed for writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

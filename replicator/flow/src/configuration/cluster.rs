@@ -1,5 +1,7 @@
 //! How to reach a Kafka cluster.
 
+// Strait's own certificate.
+mod certificate;
 // Problems below one key.
 mod check;
 // The proxy and the address map.
@@ -18,6 +20,7 @@ use std::time::Duration;
 
 use strait_client::{ClientConfig, InlinePem, Security, SecurityError};
 
+pub use certificate::own_certificate;
 pub use sasl::{GrantType, Mechanism, Sasl, TokenProvider};
 pub use schema_registry::SchemaRegistry;
 pub use secret::Secret;
@@ -100,9 +103,21 @@ impl Cluster {
         })
     }
 
+    /// The same, or else the principal that a broker derives from Strait's client certificate unless it has mapping rules: its subject.
+    pub async fn likely_principal(&self) -> Option<String> {
+        if self.own_principal().is_some() || self.sasl.is_some() {
+            return self.own_principal();
+        }
+        let config = self.client_config();
+        let subject = tokio::task::spawn_blocking(move || certificate::own_subject(&config)).await.ok()??;
+        Some(format!("User:{subject}"))
+    }
+
     /// An ACL for `User:ANONYMOUS` applies to every client without a login, so Strait creates one only if `principal` says so.
-    pub(crate) fn grantable_principal(&self) -> Option<String> {
-        self.own_principal().filter(|_| self.principal.is_some() || self.sasl.is_some())
+    pub(crate) async fn grantable_principal(&self) -> Option<String> {
+        self.likely_principal()
+            .await
+            .filter(|principal| self.principal.is_some() || principal != "User:ANONYMOUS")
     }
 
     fn security(&self) -> Security {

@@ -7,6 +7,7 @@ use strait_client::Cluster;
 use strait_replicator_core::rename::ReplicationPolicy;
 use tokio::sync::{Notify, mpsc, oneshot};
 
+use super::acls::PassRequest;
 use super::groups::GroupQuestion;
 use crate::flow::offsets::translator::{NotRunningError, Translator};
 use crate::status::GroupStatus;
@@ -18,6 +19,7 @@ pub struct FlowHandle {
     pub target: Cluster,
     pub translator: Translator,
     pub(super) groups: mpsc::Sender<GroupQuestion>,
+    pub(super) acls: mpsc::Sender<PassRequest>,
     /// Ends what the task that looks after groups does now.
     pub(super) urgent: Arc<Notify>,
     pub policy: ReplicationPolicy,
@@ -44,6 +46,13 @@ impl FlowHandle {
     pub async fn commit_known_groups(&self) -> Result<Vec<GroupStatus>, AskError> {
         self.urgent.notify_waiters();
         self.ask_groups(|answer| GroupQuestion::CommitKnown { answer }).await
+    }
+
+    /// Syncs the ACLs now. The flow must have `sync_topic_acls`.
+    pub async fn sync_acls(&self) -> Result<(), AskError> {
+        let (answer, answered) = oneshot::channel();
+        self.acls.send(answer).await.map_err(|_| NotRunningError)?;
+        answered.await.map_err(|_| NotRunningError)?.map_err(AskError::Failed)
     }
 
     /// Asks the task that looks after groups.

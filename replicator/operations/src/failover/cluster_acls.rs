@@ -1,11 +1,10 @@
 //! Reads the ACLs of topics, groups and transactional ids at a cluster.
 
+use serde::{Deserialize, Serialize};
 use strait_client::{Acl, ClientError, Cluster, ConnectionError, ErrorCode};
 use strait_failover::permissions::{ApplicationAcl, ClusterAcls, ResourceKind};
 use strait_replicator_core::acl_plan::{Operation, PatternType, Permission, TopicAcl, TopicPattern};
 use strait_replicator_flow::configuration::{self, Configuration};
-
-use super::client_certificate::own_subject;
 
 /// Kafka's resource types in ACLs.
 pub(super) const TOPIC: i8 = 2;
@@ -21,6 +20,11 @@ pub(super) async fn read(cluster: &Cluster) -> Result<Option<ClusterAcls>, Clien
         Err(ClientError::Connection(ConnectionError::Unsupported(_))) => return Ok(None),
         described => described?,
     };
+    Ok(Some(sorted(described)))
+}
+
+/// Leaves out the ACLs of other resources, and those with unknown codes.
+pub(super) fn sorted(described: impl IntoIterator<Item = Acl>) -> ClusterAcls {
     let mut acls = ClusterAcls::default();
     for Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission } in
         described
@@ -42,7 +46,7 @@ pub(super) async fn read(cluster: &Cluster) -> Result<Option<ClusterAcls>, Clien
         };
         acls.of_applications.insert(ApplicationAcl { kind, pattern, principal, host, operation, permission });
     }
-    Ok(Some(acls))
+    acls
 }
 
 /// The ACL as a request has it.
@@ -69,15 +73,9 @@ pub(super) fn own_principal(configuration: &Configuration, alias: &str) -> Optio
     configuration.clusters.get(alias)?.own_principal()
 }
 
-/// The same, or else the principal that a broker derives from Strait's client certificate unless it has mapping rules: its subject.
+/// The same, or else the subject of its client certificate.
 pub(super) async fn likely_own_principal(configuration: &Configuration, alias: &str) -> Option<String> {
-    let cluster = configuration.clusters.get(alias)?;
-    if cluster.own_principal().is_some() || cluster.sasl.is_some() {
-        return cluster.own_principal();
-    }
-    let config = cluster.client_config();
-    let subject = tokio::task::spawn_blocking(move || own_subject(&config)).await.ok()??;
-    Some(format!("User:{subject}"))
+    configuration.clusters.get(alias)?.likely_principal().await
 }
 
 #[cfg(test)]
@@ -97,5 +95,31 @@ mod tests {
                 serde_json::from_value(json!({ "bootstrap": "a:1", "sasl": sasl })).expect("a cluster");
             assert_eq!(open_to_iam("east", Some(&cluster)).is_some(), is_open, "{sasl}");
         }
+    }
+}
+
+/// An ACL of any resource, with Kafka's codes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct StoredAcl {
+    resource_type: i8,
+    resource_name: String,
+    pattern_type: i8,
+    principal: String,
+    host: String,
+    operation: i8,
+    permission: i8,
+}
+
+impl StoredAcl {
+    pub(super) fn of(
+        Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission }: Acl,
+    ) -> Self {
+        Self { resource_type, resource_name, pattern_type, principal, host, operation, permission }
+    }
+
+    pub(super) fn acl(self) -> Acl {
+        let Self { resource_type, resource_name, pattern_type, principal, host, operation, permission } =
+            self;
+        Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission }
     }
 }

@@ -72,6 +72,12 @@ impl AclTask {
             caught_up.await.map_err(SyncError::SourceState)?;
         }
         let made = self.source_view.state.iter().filter_map(|(key, value)| match (key, value) {
+            // The DENY with which a move has closed the source would keep clients out of the target too, so it counts as the target's own.
+            (Key::Acl { acl, source_cluster_id, .. }, _)
+                if source_cluster_id.is_empty() && acl.permission == Permission::Deny =>
+            {
+                Some((acl.clone(), self.context.rules.target_cluster_id.clone()))
+            }
             (Key::Acl { acl, .. }, Value::Acl(origin)) => Some((acl.clone(), origin.cluster_id.clone())),
             _ => None,
         });

@@ -17,17 +17,17 @@ use strait_client::{BrokerError, ClientError, Cluster};
 use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, AclRules, AclSides, OwnAccess, TopicAcl};
 use strait_replicator_core::copy::Side;
 use strait_wire::error_code::ErrorCode;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::ownership::Lease;
 use super::sync_error::{SyncError, must_own};
-use crate::configuration::Flow;
+use crate::configuration::{self, Flow};
 use crate::state_topic::{StateTopic, StateView};
 use crate::status::{AclsState, DaemonStatus};
-use own_access::AccessTestError;
 
 pub use clusters::{as_request as acl_as_request, subnet_support, topic_acls};
+pub use own_access::{AccessTestError, test_own_access};
 
 /// The test of Strait's own access changes ACLs, so its result is kept for this long.
 const ACCESS_KNOWN_FOR: Duration = Duration::from_secs(300);
@@ -37,14 +37,17 @@ pub(super) type MadeAcls = BTreeMap<TopicAcl, AclOrigin>;
 /// Rules that the target refused to make or to remove, and what it said.
 type Refused = BTreeMap<TopicAcl, BrokerError>;
 
+/// Asks for a pass now, and gets the reason if the target may still lack ACLs after it.
+pub(super) type PassRequest = oneshot::Sender<Result<(), String>>;
+
 /// What the task is made with.
 pub(super) struct AclContext {
     pub(super) flow: Flow,
     pub(super) rules: AclRules,
     pub(super) source: Cluster,
     pub(super) target: Cluster,
-    /// The principal to which Strait may grant access at the target.
-    pub(super) principal: Option<String>,
+    /// How Strait logs in to the target.
+    pub(super) login: configuration::Cluster,
     pub(super) state: StateTopic,
     pub(super) made: MadeAcls,
     pub(super) lease: watch::Receiver<Lease>,
@@ -86,7 +89,7 @@ impl AclTask {
     }
 
     /// Compares the rules of both sides and brings the target's in line, forever.
-    pub(super) async fn run(mut self) {
+    pub(super) async fn run(mut self, mut requests: mpsc::Receiver<PassRequest>) {
         if !self.context.flow.sync_topic_acls {
             self.show_off();
             return std::future::pending().await;
@@ -94,8 +97,22 @@ impl AclTask {
         let mut ticks = interval(Duration::from_millis(self.context.flow.acl_interval_ms));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticks.tick().await;
-            match self.pass().await {
+            let request = tokio::select! {
+                _ = ticks.tick() => None,
+                Some(request) = requests.recv() => Some(request),
+            };
+            let passed = self.pass().await;
+            if let Some(request) = request {
+                // Whoever asked may be gone.
+                let _ = request.send(match &passed {
+                    Ok((_, refused)) => {
+                        refused.values().next().map_or(Ok(()), |error| Err(error.to_string()))
+                    }
+                    Err(error) if state_after(error) == AclsState::NoAuthorizer => Ok(()),
+                    Err(error) => Err(error.to_string()),
+                });
+            }
+            match passed {
                 Ok((plan, refused)) => self.show(&plan, &refused),
                 Err(SyncError::NotOwner) => {}
                 Err(error) => {
@@ -162,8 +179,8 @@ impl AclTask {
         {
             return Ok(access.clone());
         }
-        let AclContext { flow, target, principal, .. } = &self.context;
-        let access = own_access::test_own_access(target, &flow.id(), acls, principal.as_deref()).await?;
+        let AclContext { flow, target, login, .. } = &self.context;
+        let access = test_own_access(target, login, &flow.id(), acls).await?;
         self.own_access = Some((Instant::now(), access.clone()));
         Ok(access)
     }

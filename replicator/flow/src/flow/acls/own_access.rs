@@ -12,6 +12,7 @@ use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
 use tokio::time::sleep;
 
 use super::clusters::{TOPIC, as_request};
+use crate::configuration;
 
 /// Matches every operation and every permission type.
 const ANY: i8 = 1;
@@ -21,7 +22,8 @@ const MOST_LOOKS: usize = 200;
 
 /// Why the test has no result.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum AccessTestError {
+#[non_exhaustive]
+pub enum AccessTestError {
     #[error(transparent)]
     Client(#[from] ClientError),
     /// The cluster does not let Strait change ACLs.
@@ -31,18 +33,18 @@ pub(super) enum AccessTestError {
     NotApplied(String),
 }
 
-/// `acls` are those of the cluster, and `principal` is the one that Strait is believed to have there.
-pub(super) async fn test_own_access(
+/// `acls` are those of the cluster. Tests that run at the same time need different names for `tester`.
+pub async fn test_own_access(
     cluster: &Cluster,
-    flow: &str,
+    login: &configuration::Cluster,
+    tester: &str,
     acls: &BTreeSet<TopicAcl>,
-    principal: Option<&str>,
 ) -> Result<OwnAccess, AccessTestError> {
-    let Some(test) = AccessTest::of(flow, acls) else { return Ok(OwnAccess::NeedsUnknownPrincipal) };
+    let Some(test) = AccessTest::of(tester, acls) else { return Ok(OwnAccess::NeedsUnknownPrincipal) };
     let present = acls.iter().filter(|acl| acl.topics.matches(&test.topic)).cloned().collect();
     let broker = cluster.refresh(Some(&[])).await?.brokers.keys().next().copied().unwrap_or_default();
     let mut topic = TestTopic { cluster, broker: cluster.connection_to(broker).await?, test, acls: present };
-    let access = topic.find_access(principal).await;
+    let access = topic.find_access(login.grantable_principal().await.as_deref()).await;
     let removed = topic.remove_acls().await;
     removed.and(access)
 }

@@ -11,7 +11,7 @@ use tracing::error;
 
 use super::error::StartError;
 use super::shared::Shared;
-use crate::flow::acls::{AclContext, AclTask, MadeAcls};
+use crate::flow::acls::{AclContext, AclTask, MadeAcls, PassRequest};
 use crate::flow::groups::{GroupContext, GroupTask};
 use crate::flow::live::LiveFlow;
 use crate::flow::mm2::heartbeats;
@@ -22,7 +22,7 @@ use crate::flow::provenance::FlowClusters;
 use crate::flow::registry::FlowHandle;
 use crate::flow::restore;
 
-/// Questions about groups that wait for an answer.
+/// Questions about groups or ACLs that wait for an answer.
 const QUESTIONS_WAITING: usize = 8;
 /// Keys that only the copy follows.
 const OF_COPY: [&str; 7] = [
@@ -83,16 +83,21 @@ impl Once<'_> {
     /// All of it concurrently, continuing from the ACLs, quotas and users that the flow created before. REST can ask about
     /// groups from now on.
     async fn tasks(&self, translator: &Translator, (acls, principals): Made) -> Result<(), StartError> {
-        let groups = self.groups(translator)?;
+        let (acl_requests, requested) = mpsc::channel(QUESTIONS_WAITING);
+        let groups = self.groups(translator, acl_requests)?;
         let acls = self.acls(acls);
         let principals = principals::run(self.principals(principals));
         let FlowClusters { source, target, .. } = self.shared.clusters.clone();
         let heartbeats = heartbeats::run(self.live.flow.clone(), source, target, self.shared.lease.clone());
-        tokio::join!(groups.run(), acls.run(), principals, heartbeats);
+        tokio::join!(groups.run(), acls.run(requested), principals, heartbeats);
         Ok(())
     }
 
-    fn groups(&self, translator: &Translator) -> Result<GroupTask, StartError> {
+    fn groups(
+        &self,
+        translator: &Translator,
+        acls: mpsc::Sender<PassRequest>,
+    ) -> Result<GroupTask, StartError> {
         let FlowClusters { source, target, .. } = self.shared.clusters.clone();
         let (group_questions, questions) = mpsc::channel(QUESTIONS_WAITING);
         let urgent = Arc::new(Notify::new());
@@ -102,6 +107,7 @@ impl Once<'_> {
             target: target.clone(),
             translator: translator.clone(),
             groups: group_questions,
+            acls,
             policy: self.live.selection.policy.clone(),
             source_alias: self.live.flow.name_of_source().to_owned(),
         };
@@ -134,7 +140,7 @@ impl Once<'_> {
             },
             source,
             target,
-            principal: self.shared.context.target.grantable_principal(),
+            login: self.shared.context.target.clone(),
             state: self.shared.state.clone(),
             made,
             lease: self.shared.lease.clone(),

@@ -21,16 +21,18 @@ use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
 use super::progress::{Leg, selection_of};
 use super::steps::Steps;
+use crate::control::Document;
+use crate::failover::cluster_acls::StoredAcl;
 use crate::failover::{FailoverContext, cluster_acls};
 
 /// The Write permissions of the source, which ACL sync withholds at the target.
-const WITHHELD: &str = "withheld-write-permissions";
+const WITHHELD: &Document<Vec<WritePermission>> = &Document::new("withheld-write-permissions");
 /// The rest of what applications need at the target.
-const FOR_TARGET: &str = "pair-needs-at-target";
-/// What applications need at the source, with the id of the failback that has read it.
-const FOR_SOURCE: &str = "pair-needs-at-source";
-/// The Write permissions that a failback has removed at the target, with the id of that failback.
-const REVOKED: &str = "pair-revoked-at-target";
+const FOR_TARGET: &Document<Needs> = &Document::new("pair-needs-at-target");
+/// What applications need after a planned move, with the id of the operation that has read it.
+const FOR_DESTINATION: &Document<(String, Needs)> = &Document::new("pair-needs-at-source");
+/// The Write permissions that closing a side has removed, with the id of the operation.
+const REVOKED: &Document<(String, Vec<WritePermission>)> = &Document::new("pair-revoked-at-target");
 const KEEP_INTERVAL: Duration = Duration::from_secs(10);
 /// The interval while a running flow has not been looked at yet.
 const FIRST_INTERVAL: Duration = Duration::from_secs(1);
@@ -77,37 +79,14 @@ impl WritePermission {
     }
 }
 
-/// An ACL of any resource, with Kafka's codes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct StoredAcl {
-    resource_type: i8,
-    resource_name: String,
-    pattern_type: i8,
-    principal: String,
-    host: String,
-    operation: i8,
-    permission: i8,
-}
-
-impl StoredAcl {
-    fn of(
-        Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission }: Acl,
-    ) -> Self {
-        Self { resource_type, resource_name, pattern_type, principal, host, operation, permission }
-    }
-
-    fn acl(self) -> Acl {
-        let Self { resource_type, resource_name, pattern_type, principal, host, operation, permission } =
-            self;
-        Acl { resource_type, resource_name, pattern_type, principal, host, operation, permission }
-    }
-}
-
-/// What applications need besides the Write permissions that an operation takes back when it closes the side again.
+/// What applications need at the side that opens.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Needs {
     /// ACLs that stay at the side.
     acls: Vec<StoredAcl>,
+    /// Of a planned move.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    write_permissions: Vec<WritePermission>,
     /// The blocks of producer ids that moving producers hold.
     pub(super) producer_id_blocks: BTreeSet<i64>,
 }
@@ -143,6 +122,7 @@ impl Needs {
             .unwrap_or_default();
         Ok(Self {
             acls: granted.iter().map(cluster_acls::as_request).map(StoredAcl::of).collect(),
+            write_permissions: Vec::new(),
             // Brokers before Kafka 2.8 do not describe producers.
             producer_id_blocks: blocks_in_use(at.1, topics).await.unwrap_or_default(),
         })
@@ -151,56 +131,97 @@ impl Needs {
 
 impl Steps {
     /// The Write permissions and other needs at the target: from the source if it answers at once, and otherwise as stored.
-    pub(super) async fn needs_at_target(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
+    pub(super) async fn needs_in_failover(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
         let control = &self.context.control;
         let asked = async { read_at_source(&self.context, &self.leg(Direction::Forward).await?).await };
-        let (permissions, needs) = match self.context.is_away(&self.alias(Side::Source)?) {
+        let read = match self.context.is_away(&self.alias(Side::Source)?) {
             true => None,
             false => timeout(SOURCE_LIMIT, asked).await.ok().and_then(Result::ok),
-        }
-        .unwrap_or_else(|| {
-            (
-                control.document(&self.id, WITHHELD).unwrap_or_default(),
-                control.document(&self.id, FOR_TARGET).unwrap_or_default(),
-            )
-        });
+        };
+        let (permissions, needs) = match read {
+            Some(read) => read,
+            None => (
+                control.document(&self.id, WITHHELD)?.unwrap_or_default(),
+                control.document(&self.id, FOR_TARGET)?.unwrap_or_default(),
+            ),
+        };
+        Ok((self.for_moving_topics(permissions).await?, needs))
+    }
+
+    async fn for_moving_topics(
+        &self,
+        permissions: Vec<WritePermission>,
+    ) -> Result<BTreeSet<TopicAcl>, NotDone> {
         let permissions = permissions.into_iter().map(WritePermission::acl).collect();
         if !self.is_partial() {
-            return Ok((permissions, needs));
+            return Ok(permissions);
         }
         // A prefix would also open the topics that stay.
-        let topics = self.topics_at(Side::Target).await?;
-        Ok((permissions::restated(&permissions, topics.iter().zip(&topics)), needs))
+        let topics = self.topics_at(self.asked.kind.leaves().other()).await?;
+        Ok(permissions::restated(&permissions, topics.iter().zip(&topics)))
     }
 
-    /// The Write permissions that this operation has removed at the target. An abort cannot ask the source for them, because
-    /// that cluster may have been rebuilt.
-    pub(super) fn revoked_at_target(&self) -> BTreeSet<TopicAcl> {
-        let stored: Option<(String, Vec<WritePermission>)> = self.context.control.document(&self.id, REVOKED);
+    /// The Write permissions that this operation has removed at the side that clients were to leave. An abort creates them again.
+    pub(super) fn revoked(&self) -> Result<BTreeSet<TopicAcl>, NotDone> {
+        let stored = self.context.control.document(&self.id, REVOKED)?;
         let own = stored.filter(|(operation, _)| *operation == self.asked.id);
-        own.into_iter().flat_map(|(_, permissions)| permissions).map(WritePermission::acl).collect()
+        Ok(own.into_iter().flat_map(|(_, permissions)| permissions).map(WritePermission::acl).collect())
     }
 
-    /// Stores Write permissions of the target before they are removed.
+    /// Stores Write permissions before they are removed.
     pub(super) async fn note_revoked(&self, acls: impl Iterator<Item = &TopicAcl>) -> Result<(), NotDone> {
-        let mut revoked = self.revoked_at_target();
+        let mut revoked = self.revoked()?;
         revoked.extend(acls.cloned());
-        self.store(REVOKED, &(&self.asked.id, Vec::from_iter(revoked.iter().map(WritePermission::of)))).await
+        self.store(REVOKED, &(self.asked.id.clone(), Vec::from_iter(revoked.iter().map(WritePermission::of))))
+            .await
     }
 
-    /// The needs at the source. They are read once, before closing the target removes its Write permissions.
-    pub(super) async fn needs_at_source(&self) -> Result<Needs, NotDone> {
-        let stored: Option<(String, Needs)> = self.context.control.document(&self.id, FOR_SOURCE);
-        if let Some((_, needs)) = stored.filter(|(operation, _)| *operation == self.asked.id) {
-            return Ok(needs);
-        }
+    /// The Write permissions and other needs of a planned move. They are read once, before closing the other side changes its ACLs.
+    pub(super) async fn needs_at_destination(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
+        let stored = self.context.control.document(&self.id, FOR_DESTINATION)?;
+        let needs = match stored.filter(|(operation, _)| *operation == self.asked.id) {
+            Some((_, needs)) => needs,
+            None => {
+                let leaves = self.asked.kind.leaves();
+                // A cluster that clients return to has its own Write permissions, unless it is the target of the configured flow.
+                let needs = if leaves == Side::Target && !self.context.control.is_derived(&self.id) {
+                    self.needs_at_home().await?
+                } else {
+                    let (write_permissions, needs) =
+                        read_at_source(&self.context, &self.leg(leaves.outgoing()).await?).await?;
+                    Needs { write_permissions, ..needs }
+                };
+                self.store(FOR_DESTINATION, &(self.asked.id.clone(), needs.clone())).await?;
+                needs
+            }
+        };
+        Ok((self.for_moving_topics(needs.write_permissions.clone()).await?, needs))
+    }
+
+    /// Leaves out Strait's own topic ACLs, which say nothing about whether a topic has a producer.
+    pub(super) async fn without_own(&self, alias: &str, mut acls: ClusterAcls) -> ClusterAcls {
+        let own = cluster_acls::likely_own_principal(&self.context.control.configuration(), alias).await;
+        acls.of_topics.retain(|acl| Some(&acl.principal) != own.as_ref());
+        acls
+    }
+
+    async fn needs_at_home(&self) -> Result<Needs, NotDone> {
         let (flow, back) = (self.flow()?, self.leg(Direction::Back).await?);
         let (topics, acls) = (back.topics().await?, read_acls(&back.source, &flow.target).await?);
         let mut needs =
             Needs::read(&self.context, &flow, (&flow.target, &back.source), &topics, acls.as_ref()).await?;
+        if !self.context.control.is_derived(&back.flow.id()) {
+            // With two configured flows, the source may have had its Write permissions only from an earlier move.
+            let at_home = read_acls(&back.target, &flow.source).await?.unwrap_or_default();
+            let at_home = self.without_own(&flow.source, at_home).await.of_topics;
+            needs.write_permissions = read_at_source(&self.context, &back).await?.0;
+            needs
+                .write_permissions
+                .retain(|permission| !permissions::has_writer(&at_home, &permission.topics));
+        }
         if let Some(acls) = acls.filter(|_| flow.sync_topic_acls) {
             // A topic that was created at the target has no ACLs at the source, and neither has any topic of a rebuilt source.
-            let is_rebuilt = self.pending_repair().is_some_and(|repair| repair.is_rebuilt);
+            let is_rebuilt = self.pending_repair()?.is_some_and(|repair| repair.is_rebuilt);
             let known = if is_rebuilt { CopiedTopics::new() } else { self.copied_by(&flow).await? };
             let mut new: BTreeMap<String, String> =
                 topics.into_iter().map(|topic| (topic.clone(), back.remote_topic(&topic))).collect();
@@ -214,7 +235,6 @@ impl Steps {
                 permissions::restated(&acls.of_topics, &new).iter().map(acl_as_request).map(StoredAcl::of),
             );
         }
-        self.store(FOR_SOURCE, &(&self.asked.id, &needs)).await?;
         Ok(needs)
     }
 }
@@ -236,13 +256,21 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             let Some(handle) = context.flows.get(&id) else { continue };
             let Ok(leg) = Leg::new(flow.clone(), handle.source, handle.target) else { continue };
             let Ok((permissions, needs)) = read_at_source(context, &leg).await else { continue };
+            // An operation may have closed the source meanwhile.
+            if context
+                .active_record(flow)
+                .is_ok_and(|record| record.is_some_and(|record| record.writes.is_none()))
+            {
+                continue;
+            }
             // If a write fails, the next round tries again.
-            if context.control.document::<Vec<WritePermission>>(&id, WITHHELD).unwrap_or_default()
-                != permissions
+            if context.control.document(&id, WITHHELD).map(Option::unwrap_or_default).as_ref()
+                != Ok(&permissions)
             {
                 let _ = context.control.write_document(&id, WITHHELD, &permissions).await;
             }
-            if context.control.document::<Needs>(&id, FOR_TARGET).unwrap_or_default() != needs {
+            if context.control.document(&id, FOR_TARGET).map(Option::unwrap_or_default).as_ref() != Ok(&needs)
+            {
                 let _ = context.control.write_document(&id, FOR_TARGET, &needs).await;
             }
             known.insert(id);

@@ -11,6 +11,7 @@ use strait_client::{ClientConfig, Cluster, SaslConfig, SecretSource};
 use strait_failover::readiness::facts::{Credential, Known};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration;
+use strait_replicator_flow::configuration::own_certificate;
 use tokio::time::Instant;
 use x509_cert::Certificate;
 use x509_cert::der::Decode;
@@ -18,7 +19,6 @@ use x509_cert::der::Decode;
 use super::clusters::Clusters;
 use super::lock;
 use crate::failover::FailoverContext;
-use crate::failover::client_certificate::own_certificate;
 
 /// Key stores are slow to open.
 const CHECKED_FOR: Duration = Duration::from_secs(8);

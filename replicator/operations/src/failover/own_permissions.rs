@@ -1,9 +1,11 @@
 //! Asks a cluster which of the permissions that an operation needs Strait has there, without changing anything.
 
+use std::collections::BTreeSet;
+
 use strait_client::{Cluster, Connection, ErrorCode, NewTopic};
 use strait_failover::readiness::facts::Known;
 use strait_wire::message::describe_cluster::DescribeClusterRequest;
-use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic};
+use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 
 /// Bits of authorized operations: Kafka's codes of `AclOperation`.
 const WRITE: i32 = 1 << 4;
@@ -11,19 +13,12 @@ const CREATE: i32 = 1 << 5;
 const ALTER: i32 = 1 << 7;
 /// What brokers before Kafka 2.3 answer.
 const NOT_TOLD: i32 = i32::MIN;
+const TOO_OLD: &str = "brokers before Kafka 2.3 do not report permissions";
 
 /// The permissions that Strait lacks to write to these topics, or to create those that are missing.
 pub(super) async fn lacking(cluster: Cluster, names: Vec<String>) -> Known<Vec<String>> {
     let connection = any_connection(&cluster).await?;
-    let topics =
-        names.iter().map(|name| MetadataRequestTopic { name: Some(name.clone()), ..Default::default() });
-    let request = MetadataRequest {
-        topics: Some(topics.collect()),
-        allow_auto_topic_creation: false,
-        include_topic_authorized_operations: true,
-        ..MetadataRequest::default()
-    };
-    let response = connection.call(&request).await.map_err(|error| error.to_string())?;
+    let response = describe(&connection, &names).await?;
     let (mut lacks, mut missing) = (Vec::new(), Vec::new());
     for topic in response.topics {
         let name = topic.name.unwrap_or_default();
@@ -32,7 +27,7 @@ pub(super) async fn lacking(cluster: Cluster, names: Vec<String>) -> Known<Vec<S
             code if code.is_authorization() => lacks.push(format!("DESCRIBE on topic {name}")),
             code if !code.is_ok() => return Err(format!("{name}: {code}")),
             _ if topic.topic_authorized_operations == NOT_TOLD => {
-                return Err("brokers before Kafka 2.3 do not report permissions".to_owned());
+                return Err(TOO_OLD.to_owned());
             }
             _ if topic.topic_authorized_operations & WRITE == 0 => {
                 lacks.push(format!("WRITE on topic {name}"))
@@ -53,7 +48,30 @@ pub(super) async fn may_not_alter_acls(cluster: Cluster) -> Known<bool> {
     Ok(cluster_operations(&any_connection(&cluster).await?).await.is_some_and(|allowed| allowed & ALTER == 0))
 }
 
-async fn any_connection(cluster: &Cluster) -> Known<Connection> {
+/// The topics to which a broker says that Strait may not write.
+pub(super) async fn unwritable(connection: &Connection, names: &[String]) -> Known<BTreeSet<String>> {
+    let mut topics = describe(connection, names).await?.topics;
+    topics.retain(|topic| ErrorCode(topic.error_code).is_ok());
+    if topics.iter().any(|topic| topic.topic_authorized_operations == NOT_TOLD) {
+        return Err(TOO_OLD.to_owned());
+    }
+    let refused = topics.into_iter().filter(|topic| topic.topic_authorized_operations & WRITE == 0);
+    Ok(refused.filter_map(|topic| topic.name).collect())
+}
+
+async fn describe(connection: &Connection, names: &[String]) -> Known<MetadataResponse> {
+    let topics =
+        names.iter().map(|name| MetadataRequestTopic { name: Some(name.clone()), ..Default::default() });
+    let request = MetadataRequest {
+        topics: Some(topics.collect()),
+        allow_auto_topic_creation: false,
+        include_topic_authorized_operations: true,
+        ..MetadataRequest::default()
+    };
+    connection.call(&request).await.map_err(|error| error.to_string())
+}
+
+pub(super) async fn any_connection(cluster: &Cluster) -> Known<Connection> {
     let broker = *cluster.metadata().await.brokers.keys().next().ok_or("no broker is known")?;
     cluster.connection_to(broker).await.map_err(|error| error.to_string())
 }

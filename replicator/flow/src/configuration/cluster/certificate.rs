@@ -5,7 +5,7 @@ use x509_cert::Certificate;
 use x509_cert::der::Decode;
 
 /// Strait's client certificate in DER. It reads files, and may block.
-pub(super) fn own_certificate(config: &ClientConfig) -> Option<Vec<u8>> {
+pub fn own_certificate(config: &ClientConfig) -> Option<Vec<u8>> {
     let inline = config.transport.inline_pem().map(InlinePem::read_identity).and_then(Result::ok).flatten();
     let identity = inline.or_else(|| config.security.tls.as_ref()?.identity.as_ref()?.read().ok())?;
     Some(identity.chain.first()?.to_vec())

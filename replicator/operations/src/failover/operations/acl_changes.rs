@@ -1,0 +1,230 @@
+//! Carries the ACLs that were granted or revoked during the clients' stay at one cluster over to the cluster that they return to.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use strait_failover::operation::{OperationKind, Side};
+use strait_failover::permissions::{AclChanges, ClusterAcls, Reconciliation};
+use strait_failover::report::Findings;
+use strait_replicator_core::acl_plan::TopicAcl;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::acl_as_request;
+use strait_replicator_flow::last_failure::LastFailure;
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use super::FailoverOperations;
+use super::grants::read_acls;
+use super::outcome::NotDone;
+use super::progress::Leg;
+use super::steps::Steps;
+use crate::control::{Control, Document};
+use crate::failover::cluster_acls::{self, StoredAcl, likely_own_principal};
+use crate::failover::context::FailoverContext;
+
+/// The ACLs of a cluster's topics when clients arrived there. It is stored at that cluster, and is lost or restored with its ACLs.
+const AT_ARRIVAL: &Document<Vec<StoredAcl>> = &Document::new("acls-at-arrival");
+const CHANGES: &Document<StoredChanges> = &Document::new("operation-acl-changes");
+
+/// The changes at a flow's source so far, for a failover, which cannot read them there.
+const FOR_FAILOVER: &Document<StoredChanges> = &Document::new("pair-acl-changes");
+const INTERVAL: Duration = Duration::from_secs(10);
+/// How long a planned move waits for the last pass of the ACL sync.
+const LAST_PASS_LIMIT: Duration = Duration::from_secs(10);
+
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+struct StoredChanges {
+    /// Empty in `FOR_FAILOVER`.
+    operation: String,
+    added: Vec<StoredAcl>,
+    removed: Vec<StoredAcl>,
+}
+
+fn stored(acls: &BTreeSet<TopicAcl>) -> Vec<StoredAcl> {
+    acls.iter().map(acl_as_request).map(StoredAcl::of).collect()
+}
+
+fn parsed(acls: Vec<StoredAcl>) -> BTreeSet<TopicAcl> {
+    cluster_acls::sorted(acls.into_iter().map(StoredAcl::acl)).of_topics
+}
+
+fn at_arrival(control: &Control, alias: &str, flow: &Flow) -> Result<Option<BTreeSet<TopicAcl>>, NotDone> {
+    let read = control.document_at(alias, &flow.pair_id(), AT_ARRIVAL);
+    Ok(read.transpose()?.flatten().map(parsed))
+}
+
+/// Stores the ACLs with which a side is opened. If some topics are there already, their earlier ACLs stay on record.
+pub(super) async fn note_arrival(
+    steps: &Steps,
+    side: Side,
+    mut acls: BTreeSet<TopicAcl>,
+) -> Result<(), NotDone> {
+    let (flow, alias, control) = (steps.flow()?, steps.alias(side)?, &steps.context.control);
+    let has_other_topics =
+        !steps.asked.already_moved.is_empty() || side == Side::Source && steps.is_partial();
+    if let Some(earlier) = at_arrival(control, &alias, &flow).ok().flatten().filter(|_| has_other_topics) {
+        let mut arriving = BTreeSet::from_iter(steps.topics_at(side).await?);
+        let copied = steps.copied_by(&flow).await?;
+        steps
+            .asked
+            .already_moved
+            .iter()
+            .filter_map(|topic| copied.get(topic))
+            .for_each(|remote| _ = arriving.remove(remote));
+        let is_arriving =
+            |acl: &TopicAcl| acl.topics.prefix().is_none() && arriving.contains(&acl.topics.name);
+        acls.retain(is_arriving);
+        acls.extend(earlier.into_iter().filter(|acl| !is_arriving(acl)));
+    }
+
+    let inbound = if side == Side::Target { flow.id() } else { flow.reversed().id() };
+    if control.has_document(&inbound, FOR_FAILOVER) && !steps.is_partial() {
+        control.remove_document(&inbound, FOR_FAILOVER).await.map_err(NotDone::not_yet)?;
+    }
+    control
+        .write_document_at(&alias, &flow.pair_id(), AT_ARRIVAL, &stored(&acls))
+        .await
+        .map_err(NotDone::not_yet)
+}
+
+/// Has a flow follow the ACLs that were created or deleted since its last pass, because the move is going to stop it.
+pub(super) async fn sync_once_more(context: &FailoverContext, flow: &Flow, findings: &mut Findings) {
+    let id = flow.id();
+    if !flow.sync_topic_acls {
+        return;
+    }
+    let reason = match context.flows.get(&id) {
+        Some(running) => match timeout(LAST_PASS_LIMIT, running.sync_acls()).await {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => error.to_string(),
+            Err(_) => format!("the sync took longer than {LAST_PASS_LIMIT:?}"),
+        },
+        None => format!("{id} does not run in this process"),
+    };
+    findings.note(format!(
+        "{} may lack the changes of topic ACLs since the last ACL sync: {reason}",
+        flow.target
+    ));
+}
+
+/// Stores what has changed at the side that clients leave. This happens once, before closing that side changes its ACLs.
+pub(super) async fn note_departure(steps: &Steps, side: Side) -> Result<(), NotDone> {
+    let control = &steps.context.control;
+    if !follows_changes(control, &steps.flow()?) || changes(steps)?.is_some() {
+        return Ok(());
+    }
+    control.read_documents_at(&steps.alias(side)?, &steps.id).await.map_err(NotDone::not_yet)?;
+    let found = read_changes(control, &steps.leg(side.outgoing()).await?).await?;
+    steps.store(CHANGES, &StoredChanges { operation: steps.asked.id.clone(), ..found }).await
+}
+
+/// If a user has configured both flows, each cluster has applications of its own.
+fn follows_changes(control: &Control, flow: &Flow) -> bool {
+    flow.sync_topic_acls && [flow.id(), flow.reversed().id()].iter().any(|id| control.is_derived(id))
+}
+
+/// What has changed at the source of a flow since clients arrived there.
+async fn read_changes(control: &Control, leg: &Leg) -> Result<StoredChanges, NotDone> {
+    let Some(arrival) = at_arrival(control, &leg.flow.source, &leg.flow)? else {
+        return Ok(StoredChanges::default());
+    };
+    let Some(now) = read_acls(&leg.source, &leg.flow.source).await? else {
+        return Ok(StoredChanges::default());
+    };
+    let names =
+        leg.topics().await?.into_iter().map(|topic| (topic.clone(), leg.remote_topic(&topic))).collect();
+    let mut found = AclChanges::between(&arrival, &now.of_topics, &names);
+    if !control.is_derived(&leg.flow.id()) {
+        // On the way out, the ACL sync and the operation's own grants add what is missing.
+        found.added.clear();
+    }
+    Ok(StoredChanges {
+        operation: String::new(),
+        added: stored(&found.added),
+        removed: stored(&found.removed),
+    })
+}
+
+/// Keeps storing the changes at each active cluster, for the day when it no longer answers.
+pub(super) async fn keep_stored(operations: &FailoverOperations) {
+    let (context, mut failures) = (&operations.context, BTreeMap::<String, LastFailure>::new());
+    loop {
+        sleep(INTERVAL).await;
+        for flow in &context.control.applied_flows().flows {
+            if flow.paused || !follows_changes(&context.control, flow) || context.is_away(&flow.source) {
+                continue;
+            }
+            match store_for_failover(operations, flow).await {
+                Ok(()) => drop(failures.remove(&flow.id())),
+                Err(error) => {
+                    if let Some(error) = failures.entry(flow.id()).or_default().news(&error) {
+                        warn!(
+                            flow = flow.id(),
+                            error, "failed to store the ACL changes that a failover would apply, retrying"
+                        );
+                    }
+                }
+            }
+        }
+    }
+}
+
+async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Result<(), NotDone> {
+    let (context, control, id) = (&operations.context, &operations.context.control, flow.id());
+    let record = context.active_record(flow);
+    let is_active = !operations.runs(flow)
+        && record
+            .iter()
+            .flatten()
+            .any(|record| record.writes_at() == Some(&flow.source) || !record.moved_topics.is_empty());
+    // The daemon that runs the flow does it, with the flow's connections.
+    let Some(handle) = context.flows.get(&id).filter(|_| is_active) else { return Ok(()) };
+    let found = read_changes(control, &Leg::new(flow.clone(), handle.source, handle.target)?).await?;
+    if control.intact_document(&id, FOR_FAILOVER).unwrap_or_default() == found {
+        return Ok(());
+    }
+    // An operation that has begun meanwhile may have closed the source, which is no change by a user.
+    for alias in [&flow.source, &flow.target] {
+        control.read_documents_at(alias, &id).await.map_err(NotDone::not_yet)?;
+    }
+    if context.active_record(flow) != record {
+        return Ok(());
+    }
+    control.write_document(&id, FOR_FAILOVER, &found).await.map_err(NotDone::not_yet)
+}
+
+fn changes(steps: &Steps) -> Result<Option<AclChanges>, NotDone> {
+    let control = &steps.context.control;
+    let stored = match steps.asked.kind {
+        OperationKind::Failover => {
+            control.intact_document(&steps.id, FOR_FAILOVER).filter(|_| !steps.is_partial())
+        }
+        _ => control.document(&steps.id, CHANGES)?.filter(|stored| stored.operation == steps.asked.id),
+    };
+    Ok(stored.map(|stored| {
+        let mut changes = AclChanges::default();
+        (changes.added, changes.removed) = (parsed(stored.added), parsed(stored.removed));
+        changes
+    }))
+}
+
+/// What the side that opens needs in order to follow these changes. `present` must not have the ACLs with which the side was closed.
+pub(super) async fn reconcile(
+    steps: &Steps,
+    alias: &str,
+    present: &ClusterAcls,
+    findings: &mut Findings,
+) -> Result<Reconciliation, NotDone> {
+    let Some(changes) = changes(steps)? else { return Ok(Reconciliation::default()) };
+    let own = likely_own_principal(&steps.context.control.configuration(), alias).await;
+    let found = changes.reconcile(&present.of_topics, own.as_deref());
+    if let Some(TopicAcl { topics, principal, operation, .. }) = found.still_in_effect.first() {
+        findings.note_gap(format!(
+            "ACLs were removed at the cluster that clients have left, but wider ACLs at {alias} still have their effect ({} in all, such as \
+             {operation} on {} for {principal}); narrow those yourself",
+            found.still_in_effect.len(), topics.name
+        ));
+    }
+    Ok(found)
+}

@@ -1,0 +1,162 @@
+//! Tests that Strait itself keeps its access when it denies or grants writes to applications.
+//!
+//! Kafka has no request that tells a client its principal, and brokers can map a login to any name. So Strait asks a broker for its
+//! permissions. If it has lost one, it takes one DENY after the other back until the permission returns.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use strait_client::{Cluster, Connection, ErrorCode};
+use strait_failover::operation::Side;
+use strait_failover::permissions::FirstAcls;
+use strait_failover::report::Findings;
+use strait_replicator_core::acl_plan::{OwnAccess, TopicAcl};
+use strait_replicator_flow::flow::{acl_as_request, test_own_access};
+use strait_wire::message::describe_acls::DescribeAclsRequest;
+use tokio::time::{Instant, sleep};
+
+use super::created_acls::{CreatedAcls, create_acls};
+use super::outcome::NotDone;
+use super::steps::Steps;
+use crate::failover::own_permissions::{any_connection, unwritable};
+
+/// A broker learns of an ACL a moment after the controller has accepted it.
+const PROPAGATION_LIMIT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Creates the DENY ACLs in `missing`, and leaves none in `made` that applies to Strait. Returns a note for the report.
+pub(super) async fn deny_others(
+    cluster: &Cluster,
+    alias: &str,
+    made: &mut CreatedAcls,
+    missing: &BTreeSet<TopicAcl>,
+) -> Result<Option<String>, NotDone> {
+    let topics_of =
+        |acls: &BTreeSet<TopicAcl>| BTreeSet::from_iter(acls.iter().map(|acl| acl.topics.name.clone()));
+    let closed_earlier = topics_of(made.all());
+    let topics = Vec::from_iter(&closed_earlier | &topics_of(missing));
+    if topics.is_empty() {
+        return Ok(None);
+    }
+    let connection = any_connection(cluster).await.map_err(|error| NotDone::at_cluster(alias, &error))?;
+    let broker = Broker { alias, connection };
+    let before = broker.unwritable(&topics).await;
+    made.create(missing).await?;
+    let never_writable = match before {
+        // An attempt that was interrupted may have locked Strait out of the topics that it has closed.
+        Ok(before) => &before - &closed_earlier,
+        Err(reason) => {
+            return Ok(Some(format!("Strait could not test whether it may still write at {reason}")));
+        }
+    };
+    if let Some(last) = missing.last() {
+        broker.await_acl(last, true).await?;
+    }
+    let Some(topic) = (&broker.unwritable(&topics).await? - &never_writable).pop_first() else {
+        return Ok(None);
+    };
+    let Some(own) = broker.find_own_principal(made, topic).await? else { return Ok(None) };
+    made.delete(|acl| acl.principal == own).await?;
+    Ok(Some(format!(
+        "{alias} knows Strait as {own}, so that principal may still write there; set clusters.{alias}.principal to it"
+    )))
+}
+
+/// Gives Strait ACLs of its own where it needs them before topics get their `first` ones. Returns the topics that must get no ACL.
+pub(super) async fn keep_access(
+    steps: &Steps,
+    side: Side,
+    present: &BTreeSet<TopicAcl>,
+    first: FirstAcls,
+    findings: &mut Findings,
+) -> Result<FirstAcls, NotDone> {
+    let (alias, cluster) = (steps.alias(side)?, steps.cluster(side).await?);
+    let configuration = steps.context.control.configuration();
+    let Some((topic, login)) = first.topics.first().zip(configuration.clusters.get(&alias)) else {
+        return Ok(first);
+    };
+    match test_own_access(&cluster, login, &format!("{}.move", steps.id), present).await {
+        Ok(OwnAccess::Unaffected) => {}
+        Ok(OwnAccess::NeedsAclFor(own)) => {
+            create_acls(
+                &cluster,
+                &alias,
+                &Vec::from_iter(first.own_acls(&own).map(|acl| acl_as_request(&acl))),
+            )
+            .await?
+        }
+        Ok(_) => {
+            findings.note_gap(format!(
+                "topics at {alias} stay open to everybody ({} in all, such as {topic}), because their first ACL would lock Strait out; \
+                 set clusters.{alias}.principal, and create the ACLs for Strait and the applications yourself", first.topics.len()));
+            return Ok(first);
+        }
+        // Applications must not wait for a test.
+        Err(error) => {
+            findings.note(format!("Strait could not test whether it keeps its access at {alias}: {error}"))
+        }
+    }
+    Ok(FirstAcls::default())
+}
+
+/// All questions go to one broker, because brokers apply a change at different times.
+struct Broker<'a> {
+    alias: &'a str,
+    connection: Connection,
+}
+
+impl Broker<'_> {
+    /// The principal whose DENY keeps Strait from writing to a topic. The ACLs of all others are put back.
+    async fn find_own_principal(
+        &self,
+        made: &mut CreatedAcls,
+        topic: String,
+    ) -> Result<Option<String>, NotDone> {
+        let candidates = Vec::from_iter(made.all().iter().filter(|acl| acl.topics.name == topic).cloned());
+        for candidate in candidates {
+            made.delete(|acl| *acl == candidate).await?;
+            self.await_acl(&candidate, false).await?;
+            if self.unwritable(std::slice::from_ref(&topic)).await?.is_empty() {
+                return Ok(Some(candidate.principal));
+            }
+            made.create(&[candidate].into()).await?;
+        }
+        Ok(None)
+    }
+
+    async fn unwritable(&self, topics: &[String]) -> Result<BTreeSet<String>, NotDone> {
+        unwritable(&self.connection, topics).await.map_err(|error| NotDone::at_cluster(self.alias, &error))
+    }
+
+    async fn await_acl(&self, acl: &TopicAcl, is_present: bool) -> Result<(), NotDone> {
+        let acl = acl_as_request(acl);
+        let request = DescribeAclsRequest {
+            resource_type_filter: acl.resource_type,
+            resource_name_filter: Some(acl.resource_name),
+            pattern_type_filter: acl.pattern_type,
+            principal_filter: Some(acl.principal),
+            host_filter: Some(acl.host),
+            operation: acl.operation,
+            permission_type: acl.permission,
+        };
+        let deadline = Instant::now() + PROPAGATION_LIMIT;
+        while Instant::now() < deadline {
+            let response = self
+                .connection
+                .call(&request)
+                .await
+                .map_err(|error| NotDone::at_cluster(self.alias, &error))?;
+            if !ErrorCode(response.error_code).is_ok() {
+                return Err(NotDone::at_cluster(self.alias, &ErrorCode(response.error_code)));
+            }
+            if response.resources.is_empty() != is_present {
+                return Ok(());
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Err(NotDone::not_yet(format!(
+            "a broker of {} has not applied a changed ACL within {PROPAGATION_LIMIT:?}",
+            self.alias
+        )))
+    }
+}
