@@ -1,6 +1,7 @@
 //! One partition of any topic, read batch by batch beside the copy tasks: internal topics, and what must be looked up.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -46,6 +47,8 @@ pub struct PartitionReader {
     /// Producers whose records are left out.
     left_out: Arc<BTreeSet<i64>>,
     rules: Arc<RecordRules>,
+    /// Offsets that [`Self::read`] need not fetch.
+    skipped: Range<i64>,
 }
 
 /// Who leads it.
@@ -73,7 +76,15 @@ impl PartitionReader {
     /// Reads everything, also records of open and aborted transactions.
     pub fn new(cluster: Cluster, topic: String, partition: i32) -> Self {
         let isolation = IsolationLevel::ReadUncommitted;
-        Self { cluster, topic, partition, isolation, left_out: Arc::default(), rules: Arc::default() }
+        Self {
+            cluster,
+            topic,
+            partition,
+            isolation,
+            left_out: Arc::default(),
+            rules: Arc::default(),
+            skipped: 0..0,
+        }
     }
 
     /// Reads committed records only: it ends where the first open transaction begins.
@@ -84,6 +95,11 @@ impl PartitionReader {
     /// Leaves out what these producers wrote.
     pub fn without(self, producers: Arc<BTreeSet<i64>>) -> Self {
         Self { left_out: producers, ..self }
+    }
+
+    /// Lets [`Self::read`] jump over offsets that are known to have only records which are left out.
+    pub fn skipping(self, skipped: Range<i64>) -> Self {
+        Self { skipped, ..self }
     }
 
     /// Reads a source as the flow copies it: filtered, and with changed headers. Translated schema ids read as 0.
@@ -222,6 +238,10 @@ impl PartitionReader {
         let end = self.offset(ListOffsetsAt::Latest).await?;
         let mut offset = from;
         while offset < end {
+            if self.skipped.contains(&offset) {
+                offset = self.skipped.end;
+                continue;
+            }
             let before = offset;
             for batch in self.batches(leader, offset).await? {
                 offset = offset.max(batch.next_offset);

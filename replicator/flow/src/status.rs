@@ -53,7 +53,7 @@ mod verifications;
 // Workers that share flows.
 mod workers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -121,6 +121,9 @@ pub struct FlowStatus {
     /// The groups work at the target, so the flow does not commit offsets there.
     #[serde(skip)]
     pub holds_groups: bool,
+    /// What is wrong with the topics whose clients have moved to the target, while the flow copies the others.
+    #[serde(skip)]
+    pub moved_topics_problem: Option<String>,
     /// The first of `errors`.
     pub last_error: Option<String>,
     /// When it was met last, milliseconds since 1970.
@@ -204,6 +207,16 @@ impl FlowStatus {
         self.groups_error.as_deref().or(self.checkpoints_error.as_deref())
     }
 
+    /// Whether the groups were last synced before the copy of a partition that they read had begun, or not at all.
+    pub fn awaits_group_sync(&self) -> bool {
+        let uncopied = BTreeSet::from_iter(self.groups.uncopied_partitions());
+        let mut running = self.partitions.iter().filter(|one| one.state == StateName::Running);
+        !self.is_synced_elsewhere
+            && self.groups_error.is_none()
+            && running
+                .any(|one| self.groups.at_ms == 0 || uncopied.contains(&(one.topic.as_str(), one.partition)))
+    }
+
     pub fn topics(&self) -> Vec<TopicStatus> {
         let (mut topics, hidden) = (partitions::topics(&self.partitions), self.hidden_names());
         topics.retain(|one| !hidden.contains(one.topic.as_str()));
@@ -226,6 +239,7 @@ impl DaemonStatus {
             inactive: None,
             settings: None,
             holds_groups: false,
+            moved_topics_problem: None,
             last_error: None,
             last_error_at_ms: None,
             errors: Vec::new(),

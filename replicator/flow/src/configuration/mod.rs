@@ -29,7 +29,9 @@ use strait_replicator_core::shares::Part;
 use key::keys;
 
 pub use address::Addresses;
-pub use cluster::{Cluster, GrantType, Mechanism, Sasl, SchemaRegistry, Secret, Tls, TokenProvider};
+pub use cluster::{
+    Cluster, GrantType, Mechanism, Sasl, SchemaRegistry, Secret, Tls, TokenProvider, own_certificate,
+};
 pub(crate) use flow::LossPolicies;
 pub use flow::{
     AddedHeader, Compression, DefaultsOf, Delivery, Flow, GapPadding, Isolation, OffsetSyncs, Offsets,

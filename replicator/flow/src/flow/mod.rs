@@ -22,6 +22,8 @@ mod losses;
 pub mod mm2;
 // Whether clusters answer, and where the source ends.
 mod monitor;
+// What planners keep in the state topic between runs.
+mod notes;
 // Offsets of one side as offsets of the other.
 mod offsets;
 // Which instance may write.
@@ -53,7 +55,7 @@ mod sync_error;
 // Starts and restarts the parts of a flow.
 mod task;
 
-pub use acls::{acl_as_request, subnet_support, topic_acls};
+pub use acls::{AccessTestError, acl_as_request, subnet_support, test_own_access, topic_acls};
 pub use copy::{offers_transactions, padding_codec, records_beyond};
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;
@@ -63,7 +65,7 @@ pub use offsets::question::Direction;
 pub use offsets::stored::StoredOffsets;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
-pub use planner::Listings;
+pub use planner::{Listings, reopened_record};
 pub use refill::Refill;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;

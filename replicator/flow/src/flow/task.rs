@@ -211,6 +211,7 @@ impl Running {
         shutdown: &mut watch::Receiver<bool>,
     ) -> CopyTaskEnd {
         let (planner, live, shard) = (self.planner, self.live, self.shard.clone());
+        let (followed, newest) = (live.subscribe(), settings.clone());
         let plan = async move {
             tokio::select! {
                 () = planner.run() => {}
@@ -238,6 +239,10 @@ impl Running {
         if let CopyTaskEnd::Stopped { is_clean } = end {
             ownership.release(is_clean).await;
             self.state.refresh_copy().await;
+        }
+        // A move locks out an owner that is slow to stop. If that owner has new settings it starts again, as it may be the only instance.
+        if end == CopyTaskEnd::Fenced && followed.borrow().version != newest.borrow().version {
+            end = CopyTaskEnd::MustReload;
         }
         info!(flow = %self.shard, ?end, "flow is stopped");
         end

@@ -19,11 +19,13 @@ pub struct Inactive {
     pub since_ms: i64,
     /// What the operator can do next.
     pub next_step: String,
+    /// Nothing copies back from the target, so the records that clients write there exist nowhere else.
+    pub lacks_copy: bool,
 }
 
 impl Inactive {
     pub fn new(is_failed_over: bool, since_ms: i64, next_step: String) -> Self {
-        Self { is_failed_over, since_ms, next_step }
+        Self { is_failed_over, since_ms, next_step, lacks_copy: false }
     }
 }
 

@@ -76,16 +76,11 @@ impl LossStatus {
         let too_many = self.ledger.len().saturating_sub(LEDGER_ENTRIES);
         self.ledger.drain(..too_many);
     }
-
-    /// Forgets the entries of a part, which stay counted.
-    pub(super) fn remove(&mut self, shard: &Shard) {
-        self.ledger.retain(|entry| !shard.has(&entry.topic, entry.partition));
-    }
 }
 
 impl DaemonStatus {
     /// A range was lost now.
-    pub(crate) fn record_loss(&self, flow: &str, entry: LedgerEntry) {
+    pub fn record_loss(&self, flow: &str, entry: LedgerEntry) {
         self.update(flow, |flow| {
             if let Some(count) = flow.losses.counts.iter_mut().find(|count| count.reason == entry.reason) {
                 count.ranges += 1;
@@ -98,7 +93,7 @@ impl DaemonStatus {
     /// Takes over what the state topic has of a part's losses. They were counted when they happened.
     pub(crate) fn set_ledger(&self, shard: &Shard, ledger: Vec<LedgerEntry>) {
         self.update(&shard.flow, |flow| {
-            flow.losses.remove(shard);
+            flow.losses.ledger.retain(|entry| !shard.has(&entry.topic, entry.partition));
             flow.losses.extend(ledger);
         });
     }
@@ -134,7 +129,11 @@ mod tests {
             status.record_loss("a--b", entry(offset as i64));
         }
         assert_eq!(count(), (LEDGER_ENTRIES, Some((many, 2 * many))));
+        let successors = ["a--b#0/2", "a--b#1/2"].map(|name| name.parse::<Shard>().expect("a shard"));
+        successors.iter().for_each(|successor| status.update_shard(successor, |_| {}));
         status.remove_shard(&shard);
+        assert_eq!(count().0, LEDGER_ENTRIES, "the parts that have taken over keep their entries");
+        successors.iter().for_each(|successor| status.remove_shard(successor));
         assert_eq!(count(), (0, Some((many, 2 * many))));
     }
 }

@@ -200,6 +200,14 @@ impl FlowStatus {
             Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
             None => !parts.running.is_empty() || merged.state == StateName::Standby,
         };
+        if merged.state == StateName::Standby {
+            // The list dates from when this instance last ran the flow.
+            merged.not_copied = Arc::default();
+        } else if self.inactive.is_some() {
+            // A flow whose clients have left does not refresh its topics, so their problems may have been solved since.
+            merged.not_copied =
+                Arc::new(self.not_copied.iter().filter(|topic| !topic.state.is_problem()).cloned().collect());
+        }
         merged.records_total = parts.records_before;
         merged.bytes_total = parts.bytes_before;
         merged.repeated_records_total = parts.repeated_before;
@@ -241,6 +249,7 @@ impl FlowStatus {
             merged.lag_records.take_if(|records| *records == 0);
             merged.last_error.get_or_insert(problem);
         }
+        merged.last_error = merged.last_error.or_else(|| self.moved_topics_problem.clone());
         merged.last_error_at_ms = merged.errors.first().map(|error| error.at_ms);
         merged
     }
@@ -364,10 +373,14 @@ impl DaemonStatus {
                 flow.parts.bytes_before += gone.bytes_before + gone.bytes_total;
                 flow.parts.repeated_before += gone.repeated_before + gone.repeated_records_total;
             }
-            if shard.is_first() {
+            // After a change of `shards`, the new parts may start before the old ones are removed.
+            let running = &flow.parts.running;
+            if !running.keys().any(Shard::is_first) {
                 flow.not_copied = Arc::default();
             }
-            flow.losses.remove(shard);
+            flow.losses
+                .ledger
+                .retain(|entry| running.keys().any(|part| part.has(&entry.topic, entry.partition)));
             // As long as no part runs here.
             flow.state = StateName::Standby;
         });

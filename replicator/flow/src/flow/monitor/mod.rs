@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -98,6 +99,12 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
         if looks >= LOOKS_BEFORE_STORED && (flow.paused || !parts.is_shared) {
             status.set_stored_partitions(&id, stored.partitions(source, target).await);
             status.set_hidden_topics(&id, stored.hidden_topics());
+            // A paused flow does not load its ledger, and operations add to it.
+            if flow.paused
+                && let Some(ledger) = stored.ledger(source).await
+            {
+                status.set_ledger(&Shard::whole(&id), ledger);
+            }
         }
         let unmeasured = status.unmeasured(&id, UNMEASURED_AFTER);
         if unmeasured.is_empty() {

@@ -14,7 +14,7 @@ use crate::configuration::Flow;
 use crate::flow::hidden_topics::HiddenTopicSearch;
 use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
-use crate::status::{HiddenTopic, PartitionStatus, SameOffsetsStatus};
+use crate::status::{HiddenTopic, LedgerEntry, PartitionStatus, SameOffsetsStatus};
 use crate::store::Store;
 
 /// Between lists of the source's topics.
@@ -74,6 +74,30 @@ impl<'a> StoredPositions<'a> {
     /// The topics with a position that the source hid when it was last listed.
     pub(super) fn hidden_topics(&self) -> Vec<HiddenTopic> {
         self.listed.as_ref().map(|listed| listed.hidden.clone()).unwrap_or_default()
+    }
+
+    /// The flow's ledger as the last look has read it. While the source is away, it also has the entries of earlier sources.
+    pub(super) async fn ledger(&self, source: &WatchedCluster) -> Option<Vec<LedgerEntry>> {
+        let source_id =
+            source.cluster().await.and_then(|source| source.cluster_id()).filter(|id| !id.is_empty());
+        let id = self.flow.id();
+        let entries = self.view.state.iter().filter_map(|record| match record {
+            (
+                Key::Loss { flow, source_cluster_id, topic, partition, first_offset },
+                Value::Loss { reason, last_offset, at_ms },
+            ) if *flow == id && source_id.as_ref().is_none_or(|id| id == source_cluster_id) => {
+                Some(LedgerEntry {
+                    topic: topic.clone(),
+                    partition: *partition,
+                    reason: reason.clone(),
+                    first_offset: *first_offset,
+                    last_offset: *last_offset,
+                    at_ms: *at_ms,
+                })
+            }
+            _ => None,
+        });
+        (self.view.next_offset() > 0).then(|| entries.collect())
     }
 
     /// The next look lists the source again.

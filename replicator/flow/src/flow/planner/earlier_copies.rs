@@ -213,6 +213,14 @@ impl Planner {
                  stored offsets and replicates the source partitions from the beginning"
             );
         }
+        // A comparison would wait for a partition that the source does not serve, and so would all others.
+        let places = Vec::from_iter(filled.iter().map(|(name, _)| (name.topic.clone(), name.partition)));
+        let served = BTreeMap::from_iter(self.list(&places, ListOffsetsAt::Latest).await?);
+        for (name, _) in
+            filled.extract_if(.., |(name, _)| !served.contains_key(&(name.topic.clone(), name.partition)))
+        {
+            fresh.remove(&name);
+        }
         Ok(filled)
     }
 

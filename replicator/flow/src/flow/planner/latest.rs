@@ -12,9 +12,9 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
 use tracing::info;
 
-use super::notes::{self, Notes};
 use super::{PlanError, Planner};
 use crate::clock::unix_ms;
+use crate::flow::notes::{self, Notes};
 
 /// The notes with the ends of a topic are written before the one with their moment, which shows that they are complete.
 const ENDS: &str = "latest-ends/";

@@ -18,8 +18,6 @@ mod latest;
 mod leaders;
 // Metadata of both clusters.
 mod listing;
-// What planners keep in the state topic between runs.
-mod notes;
 // How often clusters are asked.
 mod pacing;
 // First positions of partitions, and recreated topics.
@@ -30,6 +28,8 @@ mod remote_topics;
 mod requests;
 // Which topics are copied.
 mod selection;
+// The shards that share a rate limit.
+mod shards_in_use;
 // Continuing the copy of another flow.
 mod succession;
 // Tombstones that the flow can have missed.
@@ -58,6 +58,7 @@ use tracing::warn;
 use super::assignment::{Assignment, End};
 use super::live::LiveFlow;
 use super::losses::Losses;
+use super::notes::Notes;
 use super::provenance::Provenance;
 use crate::clock::unix_ms;
 use crate::configuration::Flow;
@@ -71,11 +72,11 @@ use hidden_topics::HiddenTopics;
 use latest::LatestEnds;
 use listing::Listing;
 pub use listing::Listings;
-use notes::Notes;
-pub(super) use notes::has_operation_between;
 use requests::TopicRequests;
+use shards_in_use::ShardsInUse;
 use succession::Succession;
 use tombstones::TombstoneWatches;
+pub use tombstones::reopened_record;
 
 /// Between two looks at the clusters that were asked for, and while something is on its way.
 const SOONEST: Duration = Duration::from_millis(100);
@@ -405,9 +406,12 @@ impl Planner {
     fn assignments(&self, listing: &Listing, selected: &[Selected<'_>]) -> (Vec<Assignment>, bool) {
         let Listing { target, settings, .. } = listing;
         let mut assignments = Vec::new();
+        let shards =
+            ShardsInUse::of(&self.context.flow, &self.context.shard, selected.iter().map(|one| one.topic));
         let mut is_complete = true;
         for one @ Selected { topic, remote } in selected {
             let remote_topic = target.topics.get(remote);
+            let shards_of_table = shards.of_table(self.context.flow.rate_limit_of(&topic.name));
             // The first shard creates and widens the remote topics, also those of which it has no partition.
             is_complete &= one.is_ready(listing) || !self.context.shard.is_first();
             let own =
@@ -445,6 +449,8 @@ impl Planner {
                     target_compacts_soon: settings.compacts_soon(remote),
                     source_is_compacted: settings.is_compacted(&topic.name),
                     refills_until: self.refills.get(&name).copied().unwrap_or(0),
+                    shards_of_flow: shards.of_flow(),
+                    shards_of_table,
                     name,
                 });
             }

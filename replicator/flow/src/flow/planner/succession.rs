@@ -16,8 +16,8 @@ use strait_replicator_core::state_record::Key;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::notes::{self, Notes};
 use super::{PlanError, Planner};
+use crate::flow::notes::{self, Notes};
 use crate::flow::restart::restart_record;
 
 const NOTE: &str = "continued/";

@@ -18,14 +18,15 @@ use tokio::time::Instant;
 use tracing::{debug, error, warn};
 
 use super::Planner;
-use super::notes::{self, Notes};
 use super::topic_configs::Settings;
 use crate::clock::unix_ms;
+use crate::flow::notes::{self, Notes};
 use crate::partition_reader::{PartitionError, PartitionReader};
 use crate::state_topic::StateError;
 use crate::status::{LedgerEntry, MISSED_TOMBSTONES};
 
 const NOTE: &str = "tombstones/";
+const REOPENED: &str = "reopened/";
 /// With the longest topic names, a note of this many partitions still fits into a batch of Kafka's default size.
 const PARTITIONS_PER_NOTE: usize = 1_000;
 /// The time between two rounds is this fraction of the shortest `delete.retention.ms`, within `ROUND_MS`.
@@ -41,11 +42,18 @@ const FETCH_BYTES: i32 = 4 << 20;
 /// `delete.retention.ms` of its topic at that time.
 type StoredWatch = (String, i32, i64, Option<i64>, i64);
 
+/// The record by which a move tells a flow that everything which it has yet to copy of a compacted topic was written after this time.
+pub fn reopened_record(flow: &str, topic: &str, at_ms: i64) -> (Key, Value) {
+    notes::record(flow, &format!("{REOPENED}{topic}"), &json!([topic, at_ms]))
+}
+
 /// The compacted partitions of one shard.
 #[derive(Default)]
 pub(super) struct TombstoneWatches {
     /// What earlier runs stored, until the partition begins.
     stored: BTreeMap<TopicPartition, (i64, Option<i64>, i64)>,
+    /// By topic; see [`reopened_record`].
+    reopened_at_ms: BTreeMap<String, i64>,
     /// Each watch with the `delete.retention.ms` of its topic.
     watches: BTreeMap<TopicPartition, (TombstoneWatch, i64)>,
     /// The notes as they were written last.
@@ -64,7 +72,8 @@ impl TombstoneWatches {
             let newest = stored.entry(TopicPartition { topic, partition }).or_insert(watch);
             *newest = watch.max(*newest);
         }
-        Self { stored, ..Self::default() }
+        let reopened_at_ms = notes.starting_with::<(String, i64)>(flow, REOPENED).into_iter().collect();
+        Self { stored, reopened_at_ms, ..Self::default() }
     }
 
     /// Begins to watch a partition if its topic is or was compacted. `has_copy` says that the target has earlier records of it.
@@ -79,6 +88,9 @@ impl TombstoneWatches {
             || Some((if has_copy { 0 } else { unix_ms() }, None, settings.delete_retention_ms(&name.topic)?));
         let stored = self.stored.remove(name).filter(|_| has_copy);
         let Some((caught_up_at_ms, overdue_from, retention_ms)) = stored.or_else(unknown) else { return };
+        // Offsets that were already overdue have yet to be searched.
+        let reopened_at_ms = self.reopened_at_ms.get(&name.topic).filter(|_| overdue_from.is_none());
+        let caught_up_at_ms = caught_up_at_ms.max(reopened_at_ms.copied().unwrap_or(0));
         let watch = TombstoneWatch::new(overdue_from.unwrap_or(position), caught_up_at_ms);
         self.watches.insert(name.clone(), (watch, retention_ms));
         (self.has_new_watches, self.next_round) = (true, None);
@@ -201,6 +213,11 @@ impl Planner {
         progress: CopyProgress,
         deadline: Instant,
     ) -> Result<(), CheckError> {
+        // Heartbeats are compacted, but nobody deletes one.
+        if self.context.selection.policy.is_heartbeats_topic(&name.topic) {
+            watch.on_complete(offsets.end, progress);
+            return Ok(());
+        }
         if Instant::now() >= deadline {
             return Ok(());
         }

@@ -71,7 +71,7 @@ impl Notes {
 }
 
 /// Whether an operation has ever moved clients between the clusters of a flow, by the state topic of either cluster.
-pub(in crate::flow) fn has_operation_between(state: &State, flow: &Flow) -> bool {
+pub(super) fn has_operation_between(state: &State, flow: &Flow) -> bool {
     let documents = [
         key(&flow.pair_id(), "active"),
         key(&flow.id(), "operation"),
