@@ -10,8 +10,6 @@
 mod daemon;
 // The configuration types and functions of earlier versions.
 mod compat;
-// Keeps changes from undoing a failover.
-mod failover_guard;
 // The log of the process, as far as REST controls it.
 mod log;
 // Resumes flows whose pauses have ended.

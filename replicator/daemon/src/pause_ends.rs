@@ -9,8 +9,6 @@ use strait_replicator_operations::control::{Author, Control, Edit, How};
 use strait_replicator_operations::failover::Failover;
 use tracing::warn;
 
-use crate::failover_guard::was_operated_since;
-
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs forever.
@@ -22,8 +20,7 @@ pub(crate) async fn resume_when_due(control: Control, failover: Failover) {
         due.retain(|(_, end)| end.until_ms <= unix_ms());
         failures.retain(|id, _| due.iter().any(|(flow, _)| flow == id));
         for (id, end) in due {
-            let Some(desired) = control.flow(&id) else { continue };
-            let resumes = !was_operated_since(&failover, &desired.flow, end.since_ms);
+            let resumes = !failover.operations.relies_on_pause(&id);
             let author = Author { name: "strait".to_owned(), reason: "the timed pause has ended".to_owned() };
             match control.edit(&id, Edit::EndPause { end, resumes }, &How { author, ..How::default() }).await
             {

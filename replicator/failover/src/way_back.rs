@@ -54,16 +54,13 @@ impl InverseNames {
         let (before, after) = probed.split_once(PROBE)?;
         let keeps_names = before.is_empty() && after.is_empty();
         let (before, after) = (literal(before), literal(after));
-        let remote = |pattern: &String| {
-            let inner = pattern.trim().trim_start_matches('^').trim_end_matches('$');
-            if keeps_names { pattern.clone() } else { format!("{before}(?:{inner}){after}") }
-        };
         let mut names = Self {
-            topics: forward.topics.iter().map(remote).collect(),
-            topics_exclude: forward.topics_exclude.iter().map(remote).collect(),
             rename_pattern: (!keeps_names).then(|| format!("{before}(.+){after}")),
-            remote_topic_names: BTreeMap::new(),
+            ..Self::default()
         };
+        let remote =
+            |patterns: &[String]| patterns.iter().map(|pattern| names.remote_pattern(pattern)).collect();
+        (names.topics, names.topics_exclude) = (remote(forward.topics), remote(forward.topics_exclude));
         if !keeps_names {
             names.topics_exclude.push(format!(r"{before}(?:.*[._-])?{HEARTBEATS_TOPIC}{after}"));
             names.topics_exclude.extend(forward.own_topics.iter().map(|topic| literal(topic)));
@@ -76,6 +73,14 @@ impl InverseNames {
             }
         }
         Some(names)
+    }
+
+    /// A pattern for the remote names of the topics that `pattern` matches, except for those in `remote_topic_names`.
+    pub fn remote_pattern(&self, pattern: &str) -> String {
+        let inner = pattern.trim().trim_start_matches('^').trim_end_matches('$');
+        self.rename_pattern
+            .as_ref()
+            .map_or_else(|| pattern.to_owned(), |rule| rule.replacen("(.+)", &format!("(?:{inner})"), 1))
     }
 
     fn invert(&self, copied: &CopiedTopics) -> bool {

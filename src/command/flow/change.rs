@@ -1,6 +1,5 @@
 //! What is changed of flows.
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -12,7 +11,7 @@ use super::limit::{self, LimitArguments};
 use super::settings::{Setting, body, key, setting};
 use crate::Failure;
 use crate::command::daemon::{DaemonArguments, Request, change_rows, flow, show_values};
-use crate::command::kafka::{Output, confirm, time};
+use crate::command::kafka::{Output, time};
 
 #[derive(Subcommand)]
 pub(super) enum Action {
@@ -64,7 +63,13 @@ pub(super) enum Action {
         until: Option<i64>,
     },
     /// Resume a paused flow.
-    Resume(Changed),
+    Resume {
+        #[command(flatten)]
+        of: Changed,
+        /// Also resume a flow whose clients have moved to its target. This can write old records behind newer ones there.
+        #[arg(long)]
+        force: bool,
+    },
     /// Restart a flow, which resumes where it stopped.
     Restart(Changed),
     /// Delete a flow. The topics that it has copied to the target are kept.
@@ -111,12 +116,12 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
                 Effect::Paused,
             )
         }
-        Action::Resume(of) => {
-            // Scripts that were written for earlier versions have no terminal, and are only warned.
-            if warn_if_inactive(daemon, &of.flow) && !of.change.is_dry() && std::io::stdin().is_terminal() {
-                confirm(&format!("resume flow {} anyway", of.flow), false)?;
-            }
-            of.tell(daemon, output, "resume", Effect::Running)
+        Action::Resume { of, force } => {
+            warn_if_inactive(daemon, &of.flow);
+            let (path, query) =
+                (["v1", "flows", &of.flow, "resume"], Vec::from_iter(force.then_some(("force", "true"))));
+            let request = Request { method: "POST", query, ..Request::get(&path) };
+            of.apply(daemon, output, request, &json!({}), Effect::Running)
         }
         Action::Restart(of) => of.tell(daemon, output, "restart", Effect::Settled),
         Action::Delete { of, yes } => {
@@ -156,18 +161,17 @@ fn ends(flow: &str, settings: &Map<String, Value>) -> Result<Vec<(&'static str, 
     }
 }
 
-/// Warns if clients work at the flow's target, and tells whether they do. If the flow cannot be read, the change itself says why.
-fn warn_if_inactive(daemon: &DaemonArguments, flow: &str) -> bool {
-    let Ok(status) = daemon.read(&["v1", "flows", flow]) else { return false };
+/// Warns if clients work at the flow's target. If the flow cannot be read, the change itself says why.
+fn warn_if_inactive(daemon: &DaemonArguments, flow: &str) {
+    let Ok(status) = daemon.read(&["v1", "flows", flow]) else { return };
     let (Some(target), Some(next_step)) =
         (status["target"].as_str(), status["inactive"]["next_step"].as_str())
     else {
-        return false;
+        return;
     };
     crate::output::tell(&format!(
         "warning: clients have moved to {target}, and this command does not move them back. Next step: {next_step}"
     ));
-    true
 }
 
 #[cfg(test)]

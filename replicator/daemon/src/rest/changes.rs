@@ -36,7 +36,14 @@ impl<S: Send + Sync> FromRequestParts<S> for Asked {
         let tag = parts.headers.get(header::IF_MATCH).and_then(|tag| tag.to_str().ok());
         let tag = tag.filter(|tag| *tag != "*").map(str::to_owned);
         let audit = parts.extensions.get::<AuditedChanges>().cloned().unwrap_or_default();
-        Ok(Self(How { author: Author { name, reason }, dry_run, tag, is_external: true, audit }))
+        Ok(Self(How {
+            author: Author { name, reason },
+            dry_run,
+            tag,
+            is_external: true,
+            ends_hold: false,
+            audit,
+        }))
     }
 }
 

@@ -57,6 +57,14 @@ pub(crate) fn connect_by(control: Control, status: DaemonStatus, address: String
             }
             let done = match action {
                 Action::Pause => control.pause(&flow, None, &how).await,
+                // Tools for Kafka Connect expect this request to be accepted, and some send it whenever they see a paused connector.
+                Action::Resume if control.role(&flow).is_held => {
+                    tracing::warn!(
+                        flow,
+                        "the flow stays paused although its connector was resumed, because a move holds it; see `strait status`"
+                    );
+                    return Ok(());
+                }
                 Action::Resume => control.edit(&flow, paused(false), &how).await,
                 Action::Restart => control.edit(&flow, Edit::Restart, &how).await,
             };

@@ -14,7 +14,6 @@ use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, unchanged};
-use crate::failover_guard::is_failed_over;
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new().routes(routes!(get_drift)).routes(routes!(reset_drift))
@@ -97,11 +96,8 @@ async fn reset_all(
 fn edit_for(control: &Control, failover: &Failover, id: &str, target: &str) -> Result<Edit, ControlError> {
     let desired = control.flow(id);
     let of_file = control.configuration().flows.into_iter().find(|flow| flow.id() == id);
-    if desired
-        .as_ref()
-        .map(|desired| &desired.flow)
-        .or(of_file.as_ref())
-        .is_some_and(|flow| is_failed_over(failover, flow))
+    if let Some(flow) = desired.as_ref().map(|desired| &desired.flow).or(of_file.as_ref())
+        && failover.operations.is_failed_over(flow)?
     {
         return Err(ControlError::Conflict(format!(
             "nothing was reset, because a failover depends on the settings of flow {id} that override the configuration file; \

@@ -221,11 +221,20 @@ async fn pause_flow(
     control.pause(&flow, end.end_ms()?, &how).await.map(Json).map_err(|error| unchanged(&error))
 }
 
+#[derive(Debug, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ResumeQuery {
+    /// Also resumes a flow that a move holds, because clients work at its target.
+    #[serde(default)]
+    force: bool,
+}
+
 /// Resumes a flow
 #[utoipa::path(
-    post, path = "/v1/flows/{flow}/resume", tag = "flows", params(ChangeQuery), security(("token" = ["operator"])),
+    post, path = "/v1/flows/{flow}/resume", tag = "flows", params(ChangeQuery, ResumeQuery), security(("token" = ["operator"])),
     responses(
         (status = 200, description = "What changed.", body = Change),
+        (status = 409, description = "A move holds the flow."),
         (status = 412, description = "The flow was changed meanwhile."),
         (status = 502, description = "The target can't store the change."),
     )
@@ -233,8 +242,10 @@ async fn pause_flow(
 async fn resume_flow(
     State(control): State<Control>,
     Path(flow): Path<String>,
-    asked: Asked,
+    Query(ResumeQuery { force }): Query<ResumeQuery>,
+    mut asked: Asked,
 ) -> Result<Json<Change>, Problem> {
+    asked.0.ends_hold = force;
     edit(&control, &flow, paused(false), asked).await
 }
 

@@ -10,22 +10,19 @@ use utoipa_axum::routes;
 
 use super::Sources;
 use super::changes::{Asked, ChangeQuery, unchanged};
-use crate::failover_guard::is_failed_over;
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new().routes(routes!(recopy_topic)).routes(routes!(prune_topic))
 }
 
-/// During a failover a remote topic may hold the only copy of records.
-fn refuse_during_failover(control: &Control, failover: &Failover, id: &str) -> Result<(), Problem> {
+async fn refuse_during_failover(
+    control: &Control,
+    failover: &Failover,
+    id: &str,
+    topic: Option<&str>,
+) -> Result<(), Problem> {
     let flow = control.flow(id).ok_or_else(|| Problem::not_found("flow", id))?.flow;
-    if !is_failed_over(failover, &flow) {
-        return Ok(());
-    }
-    let reason = format!(
-        "the clients of {id} are failed over, so its remote topics may hold records that exist nowhere else; fail back first"
-    );
-    Err(unchanged(&ControlError::Conflict(reason)))
+    failover.operations.check_deletable(&flow, topic).await.map_err(|error| unchanged(&error))
 }
 
 /// Deletes a remote topic and copies the topic again
@@ -46,7 +43,7 @@ async fn recopy_topic(
     Path((flow, topic)): Path<(String, String)>,
     Asked(how): Asked,
 ) -> Result<Json<DeletedTopic>, Problem> {
-    refuse_during_failover(&control, &failover, &flow)?;
+    refuse_during_failover(&control, &failover, &flow, Some(&topic)).await?;
     // A task of its own finishes all steps even if the caller hangs up.
     let recopied = tokio::spawn(async move { control.recopy(&flow, &topic, &how).await }).await;
     let recopied = recopied.unwrap_or_else(|error| Err(ControlError::Unfinished(error.to_string())));
@@ -69,6 +66,6 @@ async fn prune_topic(
     Path((flow, topic)): Path<(String, String)>,
     Asked(how): Asked,
 ) -> Result<Json<DeletedTopic>, Problem> {
-    refuse_during_failover(&control, &failover, &flow)?;
+    refuse_during_failover(&control, &failover, &flow, None).await?;
     control.prune(&flow, &topic, &how).await.map(Json).map_err(|error| unchanged(&error))
 }

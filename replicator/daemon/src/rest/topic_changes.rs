@@ -9,6 +9,7 @@ use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
 use strait_replicator_operations::control::{
     Change, Control, Edit, How, PartitionChange, PartitionEdit, ResetTo,
 };
+use strait_replicator_operations::failover::Failover;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -83,14 +84,17 @@ fn non_empty(partitions: Option<&[i32]>) -> Result<Option<&[i32]>, Problem> {
     security(("token" = ["admin"])),
     responses(
         (status = 200, description = "What changed.", body = Change),
+        (status = 409, description = "The flow's clients have moved to its target without this topic."),
         (status = 502, description = "A cluster did not answer."),
     )
 )]
 async fn add_topic(
     State(control): State<Control>,
+    State(failover): State<Failover>,
     Path((flow, topic)): Path<(String, String)>,
     Asked(how): Asked,
 ) -> Result<Json<Change>, Problem> {
+    failover.operations.check_addable(&flow, &topic).await.map_err(|error| unchanged(&error))?;
     control.select_topic(&flow, topic, true, &how).await.map(Json).map_err(|error| unchanged(&error))
 }
 

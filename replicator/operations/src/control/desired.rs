@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use strait_failover::role::{DerivedFlow, Role};
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
@@ -26,6 +27,9 @@ const REQUEST: &str = "request/";
 pub(crate) type Settings = BTreeMap<String, Setting>;
 /// The same of all flows to one target.
 pub(super) type SettingsOfFlows = BTreeMap<String, Settings>;
+
+/// By the id of the flow.
+pub(super) type Roles = BTreeMap<String, Role>;
 
 /// What the record of a flow's existence says.
 #[derive(Clone, Debug, Deserialize, Serialize, PartialEq, Eq)]
@@ -49,6 +53,8 @@ pub(super) enum Asked {
 pub struct DesiredFlow {
     pub flow: Flow,
     pub is_of_file: bool,
+    /// It is already applied to `flow`.
+    pub(super) role: Role,
     /// What was changed, by key.
     pub changed: Settings,
     pub(super) requests: Requests,
@@ -66,6 +72,7 @@ pub(super) fn request_name(topic: &str, partition: i32) -> String {
 pub(super) fn desired(
     configuration: &Configuration,
     changes: &BTreeMap<String, SettingsOfFlows>,
+    roles: &Roles,
 ) -> BTreeMap<String, DesiredFlow> {
     let mut flows = BTreeMap::new();
     for flow in &configuration.flows {
@@ -85,7 +92,39 @@ pub(super) fn desired(
             }
         }
     }
+    for (id, role) in roles {
+        if let Some(derived) = &role.derived {
+            let are_known = [&derived.source, &derived.target]
+                .iter()
+                .all(|alias| configuration.clusters.contains_key(*alias));
+            // A flow that a user has put in the place of the derived one does not inherit its role.
+            if !are_known || flows.contains_key(id) {
+                continue;
+            }
+            let settings = changes.get(&derived.target).and_then(|of_target| of_target.get(id));
+            let found = desired_flow(&derived_flow(derived), false, settings.unwrap_or(&Settings::new()));
+            flows.extend(found.map(|found| (id.clone(), found)));
+        }
+        if let Some(found) = flows.get_mut(id) {
+            apply_role(&mut found.flow, role);
+            found.role = role.clone();
+        }
+    }
     flows
+}
+
+pub(super) fn apply_role(flow: &mut Flow, role: &Role) {
+    flow.paused |= role.is_held;
+    role.exclude_moved(&mut flow.topics_exclude);
+}
+
+/// A derived flow without the changes of users. It stays paused if this version does not understand its settings.
+pub(super) fn derived_flow(derived: &DerivedFlow) -> Flow {
+    let mut flow = Flow::new(&derived.source, &derived.target);
+    flow.with_settings(derived.settings.clone()).unwrap_or_else(|_| {
+        flow.paused = true;
+        flow
+    })
 }
 
 /// One flow with what was changed of it; none where it was deleted. A daemon may start with a file that rules out an earlier change.
@@ -114,6 +153,7 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
         flow: baseline.clone(),
         is_of_file,
         changed: Settings::new(),
+        role: Role::default(),
         requests: Requests::new(),
         restarted_at_ms: 0,
         problems: Vec::new(),
@@ -215,7 +255,33 @@ mod tests {
 
     fn changed(flow: &str, target: &str, table: &[(&str, &str)]) -> BTreeMap<String, DesiredFlow> {
         let of_target = SettingsOfFlows::from([(flow.to_owned(), settings(table))]);
-        desired(&configuration(), &BTreeMap::from([(target.to_owned(), of_target)]))
+        desired(&configuration(), &BTreeMap::from([(target.to_owned(), of_target)]), &Roles::new())
+    }
+
+    #[test]
+    fn roles_hold_one_flow_and_derive_the_other() {
+        let way_back = DerivedFlow::new(
+            "b".to_owned(),
+            "a".to_owned(),
+            Map::from_iter([("rename".to_owned(), "identity".into())]),
+        );
+        let roles = Roles::from([
+            ("a--b".to_owned(), Role::default().changed(1, |role| role.is_held = true)),
+            ("b--a".to_owned(), Role::default().changed(1, |role| role.derived = Some(way_back))),
+        ]);
+        let with_changes = |table: &[(&str, &str)]| {
+            let of_target = |flow: &str| SettingsOfFlows::from([(flow.to_owned(), settings(table))]);
+            desired(
+                &configuration(),
+                &[("b".to_owned(), of_target("a--b")), ("a".to_owned(), of_target("b--a"))].into(),
+                &roles,
+            )
+        };
+        let flows = with_changes(&[("paused", "false"), ("rate_limit_bytes", "7")]);
+        assert!(flows["a--b"].flow.paused, "no change of a user ends a hold");
+        let back = &flows["b--a"].flow;
+        assert_eq!((back.paused, back.rate_limit_bytes, back.rename.name()), (false, 7, "identity"));
+        assert!(with_changes(&[(EXISTENCE, r#""deleted""#)]).is_empty());
     }
 
     #[test]

@@ -1,14 +1,18 @@
 //! What the target keeps of a flow beside its settings: operations, reports, results. Each is a JSON document with a name.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::marker::PhantomData;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::clock::unix_ms;
+use tracing::error;
 
 use super::desired::{DOCUMENT, Settings};
-use super::{Control, ControlError};
+use super::{Control, ControlError, Known};
 
 /// The documents whose names begin so belong to the pair of clusters.
 const OF_THE_PAIR: [&str; 4] = ["operation", "report/", "drill-report/", "pair-"];
@@ -17,45 +21,164 @@ const PART_BYTES: usize = 500_000;
 /// Of one document.
 const MOST_PARTS: usize = 64;
 
+/// The name of a document, and the type of its content. A name that ends with `/` stands for a series of documents with ids.
+pub(crate) struct Document<T> {
+    name: Cow<'static, str>,
+    content: PhantomData<fn() -> T>,
+}
+
+impl<T> Document<T> {
+    pub(crate) const fn new(name: &'static str) -> Self {
+        Self { name: Cow::Borrowed(name), content: PhantomData }
+    }
+
+    /// The name of the record with which the document begins.
+    pub(super) fn first_part(&self) -> String {
+        part_name(&self.name, 0)
+    }
+
+    /// One document of a series.
+    pub(crate) fn with_id(&self, id: impl Display) -> Self {
+        Self { name: format!("{}{id}", self.name).into(), content: PhantomData }
+    }
+}
+
+impl<T: DeserializeOwned> Document<T> {
+    fn find<'a>(
+        &self,
+        owner: &str,
+        settings: impl Iterator<Item = &'a Settings>,
+    ) -> Result<Option<T>, DamagedDocument> {
+        // The `#` leaves out the documents whose names only begin with this one.
+        let text = joined(settings, &format!("{}#", self.name)).remove(&*self.name);
+        text.map(|text| parse(owner, &self.name, &text)).transpose()
+    }
+
+    /// The documents of a series by their ids.
+    pub(super) fn find_all<'a>(
+        &self,
+        owner: &str,
+        settings: impl Iterator<Item = &'a Settings>,
+    ) -> BTreeMap<String, Result<T, DamagedDocument>> {
+        let texts = joined(settings, &self.name).into_iter();
+        texts
+            .filter_map(|(name, text)| {
+                Some((name.strip_prefix(&*self.name)?.to_owned(), parse(owner, &name, &text)))
+            })
+            .collect()
+    }
+}
+
+fn parse<T: DeserializeOwned>(owner: &str, name: &str, text: &str) -> Result<T, DamagedDocument> {
+    serde_json::from_str(text).map_err(|error| DamagedDocument {
+        owner: owner.to_owned(),
+        name: name.to_owned(),
+        reason: error.to_string(),
+    })
+}
+
+/// A stored document does not have the form of its type.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "failed to parse the record `{name}` of {owner} in the state topic, which is damaged or was written by a later version of Strait: {reason}"
+)]
+pub struct DamagedDocument {
+    owner: String,
+    name: String,
+    reason: String,
+}
+
+impl From<DamagedDocument> for ControlError {
+    fn from(damaged: DamagedDocument) -> Self {
+        Self::Conflict(damaged.to_string())
+    }
+}
+
+impl Known {
+    fn settings_of(&self, flow: &str) -> impl Iterator<Item = &Settings> {
+        self.changes.values().filter_map(move |of_target| of_target.get(flow))
+    }
+}
+
 impl Control {
     /// A document as it was read last.
-    pub fn document<T: DeserializeOwned>(&self, flow: &str, name: &str) -> Option<T> {
-        // Not also those whose names begin so.
-        serde_json::from_str(self.documents(flow, &format!("{name}#")).get(name)?).ok()
-    }
-
-    /// Documents whose names begin so, as they were read last.
-    pub(crate) fn documents(&self, flow: &str, prefix: &str) -> BTreeMap<String, String> {
-        let known = self.known();
-        joined(known.changes.values().filter_map(|of_target| of_target.get(flow)), prefix)
-    }
-
-    /// The text of a document that one cluster stores for an owner, as it was read last. The outer `None` means that the cluster
-    /// was never read.
-    pub(crate) fn document_at(&self, alias: &str, owner: &str, name: &str) -> Option<Option<String>> {
-        let known = self.known();
-        Some(joined(known.changes.get(alias)?.get(owner).into_iter(), &format!("{name}#")).remove(name))
-    }
-
-    /// Writes a document of a flow that is known here, and waits until the target has it.
-    pub(crate) async fn write_document(
+    pub(crate) fn document<T: DeserializeOwned>(
         &self,
         flow: &str,
-        name: &str,
-        document: &impl Serialize,
-    ) -> Result<(), ControlError> {
-        self.write_document_at(&self.target_of_flow(flow)?, flow, name, document).await
+        document: &Document<T>,
+    ) -> Result<Option<T>, DamagedDocument> {
+        document.find(flow, self.known().settings_of(flow))
     }
 
-    /// Writes a document of an owner to a cluster, and waits until the cluster has it.
-    pub(crate) async fn write_document_at(
+    /// The same for a caller that only shows the document, or that replaces it. A damaged one is logged as an error.
+    pub(crate) fn intact_document<T: DeserializeOwned>(
+        &self,
+        flow: &str,
+        document: &Document<T>,
+    ) -> Option<T> {
+        self.unless_damaged(self.document(flow, document)).flatten()
+    }
+
+    /// The documents of a series by their ids. A damaged one is logged as an error.
+    pub(crate) fn intact_documents<T: DeserializeOwned>(
+        &self,
+        flow: &str,
+        series: &Document<T>,
+    ) -> BTreeMap<String, T> {
+        let found = series.find_all(flow, self.known().settings_of(flow));
+        found.into_iter().filter_map(|(id, document)| Some((id, self.unless_damaged(document)?))).collect()
+    }
+
+    pub(crate) fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
+        if let Err(damaged @ DamagedDocument { owner, name, reason }) = &read
+            && self.known().said.insert(format!("{owner}/{name}"), reason.clone()).is_none()
+        {
+            error!(code = "damaged_state_record", "{damaged}");
+        }
+        read.ok()
+    }
+
+    /// The ids of a series in their order, including those of damaged documents.
+    pub(crate) fn document_ids<T>(&self, flow: &str, series: &Document<T>) -> Vec<String> {
+        let names = joined(self.known().settings_of(flow), &series.name).into_keys();
+        names.filter_map(|name| Some(name.strip_prefix(&*series.name)?.to_owned())).collect()
+    }
+
+    pub(crate) fn has_document<T>(&self, flow: &str, document: &Document<T>) -> bool {
+        let first_part = document.first_part();
+        self.known().settings_of(flow).any(|settings| settings.contains_key(&first_part))
+    }
+
+    /// A document that one cluster stores for an owner, as it was read last. `None` means that the cluster was never read.
+    pub(crate) fn document_at<T: DeserializeOwned>(
         &self,
         alias: &str,
         owner: &str,
-        name: &str,
-        document: &impl Serialize,
+        document: &Document<T>,
+    ) -> Option<Result<Option<T>, DamagedDocument>> {
+        Some(document.find(owner, self.known().changes.get(alias)?.get(owner).into_iter()))
+    }
+
+    /// Writes a document of a flow that is known here, and waits until the target has it.
+    pub(crate) async fn write_document<T: Serialize>(
+        &self,
+        flow: &str,
+        document: &Document<T>,
+        content: &T,
     ) -> Result<(), ControlError> {
-        let text = serde_json::to_string(document)
+        self.write_document_at(&self.target_of_flow(flow)?, flow, document, content).await
+    }
+
+    /// Writes a document of an owner to a cluster, and waits until the cluster has it.
+    pub(crate) async fn write_document_at<T: Serialize>(
+        &self,
+        alias: &str,
+        owner: &str,
+        document: &Document<T>,
+        content: &T,
+    ) -> Result<(), ControlError> {
+        let name = &*document.name;
+        let text = serde_json::to_string(content)
             .map_err(|error| ControlError::Configuration(format!("{name}: {error}")))?;
         let parts = parts_of(&text);
         if parts.len() > MOST_PARTS {
@@ -77,9 +200,17 @@ impl Control {
     }
 
     /// Removes a document.
-    pub(crate) async fn remove_document(&self, flow: &str, name: &str) -> Result<(), ControlError> {
-        self.write_parts((&self.target_of_flow(flow)?, flow), Vec::new(), self.part_names(flow, name, 0))
-            .await
+    pub(crate) async fn remove_document<T>(
+        &self,
+        flow: &str,
+        document: &Document<T>,
+    ) -> Result<(), ControlError> {
+        self.write_parts(
+            (&self.target_of_flow(flow)?, flow),
+            Vec::new(),
+            self.part_names(flow, &document.name, 0),
+        )
+        .await
     }
 
     /// Reads what others wrote until now.
@@ -101,7 +232,7 @@ impl Control {
     /// Parts that a document has from a number on.
     fn part_names(&self, flow: &str, name: &str, from: usize) -> Vec<String> {
         let known = self.known();
-        let of_flow = known.changes.values().filter_map(|of_target| of_target.get(flow));
+        let of_flow = known.settings_of(flow);
         let numbers = (from..MOST_PARTS).map(|number| part_name(name, number));
         let parts: Vec<String> = numbers.collect();
         of_flow
@@ -109,7 +240,7 @@ impl Control {
             .collect()
     }
 
-    async fn write_parts(
+    pub(super) async fn write_parts(
         &self,
         (target, flow): (&str, &str),
         written: Vec<(String, Setting)>,
@@ -169,6 +300,23 @@ fn parts_of(text: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_document_that_cannot_be_parsed_is_an_error_and_not_absent() {
+        let record = |name: &str, value: &str| {
+            (part_name(name, 0), Setting { value: value.to_owned(), ..Setting::default() })
+        };
+        let settings = [Settings::from([record("count/1", "7"), record("count/12", "{")])];
+        let series = Document::<u32>::new("count/");
+        assert_eq!(series.with_id(1).find("a--b", settings.iter()), Ok(Some(7)));
+        assert_eq!(series.with_id(2).find("a--b", settings.iter()), Ok(None));
+        let damaged = series.with_id(12).find("a--b", settings.iter()).expect_err("it is no number");
+        assert!(damaged.to_string().contains("`count/12` of a--b"), "{damaged}");
+        assert_eq!(
+            Vec::from_iter(series.find_all("a--b", settings.iter()).into_values()),
+            [Ok(7), Err(damaged)]
+        );
+    }
 
     #[test]
     fn a_long_document_is_split_between_characters() {

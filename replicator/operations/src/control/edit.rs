@@ -17,7 +17,7 @@ use strait_replicator_flow::configuration::{Configuration, Flow, problem};
 use tokio::task::spawn_blocking;
 use tracing::info;
 
-use super::desired::{DesiredFlow, Settings};
+use super::desired::{DesiredFlow, Settings, apply_role};
 use super::pause_end::{PauseEnd, changed_end, pause_end};
 use super::plan::ChangeKind;
 use super::{Change, Control, ControlError};
@@ -43,6 +43,8 @@ pub struct How {
     pub tag: Option<String>,
     /// A caller of REST asks for it, not a step of a failover. If the file wins, such a change must not override it.
     pub is_external: bool,
+    /// A change that resumes a flow also ends the hold that a move has put on it.
+    pub ends_hold: bool,
     /// Receives the changed values for the audit log.
     pub audit: AuditedChanges,
 }
@@ -85,6 +87,12 @@ pub enum Edit {
     },
 }
 
+impl Edit {
+    fn resumes(&self) -> bool {
+        matches!(self, Self::Change(settings) if settings.get("paused").is_some_and(|paused| *paused != true))
+    }
+}
+
 impl Author {
     pub(super) fn setting(&self, value: &impl serde::Serialize) -> Setting {
         Setting {
@@ -120,17 +128,27 @@ impl Control {
         let mut kept = kept.lock().await;
         self.read_target(&target, &mut kept).await.map_err(failed)?;
         let (configuration, settings, before) = self.as_it_is(&target, id);
+        let mut role = self.role(id);
         let before = before.map(|desired| desired.flow);
         if let (Some(wanted), Some(flow)) = (&how.tag, &before)
             && *wanted != tag_of(flow)
         {
             return Err(ControlError::Outdated(tag_of(flow)));
         }
-        let (records, after) = self.prepare((&target, id), edit.clone(), before.clone(), how).await?;
-        if let (Some(before), Some(after)) = (&before, &after)
-            && how.is_external
-        {
-            check_moved_topics_stay_out(before, after)?;
+        let ends_hold = how.is_external && role.is_held && edit.resumes();
+        if ends_hold && !how.ends_hold {
+            return Err(ControlError::Conflict(format!(
+                "flow {id} is held by a move, and resuming it could write old records behind newer ones at {target}. `strait status` \
+                 names the next step; to resume the flow anyway, run `strait flow resume {id} --force`"
+            )));
+        }
+        role.is_held &= !ends_hold;
+        let (records, mut after) = self.prepare((&target, id), edit.clone(), before.clone(), how).await?;
+        after.iter_mut().for_each(|after| apply_role(after, &role));
+        match (before.as_ref().filter(|_| how.is_external), &after) {
+            (Some(before), Some(after)) => check_moved_topics_stay_out(before, after)?,
+            (Some(deleted), None) => self.check_not_moving(deleted)?,
+            (None, _) => {}
         }
         let mut change = Change::new(id, before.as_ref(), after.as_ref(), how.dry_run);
         if matches!(edit, Edit::Restart) {
@@ -145,13 +163,24 @@ impl Control {
         if how.is_external {
             self.add_topics(&configuration, &mut change, (before.as_ref(), after.as_ref())).await;
         }
+        if role.is_held
+            && change.settings.iter().any(|setting| ["topics", "topics_exclude"].contains(&setting.key))
+        {
+            change.warnings.push(format!("flow {id} is held by a move, so it copies no further topics yet. Leave the clients of topics that have not moved to {target} where they are"));
+        }
         if how.dry_run || change.kind == ChangeKind::Unchanged && records.is_empty() {
             return Ok(change);
         }
         let Author { name, reason } = &how.author;
         info!(flow = id, kind = ?change.kind, by = name, reason, "a flow was changed on request");
-        let written = kept.write(id, records.written, records.removed).await;
-        self.take_in(&target, written.map_err(failed)?);
+        if !records.is_empty() {
+            let written = kept.write(id, records.written, records.removed).await;
+            self.take_in(&target, written.map_err(failed)?);
+        }
+        drop(kept);
+        if let Some(flow) = after.filter(|_| ends_hold) {
+            self.change_role(&target, &flow, |role| (role.is_held, role.has_unsent) = (false, false)).await?;
+        }
         change.report(&how.audit);
         // An error means that nobody follows changes.
         let _ = self.0.changed.send(change.clone());
@@ -173,7 +202,7 @@ impl Control {
             let in_force = changes.get_mut(target).and_then(|flows| flows.remove(id));
             (in_force.unwrap_or_default(), known.file_wins && how.is_external)
         };
-        let (id, author) = (id.to_owned(), how.author.clone());
+        let (role, id, author) = (self.role(id), id.to_owned(), how.author.clone());
         let prepared = spawn_blocking(move || {
             let mut records = records(&id, &edit, &settings, before.as_ref(), &author)?;
             let of_file = configuration.flows.iter().find(|flow| flow.id() == id);
@@ -183,7 +212,7 @@ impl Control {
                     "this daemon runs with --file-wins, so flows can be changed only in its configuration file: edit the file and run `strait config reload`".to_owned(),
                 ));
             }
-            let after = after(&configuration, &id, in_force, &records)?;
+            let after = after(&configuration, (&id, &role), in_force, &records)?;
             Ok((records, after))
         });
         prepared.await.map_err(|error| ControlError::Configuration(error.to_string()))?

@@ -1,7 +1,7 @@
 //! Decides which stored changes are in force. Pure.
 //!
-//! Normally all of them are. If the file wins, only those remain that a failover depends on, because ignoring them could let
-//! both sides be written to: a pause, the exclusion of topics that have moved, and the reverse of a flow of the file.
+//! Normally all of them are. If the file wins, only those remain that a failover by version 0.3.0 depends on, because ignoring them
+//! could let both sides be written to: a pause, the exclusion of topics that have moved, and the reverse of a flow of the file.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ impl Known {
         configuration: &Configuration,
         changes: Changes,
     ) -> BTreeMap<String, DesiredFlow> {
-        desired(configuration, &self.in_force(configuration, changes))
+        desired(configuration, &self.in_force(configuration, changes), &self.roles())
     }
 
     /// The changes of all targets as far as they are known, without documents.
@@ -74,7 +74,8 @@ fn keep_for_failover(configuration: &Configuration, id: &str, settings: &mut Set
         PAUSED => setting.value == "true" || is_reverse,
         "topics_exclude" => serde_json::from_str::<Vec<String>>(&setting.value)
             .is_ok_and(|patterns| patterns.iter().any(|pattern| is_moved_pattern(pattern))),
-        EXISTENCE => false,
+        // A derived flow can be deleted.
+        EXISTENCE => is_reverse && !is_in_file,
         other => !is_override(other),
     });
 }

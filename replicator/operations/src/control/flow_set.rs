@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_replicator_core::shares::Shard;
-use strait_replicator_flow::configuration::{Cluster, Configuration, Limits};
+use strait_replicator_flow::configuration::{Cluster, Configuration, Flow, Limits};
 use strait_replicator_flow::flow::{
     FlowRegistry, FlowSettings, Listings, OwnerLiveness, Renewals, ShardContext, Unreadable,
 };
@@ -55,12 +55,12 @@ impl FlowSet {
         Self { common, flows: BTreeMap::new(), targets: BTreeMap::new(), epoch: 0 }
     }
 
-    /// Makes the flows what they are to be. `is_known` tells of a target whether what it keeps of changes was read.
+    /// Makes the flows what they are to be. `is_known` tells whether a flow's changes and its role were read.
     pub(super) fn become_like(
         &mut self,
         configuration: &Configuration,
         desired: &BTreeMap<String, DesiredFlow>,
-        is_known: impl Fn(&str) -> bool,
+        is_known: impl Fn(&Flow) -> bool,
     ) {
         let gone: Vec<String> = self.flows.keys().filter(|id| !desired.contains_key(*id)).cloned().collect();
         for id in gone {
@@ -79,7 +79,7 @@ impl FlowSet {
             }
             self.common.status.set_settings(flow);
             self.common.status.update(id, |shown| shown.rpo_target_ms = Some(flow.rpo_target_ms));
-            let mut settings = desired.settings(is_known(&flow.target));
+            let mut settings = desired.settings(is_known(flow));
             let clusters = (source.clone(), target.clone());
             let shards: BTreeSet<Shard> = configuration.parts(flow).into_iter().collect();
             if let Some(entry) = self.flows.get(id)

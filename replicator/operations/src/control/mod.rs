@@ -29,12 +29,14 @@ mod plan;
 mod reload;
 // Remote topics that are deleted, to copy them again or for good.
 mod remote_topics;
+// What moves have made of flows.
+mod roles;
 // Running all shards of a target.
 mod run_all;
 // Changes in the state topic.
 mod state;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -50,6 +52,7 @@ use tracing::warn;
 pub use audit::AuditLog;
 pub use desired::DesiredFlow;
 use desired::SettingsOfFlows;
+pub(crate) use documents::{DamagedDocument, Document};
 pub use drift::{Drift, Override, OverrideKind};
 pub use edit::{Author, Edit, How, PartitionEdit, ResetTo, tag_of};
 pub use file_changes::{ChangedKey, Effect, values_outside_flows};
@@ -59,6 +62,7 @@ pub use pause_end::PauseEnd;
 pub use plan::{Change, PartitionChange};
 pub use reload::{Reload, Reloaded};
 pub use remote_topics::DeletedTopic;
+pub(crate) use roles::OPERATION;
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 
@@ -133,6 +137,10 @@ struct Known {
     last_changes: BTreeMap<String, SettingsOfFlows>,
     /// Pauses that are in force here although their targets have not stored them yet.
     unstored_pauses: BTreeMap<String, SettingsOfFlows>,
+    /// Clusters that have failed to answer at some time.
+    failed_reads: BTreeSet<String>,
+    /// The roles of the flows that exist.
+    applied_roles: desired::Roles,
     /// The file takes precedence over changes by REST.
     file_wins: bool,
     flows: FlowSet,
@@ -146,6 +154,8 @@ impl Control {
             configuration,
             changes: BTreeMap::new(),
             unstored_pauses: BTreeMap::new(),
+            failed_reads: BTreeSet::new(),
+            applied_roles: BTreeMap::new(),
             file_wins: common.file_wins,
             flows: FlowSet::new(common),
             said: BTreeMap::new(),
@@ -227,8 +237,13 @@ impl Control {
                 );
             }
         }
-        let Known { configuration, changes, flows: set, .. } = known;
-        set.become_like(configuration, &flows, |target| changes.contains_key(target));
+        known.applied_roles = flows.iter().map(|(id, desired)| (id.clone(), desired.role.clone())).collect();
+        let Known { configuration, changes, failed_reads, flows: set, .. } = known;
+        // If the target was rebuilt, only the source knows that a move holds the flow.
+        set.become_like(configuration, &flows, |flow| {
+            changes.contains_key(&flow.target)
+                && (changes.contains_key(&flow.source) || failed_reads.contains(&flow.source))
+        });
         for (id, desired) in &flows {
             let until_ms = known.pause_end(&desired.flow).map(|end| end.until_ms);
             known.flows.common.status.update(id, |shown| shown.paused_until_ms = until_ms);
@@ -327,7 +342,13 @@ impl Control {
             return true;
         };
         let unreadable = error.unreadable();
-        self.known().flows.set_unreadable(alias, &unreadable);
+        {
+            let mut known = self.known();
+            if known.failed_reads.insert(alias.to_owned()) {
+                self.apply(&mut known);
+            }
+            known.flows.set_unreadable(alias, &unreadable);
+        }
         // A cluster that is only a source need not let Strait see a state topic.
         if (self.is_target(alias) || !unreadable.is_unauthorized)
             && let Some(error) = last_failure.news(&error)

@@ -57,6 +57,9 @@ impl Control {
         let configuration = self.read_configuration(text).await?;
         let inspected = self.inspect_changed_clusters(&configuration, may_connect).await;
         let (mut reloaded, flows) = self.compare(&configuration, &inspected, dry_run)?;
+        for deleted in flows.iter().filter(|(_, after)| after.is_none()).flat_map(|(before, _)| before) {
+            self.check_not_moving(deleted)?;
+        }
         let is_reachable = |flow: &Flow| inspected.get(&flow.source).is_none_or(Result::is_ok);
         let changes = reloaded.changes.iter_mut().zip(&flows);
         let changes = changes.filter(|(_, (before, after))| before.iter().chain(after).all(is_reachable));

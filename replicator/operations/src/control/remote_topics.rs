@@ -155,6 +155,13 @@ impl Control {
         let id = flow.id();
         let conflict =
             |reason: &str| Err(ControlError::Conflict(format!("{topic} can't be recopied: {reason}")));
+        if self.is_derived(&id) {
+            let (opposite, home) = (flow.reversed().id(), &flow.target);
+            return conflict(&format!(
+                "flow {id} only copies back, so that would delete the original topic at {home}. Run `strait move {opposite} --to {home}` \
+                 unless clients work there, and then recopy the topic with the flow {opposite}"
+            ));
+        }
         if flow.paused {
             return conflict(&format!("flow {id} is paused"));
         }
@@ -194,15 +201,21 @@ impl Control {
         if flow.paused_topics.iter().any(|name| name.rsplit_once(':').is_some_and(|(of, _)| of == topic)) {
             return conflict("some of its partitions are paused; resume them first");
         }
-        if self.flow(&flow.reversed().id()).is_some() && partition.remote_topic == topic {
-            let reverse = flow.reversed().id();
+        // A way back that rests has returned everything that was written at the target.
+        let (reverse, mut flows) = (flow.reversed().id(), self.applied_flows().flows.clone());
+        let way_back = self.role(&reverse);
+        let moved = self.role(&flow.id()).moved_topics;
+        let serves_other_topics = !moved.is_empty() && !moved.contains(topic);
+        let is_at_rest = (way_back.is_held || serves_other_topics) && way_back.is_settled_way_back();
+        flows.retain(|other| !is_at_rest || other.id() != reverse);
+        if self.flow(&reverse).is_some() && !is_at_rest && partition.remote_topic == topic {
             return conflict(&format!(
                 "it has the same name on both clusters and there is a flow in each direction, so the target may hold records that the \
                  source does not have. If it has none, as after a promote or a failback, delete the flow {reverse} first; the next \
                  promote or failover creates it again"
             ));
         }
-        if partition.remote_topic == topic && leads_back(flow, &self.applied_flows().flows) {
+        if partition.remote_topic == topic && leads_back(flow, &flows) {
             let target = &flow.target;
             return conflict(&format!(
                 "it has the same name on both clusters and the flows form a ring, so {target} may hold records that were first written \

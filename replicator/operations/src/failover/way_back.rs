@@ -1,6 +1,7 @@
 //! The flow that copies back. Strait derives it from the flow, unless the user has configured one.
 
 use serde_json::{Map, Value};
+use strait_failover::role::DerivedFlow;
 use strait_failover::way_back::{
     CopiedTopics, ForwardNames, InverseNames, WayBack, is_moved_pattern, literal,
 };
@@ -8,9 +9,6 @@ use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::{Delivery, Flow, Offsets, Rename, TopicPatterns, TopicSettings};
 
 use super::FailoverContext;
-
-/// Marks a reverse flow that an operation has created. It is a document of that flow, and is deleted with it.
-pub(super) const DERIVED: &str = "derived";
 
 /// The keys that decide which topics return, under which names and with which schemas, and who may move them. Each operation updates them.
 const UPDATED_KEYS: [&str; 14] = [
@@ -45,7 +43,7 @@ impl FailoverContext {
     pub(super) fn reverse_of(&self, flow: &Flow, copied: &CopiedTopics) -> Result<Reverse, String> {
         let (id, applied) = (flow.reversed().id(), self.control.applied_flows());
         let existing = applied.flows.iter().find(|other| other.id() == id).cloned();
-        let is_derived = existing.is_none() || self.control.document::<bool>(&id, DERIVED).is_some();
+        let is_derived = existing.is_none() || self.control.is_derived(&id);
         let reverse = match &existing {
             Some(existing) if !is_derived => with_moved_topics(existing.clone()),
             Some(existing) => with_inverse_names(existing.clone(), flow, copied)?,
@@ -57,21 +55,31 @@ impl FailoverContext {
 }
 
 impl Reverse {
-    /// The settings to store so that a derived flow runs as it should. `baseline` applies where nothing is stored.
-    pub(super) fn settings_to_store(&self, baseline: &Flow) -> Map<String, Value> {
-        let changed = self.existing.as_ref().unwrap_or(baseline).changed_keys(&self.flow);
-        let is_stored = |name: &str| {
-            changed.iter().any(|key| key.name() == name)
-                && (self.existing.is_none() || UPDATED_KEYS.contains(&name))
-        };
-        let values =
-            self.flow.values().into_iter().filter(|(key, _)| self.is_derived && is_stored(key.name()));
-        values.map(|(key, value)| (key.name().to_owned(), value)).collect()
+    /// New values for those of the `changed` keys that a user must not keep, because the way back depends on them.
+    pub(super) fn corrections(&self, changed: impl Fn(&str) -> bool) -> Map<String, Value> {
+        let existing = self.existing.as_ref().filter(|_| self.is_derived);
+        let mut settings = existing.map(|existing| differences(existing, &self.flow)).unwrap_or_default();
+        settings.retain(|name, _| UPDATED_KEYS.contains(&name.as_str()) && changed(name));
+        settings
     }
 }
 
+/// The reverse flow in the form in which its role has it.
+pub(super) fn derive_for_role(flow: &Flow, copied: &CopiedTopics) -> Result<DerivedFlow, String> {
+    let settings = differences(&Flow::new(&flow.target, &flow.source), &derive(flow, copied)?);
+    Ok(DerivedFlow::new(flow.target.clone(), flow.source.clone(), settings))
+}
+
+/// The values of `flow` that differ from those of `baseline`.
+fn differences(baseline: &Flow, flow: &Flow) -> Map<String, Value> {
+    let changed = baseline.changed_keys(flow);
+    let values =
+        flow.values().into_iter().filter(|(key, _)| changed.iter().any(|one| one.name() == key.name()));
+    values.map(|(key, value)| (key.name().to_owned(), value)).collect()
+}
+
 /// A reverse flow with the inverse names and the same groups and policies. Limits, initial offsets and secrets are not taken
-/// over, because they were chosen for one direction.
+/// over, because they were chosen for one direction. Neither is `retention_gap_padding`, whose fillers would delete original records.
 pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
     let mut reverse = flow.reversed();
     reverse.source_alias = flow.target_alias.clone();
@@ -94,7 +102,6 @@ pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String>
     // Without a producer id, the flow could not tell the returned records from new ones.
     reverse.delivery =
         if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery };
-    reverse.retention_gap_padding = flow.retention_gap_padding;
     reverse.failover_jump_ms = flow.failover_jump_ms;
     reverse.isolation = flow.isolation;
     reverse.timestamps = flow.timestamps;
@@ -111,32 +118,24 @@ pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String>
 
 fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
     let policy = selection_of(flow)?.policy;
-    let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } =
-        InverseNames::of(ForwardNames {
-            policy: &policy,
-            source_alias: flow.name_of_source(),
-            topics: &flow.topics,
-            topics_exclude: &flow.topics_exclude,
-            own_topics: &[flow.dead_letter_topic(), policy.checkpoints_topic(flow.name_of_source())],
-            copied,
-        });
+    let names = InverseNames::of(ForwardNames {
+        policy: &policy,
+        source_alias: flow.name_of_source(),
+        topics: &flow.topics,
+        topics_exclude: &flow.topics_exclude,
+        own_topics: &[flow.dead_letter_topic(), policy.checkpoints_topic(flow.name_of_source())],
+        copied,
+    });
+    reverse = with_topic_settings(reverse, flow, &names, copied)?;
+    let InverseNames { topics, topics_exclude, rename_pattern, remote_topic_names } = names;
     let (rename, replacement) =
         if rename_pattern.is_some() { (Rename::Regex, "${1}") } else { (Rename::Identity, "") };
-    // A remote topic keeps its offsets on the way back if its original does.
-    let is_exception = |topic: &str| flow.keeps_offsets(topic) != (flow.offsets == Offsets::Same);
-    let exceptions: Vec<String> =
-        copied.iter().filter(|(topic, _)| is_exception(topic)).map(|(_, remote)| literal(remote)).collect();
-    reverse.topic_settings.retain(|table| table.offsets.is_none());
-    if flow.rename == Rename::Identity && copied.iter().all(|(topic, remote)| topic == remote) {
-        // The patterns also cover topics that are created while the target is active.
-        let tables = flow.topic_settings.iter().filter(|table| table.offsets.is_some());
-        reverse.topic_settings.extend(tables.map(|table| offsets_table(table.topics.clone(), table.offsets)));
-    } else if !exceptions.is_empty() {
-        let offsets = Some(if flow.offsets == Offsets::Same { Offsets::Translated } else { Offsets::Same });
-        let topics = exceptions.try_into().map_err(|error| format!("{error}"))?;
-        reverse.topic_settings.push(offsets_table(topics, offsets));
-    }
     reverse.offsets = flow.offsets;
+    if reverse.may_keep_offsets() && reverse.delivery != Delivery::ExactlyOnce {
+        // The user has given up equal offsets on the way back, because its target has no transactions.
+        reverse.offsets = Offsets::Translated;
+        reverse.topic_settings.iter_mut().for_each(|table| table.offsets = None);
+    }
     reverse.topics = topics;
     reverse.topics_exclude = topics_exclude;
     reverse.rename = rename;
@@ -144,6 +143,43 @@ fn with_inverse_names(mut reverse: Flow, flow: &Flow, copied: &CopiedTopics) -> 
     reverse.rename_replacement = replacement.to_owned();
     reverse.remote_topic_names = remote_topic_names;
     reverse.operations_need_approval = flow.operations_need_approval;
+    Ok(reverse)
+}
+
+/// A remote topic keeps its offsets and has its schema ids translated on the way back if its original does. Patterns also cover the topics
+/// that are created while the target is active, so single topics are listed only if some have names of their own.
+fn with_topic_settings(
+    mut reverse: Flow,
+    flow: &Flow,
+    names: &InverseNames,
+    copied: &CopiedTopics,
+) -> Result<Flow, String> {
+    let patterns = |list: Vec<String>| TopicPatterns::try_from(list).map_err(|error| error.to_string());
+    reverse.topic_settings.retain(|table| table.offsets.is_none());
+    if names.remote_topic_names.is_empty() {
+        reverse = reverse.returning_schemas_of(flow, &CopiedTopics::new());
+        for table in flow
+            .topic_settings
+            .iter()
+            .filter(|table| table.offsets.is_some() || table.translate_schema_ids.is_some())
+        {
+            let topics = patterns(
+                table.topics.patterns().iter().map(|pattern| names.remote_pattern(pattern)).collect(),
+            )?;
+            let mut returning = offsets_table(topics, table.offsets);
+            returning.translate_schema_ids = table.translate_schema_ids;
+            reverse.topic_settings.push(returning);
+        }
+        return Ok(reverse);
+    }
+    let is_exception = |topic: &str| flow.keeps_offsets(topic) != (flow.offsets == Offsets::Same);
+    let exceptions = Vec::from_iter(
+        copied.iter().filter(|(topic, _)| is_exception(topic)).map(|(_, remote)| literal(remote)),
+    );
+    if !exceptions.is_empty() {
+        let offsets = Some(if flow.offsets == Offsets::Same { Offsets::Translated } else { Offsets::Same });
+        reverse.topic_settings.push(offsets_table(patterns(exceptions)?, offsets));
+    }
     Ok(reverse.returning_schemas_of(flow, copied))
 }
 
@@ -210,13 +246,8 @@ mod tests {
             );
             assert!(reverse.operations_need_approval);
 
-            let new = Reverse {
-                flow: reverse.clone(),
-                existing: None,
-                is_derived: true,
-                way_back: WayBack::Inverse,
-            };
-            let stored = flow.reversed().with_settings(new.settings_to_store(&flow.reversed()));
+            let stored =
+                flow.reversed().with_settings(derive_for_role(&flow, &copied).expect("derived").settings);
             assert_eq!(stored.map(|stored| stored.changed_keys(&reverse).len()), Ok(0), "case {case}");
         }
     }

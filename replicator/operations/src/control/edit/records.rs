@@ -1,6 +1,7 @@
 //! The records that an edit stores in the state topic, and the flow that results from them.
 
 use serde_json::{Map, Value};
+use strait_failover::role::Role;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
@@ -8,7 +9,7 @@ use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use super::{Author, Edit, wrong};
 use crate::control::ControlError;
 use crate::control::desired::{
-    EXISTENCE, Existence, RESTART, Settings, desired_flow, is_override, merged_flow,
+    EXISTENCE, Existence, RESTART, Settings, derived_flow, desired_flow, is_override, merged_flow,
 };
 use crate::control::documents::outlives_flow;
 use crate::control::drift::with_override;
@@ -148,7 +149,7 @@ pub(super) fn records(
     }
 }
 
-/// The records of a pause. A flow that is paused without an end gets none, because it may be paused for a failover.
+/// The records of a pause. A flow that is paused without an end gets none.
 fn pause(
     before: &Flow,
     settings: &Settings,
@@ -205,7 +206,7 @@ fn is_part_of_any(name: &str, topics: &[String]) -> bool {
 /// The flow as it is with new records, if the whole configuration allows it.
 pub(super) fn after(
     configuration: &Configuration,
-    id: &str,
+    (id, role): (&str, &Role),
     settings: Settings,
     records: &Records,
 ) -> Result<Option<Flow>, ControlError> {
@@ -215,6 +216,7 @@ pub(super) fn after(
     let baseline = match (of_file, existence) {
         (Some(flow), _) => flow.clone(),
         (None, Some(Existence::Created { source, target })) => Flow::new(source, target),
+        (None, _) if let Some(derived) = &role.derived => derived_flow(derived),
         (None, _) => return Ok(None),
     };
     let is_new = |problem: &Problem| records.written.iter().any(|(name, _)| *name == problem.key);

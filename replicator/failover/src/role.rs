@@ -1,0 +1,103 @@
+//! What the moves between two clusters have made of a flow.
+//!
+//! A flow runs as its configuration and its role say together. Both clusters store the role, so that it survives the loss of either one.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::operation::OperationKind;
+use crate::way_back::{is_moved_pattern, moved_patterns};
+
+/// The default is the role of a flow whose clients have never moved.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Role {
+    /// If the clusters disagree, the higher generation wins.
+    pub generation: i64,
+    /// The flow copies nothing, because clients work at its target or are being moved.
+    pub is_held: bool,
+    /// The flow leaves these topics out, because their clients work at its target.
+    pub moved_topics: BTreeSet<String>,
+    /// A failover has stopped the flow, so its source may hold records that are older than those at its target.
+    pub has_unsent: bool,
+    /// How many these are, once they were counted. They wait for a decision.
+    pub unsent_records: Option<u64>,
+    /// Set if the flow exists only as the way back of another flow.
+    pub derived: Option<DerivedFlow>,
+}
+
+/// A reverse flow, as the last move has derived it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DerivedFlow {
+    pub source: String,
+    pub target: String,
+    /// The keys that differ from their defaults.
+    pub settings: Map<String, Value>,
+}
+
+impl DerivedFlow {
+    pub fn new(source: String, target: String, settings: Map<String, Value>) -> Self {
+        Self { source, target, settings }
+    }
+}
+
+impl Role {
+    /// Stands for a stored role that cannot be parsed. Copying could overwrite newer records, so the flow waits for a person.
+    pub fn unreadable() -> Self {
+        Self { is_held: true, has_unsent: true, ..Self::default() }
+    }
+
+    /// The role that replaces this one. It wins even over a role that its daemon has never seen, if that one was stored earlier.
+    pub fn changed(&self, now_ms: i64, change: impl FnOnce(&mut Self)) -> Self {
+        let mut changed = self.clone();
+        change(&mut changed);
+        changed.unsent_records.take_if(|_| !changed.has_unsent);
+        if changed != *self {
+            changed.generation = self.generation.saturating_add(1).max(now_ms);
+        }
+        changed
+    }
+
+    /// Whether the flow is only a way back, and is known to have left no records behind.
+    pub fn is_settled_way_back(&self) -> bool {
+        self.derived.is_some() && (!self.has_unsent || self.unsent_records == Some(0))
+    }
+
+    /// Adds the moved topics to the flow's `topics_exclude`.
+    pub fn exclude_moved(&self, patterns: &mut Vec<String>) {
+        if !self.moved_topics.is_empty() {
+            patterns.retain(|pattern| !is_moved_pattern(pattern));
+            patterns.extend(moved_patterns(&self.moved_topics));
+        }
+    }
+}
+
+/// Whether an operation has given this reason for a change. Up to version 0.3.0, operations stored roles as changes of the flows.
+pub fn is_reason_of_operation(reason: &str) -> bool {
+    let kinds = <OperationKind as strum::VariantArray>::VARIANTS;
+    reason.split_once(": ").is_some_and(|(name, _)| kinds.iter().any(|kind| kind.as_str() == name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_change_has_a_higher_generation_whatever_the_clock_says() {
+        let held = Role::default().changed(1_000, |role| role.is_held = true);
+        assert_eq!(held.generation, 1_000);
+        assert_eq!(held.changed(2_000, |role| role.is_held = true), held);
+        assert_eq!(held.changed(5, |role| role.is_held = false).generation, 1_001);
+    }
+
+    #[test]
+    fn moved_topics_replace_those_that_an_earlier_version_has_excluded() {
+        let role = Role { moved_topics: ["a".to_owned(), "b.c".to_owned()].into(), ..Role::default() };
+        let mut patterns = vec!["tmp.*".to_owned(), "(?:(?:a))".to_owned()];
+        role.exclude_moved(&mut patterns);
+        assert_eq!(patterns, ["tmp.*", r"(?:(?:a|b\.c))"]);
+    }
+}

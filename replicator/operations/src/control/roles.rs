@@ -1,0 +1,108 @@
+//! Reads and writes the roles that moves have given to flows. Both clusters of a flow store its role.
+
+use strait_failover::operation::Operation;
+use strait_failover::role::{Role, is_reason_of_operation};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
+
+use super::desired::{EXISTENCE, Roles, Settings, is_override};
+use super::documents::Document;
+use super::{Control, ControlError, Known};
+
+/// The newest operation of a flow.
+pub(crate) const OPERATION: &Document<Operation> = &Document::new("operation");
+/// These belong to the pair of clusters, and have the ids of their flows.
+const ROLE: &Document<Role> = &Document::new("role/");
+/// Marks a reverse flow that version 0.3.0 has derived and stored as a created flow.
+const STORED_AS_CREATED: &Document<bool> = &Document::new("derived");
+
+impl Known {
+    /// The newest role of each flow, as far as the clusters were read. A damaged copy counts only if there is no other.
+    pub(super) fn roles(&self) -> Roles {
+        let owners = self.changes.values().flatten();
+        let stored = owners.flat_map(|(owner, settings)| ROLE.find_all(owner, [settings].into_iter()));
+        let mut roles =
+            Vec::from_iter(stored.map(|(flow, role)| (flow, role.unwrap_or_else(|_| Role::unreadable()))));
+        roles.sort_by_key(|(_, role)| role.generation);
+        roles.into_iter().collect()
+    }
+}
+
+impl Control {
+    /// The role that is in force for a flow.
+    pub fn role(&self, id: &str) -> Role {
+        self.known().applied_roles.get(id).cloned().unwrap_or_default()
+    }
+
+    /// Fails while a move needs the flow. Nobody would continue that move, so both sides could stay closed.
+    pub(super) fn check_not_moving(&self, flow: &Flow) -> Result<(), ControlError> {
+        let stored = [flow.id(), flow.reversed().id()]
+            .into_iter()
+            .filter_map(|id| self.intact_document(&id, OPERATION));
+        let newest = stored.max_by_key(|operation| operation.started_at_ms);
+        let Some(operation) = newest.filter(|one| !one.state.has_ended() && self.flow(&one.flow).is_some())
+        else {
+            return Ok(());
+        };
+        Err(ControlError::Conflict(format!(
+            "flow {} cannot be deleted during a {}; wait for its end, or run `strait flow abort {}`",
+            flow.id(),
+            operation.kind.as_str(),
+            operation.flow
+        )))
+    }
+
+    /// Whether a flow exists only as the way back of another one.
+    pub(crate) fn is_derived(&self, id: &str) -> bool {
+        self.role(id).derived.is_some() || self.has_document(id, STORED_AS_CREATED)
+    }
+
+    /// Changes a flow's role at one of its clusters. Nobody copies without reading the flow's target, so a role that is stored there binds
+    /// every daemon.
+    pub(crate) async fn change_role(
+        &self,
+        alias: &str,
+        flow: &Flow,
+        change: impl FnOnce(&mut Role),
+    ) -> Result<(), ControlError> {
+        self.read_documents_at(alias, &flow.id()).await?;
+        let mut role = self.role(&flow.id());
+        role.generation = self.known().roles().get(&flow.id()).map_or(0, |newest| newest.generation);
+        self.store_role(alias, flow, &role.changed(unix_ms(), change)).await
+    }
+
+    /// Carries a flow's role to one of its clusters, if that has an older one.
+    pub(crate) async fn spread_role(&self, alias: &str, flow: &Flow) -> Result<(), ControlError> {
+        if !self.lacks_role(alias, flow, &self.role(&flow.id())) {
+            return Ok(());
+        }
+        self.read_documents_at(alias, &flow.id()).await?;
+        self.store_role(alias, flow, &self.role(&flow.id())).await
+    }
+
+    fn lacks_role(&self, alias: &str, flow: &Flow, role: &Role) -> bool {
+        let stored = self.document_at(alias, &flow.pair_id(), &ROLE.with_id(flow.id()));
+        stored.and_then(Result::ok).flatten().map_or(0, |stored| stored.generation) < role.generation
+    }
+
+    async fn store_role(&self, alias: &str, flow: &Flow, role: &Role) -> Result<(), ControlError> {
+        if !self.lacks_role(alias, flow, role) {
+            return Ok(());
+        }
+        self.write_document_at(alias, &flow.pair_id(), &ROLE.with_id(flow.id()), role).await
+    }
+
+    /// Lets the role define a derived flow that a user has deleted, or that version 0.3.0 has stored. The changes of users stay.
+    pub(crate) async fn adopt_derived(&self, flow: &Flow) -> Result<(), ControlError> {
+        let id = flow.id();
+        let stored: Option<Settings> =
+            self.known().changes.get(&flow.target).and_then(|flows| flows.get(&id)).cloned();
+        let Some(stored) = stored.filter(|stored| stored.contains_key(EXISTENCE)) else { return Ok(()) };
+        let of_operations = stored
+            .into_iter()
+            .filter(|(name, setting)| is_override(name) && is_reason_of_operation(&setting.reason));
+        let removed =
+            of_operations.map(|(name, _)| name).chain([EXISTENCE.to_owned(), STORED_AS_CREATED.first_part()]);
+        self.write_parts((&flow.target, &id), Vec::new(), removed.collect()).await
+    }
+}
