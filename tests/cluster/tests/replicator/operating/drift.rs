@@ -80,8 +80,9 @@ fn the_file_can_win_and_a_failover_still_works() {
     site.expect("flow promote east--west --yes --force --no-deny-writes --quiet 200ms", 0, &[]);
     site.start(&["--file-wins"]);
     site.wait_for("flow list -o csv", "west--east,running");
-    site.wait_for("config drift -o csv", "east--west,hides,paused");
-    site.expect("config reset --yes", 5, &["a failover depends on"]);
+    site.wait_for("flow list", "failed_over");
+    site.wait_for("config drift -o csv", "no overrides");
+    site.expect("flow resume east--west", 5, &["is held by a move"]);
     site.expect("flow topic recopy west--east orders --yes", 5, &["failed over"]);
 }
 
