@@ -10,6 +10,8 @@ mod comparison;
 mod difference;
 // Compacted topics.
 mod last_values;
+// Records that are looked for anywhere in the other log.
+mod presence;
 // Verifications as they are kept and shown.
 mod progress;
 // What is compared.
@@ -32,6 +34,7 @@ pub use buckets::{Bucket, Buckets};
 pub use comparison::{Comparison, End, Need, Rules};
 pub use difference::{Difference, DifferenceKind, Differences};
 pub use last_values::{Compacted, KeySlice, LastValues};
+pub use presence::{Doubt, Presence};
 pub use progress::{OffsetPair, PartitionProgress, PartitionVerification, Verification, VerificationState};
 pub use scope::{Scope, ScopeError};
 pub use search::{Mark, Search, marks};

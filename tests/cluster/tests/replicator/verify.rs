@@ -261,8 +261,8 @@ fn both_directions(bridge: &Bridge) {
         strait.wait("both have all records", SOON, look).expect("copied");
     }
     for flow in ["east--west", "west--east"] {
-        let answer = verified(&mut strait, &format!("{flow} --topic shared"), 700);
-        assert_eq!((&answer["differences"], &answer["records"]), (&json!(0), &json!(700)), "{answer}");
+        let answer = verified(&mut strait, &format!("{flow} --topic shared"), 1_400);
+        assert_eq!((&answer["differences"], &answer["records"]), (&json!(0), &json!(1_400)), "{answer}");
         let others = answer["by_partition"][0]["other_records"].as_u64().expect("a number");
         assert!((100..=700).contains(&others), "{answer}");
     }

@@ -1,4 +1,4 @@
-//! The newest records of each partition compared, as the last step before applications move: fast, and with a limit.
+//! The newest records of each partition compared, as the last step of a planned move.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use strait_failover::verification::{OffsetPair, PartitionVerification, Scope, VerificationResult};
 use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{CopiedPartition, Direction};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -18,8 +19,8 @@ use super::{Verifications, VerifyError};
 use crate::failover::FailoverContext;
 
 /// Partitions that are compared concurrently.
-const AT_ONCE: usize = 16;
-/// For all of them.
+const AT_ONCE: usize = 64;
+/// For listing the partitions, and for comparing each one.
 const LIMIT: Duration = Duration::from_secs(60);
 
 impl Verifications {
@@ -27,16 +28,16 @@ impl Verifications {
     /// that cannot be compared is an error. The last records of a compacted partition say little, so these are only counted.
     pub(crate) async fn compare_end(
         &self,
-        flow: &str,
+        flow: Flow,
         topics: Option<BTreeSet<String>>,
         records: u64,
     ) -> Result<(VerificationResult, usize), VerifyError> {
-        let (answer, answered) = oneshot::channel();
-        let (context, flow) = (self.context.clone(), flow.to_owned());
+        let (mut answer, answered) = oneshot::channel();
+        let context = self.context.clone();
         let job = async move {
-            let compared = match timeout(LIMIT, compare(&context, &flow, topics, records)).await {
-                Ok(compared) => compared,
-                Err(_) => Err(VerifyError::TooSlow(LIMIT)),
+            let compared = tokio::select! {
+                compared = compare(&context, flow, topics, records) => compared,
+                () = answer.closed() => return,
             };
             // Whoever asked may be gone.
             let _ = answer.send(compared);
@@ -48,13 +49,13 @@ impl Verifications {
 
 async fn compare(
     context: &FailoverContext,
-    flow: &str,
+    flow: Flow,
     topics: Option<BTreeSet<String>>,
     records: u64,
 ) -> Result<(VerificationResult, usize), VerifyError> {
     let scope = Scope::default();
-    let mut sides = Sides::connect(context, flow).await?;
-    let mut copied = sides.partitions(&scope).await?.copied;
+    let mut sides = in_time(Sides::of(context, flow)).await?;
+    let mut copied = in_time(sides.partitions(&scope)).await?.copied;
     copied.retain(|copied| topics.as_ref().is_none_or(|topics| topics.contains(&copied.name.topic)));
     let compacted = copied.extract_if(.., |copied| sides.settings(&copied.name.topic).is_compacted).count();
     let pace = Pace::new(context.status.clone(), String::new(), 0);
@@ -65,7 +66,7 @@ async fn compare(
     let all = &result;
     let partition = |index: usize| async move {
         let Some(copied) = copied.get(index) else { return Ok(()) };
-        let PartitionVerification { tally, .. } = compare_partition(work, copied, records).await?;
+        let PartitionVerification { tally, .. } = in_time(compare_partition(work, copied, records)).await?;
         let mut result = all.lock().unwrap_or_else(PoisonError::into_inner);
         result.records += tally.source_records;
         result.differences += tally.differences.records();
@@ -74,6 +75,10 @@ async fn compare(
     for_each(copied.len(), AT_ONCE, partition).await?;
     let result = result.into_inner().unwrap_or_else(PoisonError::into_inner);
     Ok((VerificationResult { ended_at_ms: unix_ms(), ..result }, compacted))
+}
+
+async fn in_time<T>(work: impl Future<Output = Result<T, VerifyError>>) -> Result<T, VerifyError> {
+    timeout(LIMIT, work).await.unwrap_or(Err(VerifyError::TooSlow(LIMIT)))
 }
 
 async fn compare_partition(

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use strait_failover::verification::{PartitionVerification, Scope, Verification, VerificationSummary};
 
-use crate::control::{Control, ControlError};
+use crate::control::{Control, ControlError, Document};
 
-/// Begin the names of documents; what follows is the id.
-const ORDER: &str = "verification/order/";
-const RUN: &str = "verification/run/";
-const PARTITIONS: &str = "verification/partitions/";
+/// These three are series, by the id of the verification.
+const ORDER: &Document<Order> = &Document::new("verification/order/");
+const RUN: &Document<Verification> = &Document::new("verification/run/");
+const PARTITIONS: &Document<Vec<PartitionVerification>> = &Document::new("verification/partitions/");
 /// The document with the summary of all verifications, which readiness reads.
-pub(crate) const SUMMARY: &str = "verification/last";
+pub(crate) const SUMMARY: &Document<VerificationSummary> = &Document::new("verification/last");
 /// Verifications of a flow that are kept.
 const MOST_KEPT: usize = 10;
 
@@ -35,32 +35,27 @@ pub(super) struct Kept {
 
 impl Kept {
     pub(super) fn orders(&self) -> BTreeMap<String, Order> {
-        let orders = self.control.documents(&self.flow, ORDER).into_iter();
-        let order = |(name, text): (String, String)| {
-            // One of a later version may have what is not known here.
-            Some((name.strip_prefix(ORDER)?.to_owned(), serde_json::from_str(&text).ok()?))
-        };
-        orders.filter_map(order).collect()
+        self.control.intact_documents(&self.flow, ORDER)
     }
 
     pub(super) fn order(&self, id: &str) -> Option<Order> {
-        self.control.document(&self.flow, &format!("{ORDER}{id}"))
+        self.control.intact_document(&self.flow, &ORDER.with_id(id))
     }
 
     pub(super) fn run(&self, id: &str) -> Option<Verification> {
-        self.control.document(&self.flow, &format!("{RUN}{id}"))
+        self.control.intact_document(&self.flow, &RUN.with_id(id))
     }
 
-    pub(super) fn partitions(&self, id: &str) -> Vec<PartitionVerification> {
-        self.control.document(&self.flow, &format!("{PARTITIONS}{id}")).unwrap_or_default()
+    pub(super) fn partitions(&self, id: &str) -> Result<Vec<PartitionVerification>, ControlError> {
+        Ok(self.control.document(&self.flow, &PARTITIONS.with_id(id))?.unwrap_or_default())
     }
 
     pub(super) async fn write_order(&self, id: &str, order: &Order) -> Result<(), ControlError> {
-        self.control.write_document(&self.flow, &format!("{ORDER}{id}"), order).await
+        self.control.write_document(&self.flow, &ORDER.with_id(id), order).await
     }
 
     pub(super) async fn write_run(&self, run: &Verification) -> Result<(), ControlError> {
-        self.control.write_document(&self.flow, &format!("{RUN}{}", run.id), run).await
+        self.control.write_document(&self.flow, &RUN.with_id(&run.id), run).await
     }
 
     pub(super) async fn write_partitions(
@@ -68,7 +63,7 @@ impl Kept {
         id: &str,
         partitions: &[PartitionVerification],
     ) -> Result<(), ControlError> {
-        self.control.write_document(&self.flow, &format!("{PARTITIONS}{id}"), &partitions).await
+        self.control.write_document(&self.flow, &PARTITIONS.with_id(id), &partitions.to_vec()).await
     }
 
     pub(super) async fn add_to_summary(
@@ -76,18 +71,18 @@ impl Kept {
         run: &Verification,
         partitions: &[PartitionVerification],
     ) -> Result<(), ControlError> {
-        let mut summary: VerificationSummary = self.control.document(&self.flow, SUMMARY).unwrap_or_default();
+        let mut summary = self.control.intact_document(&self.flow, SUMMARY).unwrap_or_default();
         summary.add(run, partitions);
         self.control.write_document(&self.flow, SUMMARY, &summary).await
     }
 
     /// Removes the oldest ones.
     pub(super) async fn remove_old(&self) -> Result<(), ControlError> {
-        let ids: Vec<String> = self.orders().into_keys().collect();
+        let ids = self.control.document_ids(&self.flow, ORDER);
         for id in ids.iter().take(ids.len().saturating_sub(MOST_KEPT)) {
-            for kind in [PARTITIONS, RUN, ORDER] {
-                self.control.remove_document(&self.flow, &format!("{kind}{id}")).await?;
-            }
+            self.control.remove_document(&self.flow, &PARTITIONS.with_id(id)).await?;
+            self.control.remove_document(&self.flow, &RUN.with_id(id)).await?;
+            self.control.remove_document(&self.flow, &ORDER.with_id(id)).await?;
         }
         Ok(())
     }

@@ -60,6 +60,8 @@ pub(super) struct Log {
     left_out: Arc<BTreeSet<i64>>,
     /// No producer is left out below this offset.
     complete_until: i64,
+    /// It has the batches that would be left out for their producer, and no others.
+    is_inverted: bool,
     /// With record rules: the copies have the times of their producers, and not those of the log.
     has_producer_times: bool,
 }
@@ -88,6 +90,7 @@ impl Log {
             leader,
             left_out,
             complete_until: 0,
+            is_inverted: false,
             has_producer_times: false,
         }))
     }
@@ -95,6 +98,11 @@ impl Log {
     /// Includes the records of every producer below an offset.
     pub(super) fn complete_until(self, offset: i64) -> Self {
         Self { complete_until: offset, ..self }
+    }
+
+    /// The records that this log leaves out because of their producer.
+    pub(super) fn only_left_out(self) -> Self {
+        Self { is_inverted: true, ..self }
     }
 
     /// See [`PartitionReader::with_record_rules`].
@@ -217,10 +225,11 @@ impl Reading<'_> {
                         let (topic, partition) = (topic.clone(), partition);
                         LogError::Unreadable { topic, partition, offset, source }
                     };
+                    let is_of_other = self.log.left_out.contains(&header.producer_id)
+                        && header.next_offset() > self.log.complete_until;
                     let is_left_out = aborted.covers(&batch).map_err(unreadable)?
                         || header.attributes.is_control()
-                        || self.log.left_out.contains(&header.producer_id)
-                            && header.next_offset() > self.log.complete_until;
+                        || is_of_other != self.log.is_inverted;
                     if is_left_out || header.records_count == 0 {
                         continue;
                     }
@@ -229,6 +238,9 @@ impl Reading<'_> {
                     } else {
                         batches.push(batch);
                     }
+                }
+                Entry::Legacy(set) if self.log.is_inverted => {
+                    self.next = self.next.max(set.last_offset() + 1)
                 }
                 Entry::Legacy(set) => {
                     let mut records =

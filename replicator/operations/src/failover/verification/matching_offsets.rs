@@ -37,6 +37,14 @@ pub(super) struct OffsetPair {
     pub(super) are_doubled: bool,
 }
 
+/// A record that both logs have.
+struct Found {
+    /// In the log whose records were wanted, and in the one that was searched.
+    offsets: (i64, i64),
+    /// Where the searched log should have the first wanted record. Markers take offsets too, so this is found by counting records.
+    start: i64,
+}
+
 impl MatchingOffsets<'_> {
     /// Whether the offset map has an offset of the source.
     pub(super) fn is_mapped(&self, source: i64) -> bool {
@@ -123,13 +131,12 @@ impl MatchingOffsets<'_> {
         let ours = source..self.copied.begin.source;
         let theirs = self.begin.1..self.copied.begin.target;
         let from = self.near(self.source, &ours, self.target, &theirs).await?;
-        if let Some((first, place)) = self.find(self.source, ours.clone(), self.target, from).await? {
-            // Those before the first that is the same are compared too.
-            return Ok(Some((source, (place - (first - source)).max(theirs.start))));
+        if let Some(found) = self.search(self.source, ours.clone(), self.target, from).await? {
+            return Ok(Some((source, found.start)));
         }
         let from = self.near(self.target, &theirs, self.source, &ours).await?;
-        let found = self.find(self.target, theirs.clone(), self.source, from).await?;
-        Ok(found.map(|(first, place)| ((place - (first - theirs.start)).max(source), theirs.start)))
+        let found = self.search(self.target, theirs.clone(), self.source, from).await?;
+        Ok(found.map(|found| (found.start, theirs.start)))
     }
 
     /// Offsets of `log` from the time on that the first record of `wanted` has.
@@ -158,7 +165,18 @@ impl MatchingOffsets<'_> {
         log: &Log,
         within: Range<i64>,
     ) -> Result<Option<(i64, i64)>, LogError> {
-        let mut search = Search::new(self.first_of(of, wanted, WANTED).await?);
+        Ok(self.search(of, wanted, log, within).await?.map(|found| found.offsets))
+    }
+
+    async fn search(
+        &self,
+        of: &Log,
+        wanted: Range<i64>,
+        log: &Log,
+        within: Range<i64>,
+    ) -> Result<Option<Found>, LogError> {
+        let wanted = self.first_of(of, wanted, WANTED).await?;
+        let (mut search, mut passed) = (Search::new(wanted.clone()), Vec::new());
         if search.is_empty() {
             return Ok(None);
         }
@@ -169,9 +187,16 @@ impl MatchingOffsets<'_> {
             for batch in batches {
                 let marks = marks(&batch, self.rules).map_err(|source| log.wrong(within.start, source))?;
                 looked_at += marks.len();
-                let mut within = marks.into_iter().filter(|mark| within.contains(&mark.offset));
-                if let Some(found) = within.find_map(|mark| search.push(mark)) {
-                    return Ok(Some(found));
+                for mark in marks.into_iter().filter(|mark| within.contains(&mark.offset)) {
+                    passed.push(mark.offset);
+                    let Some(offsets) = search.push(mark) else { continue };
+                    let records_before = wanted.partition_point(|mark| mark.offset < offsets.0);
+                    let first =
+                        passed.partition_point(|offset| *offset < offsets.1).saturating_sub(records_before);
+                    return Ok(Some(Found {
+                        offsets,
+                        start: passed.get(first).copied().unwrap_or(offsets.1),
+                    }));
                 }
             }
             tokio::task::yield_now().await;

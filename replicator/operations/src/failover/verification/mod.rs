@@ -18,6 +18,8 @@ mod matching_offsets;
 mod pace;
 // One partition.
 mod partition;
+// The records that came from the target.
+mod returned;
 // One verification.
 mod run;
 // Both clusters.
@@ -163,7 +165,7 @@ impl Verifications {
                 let Shown { partitions, .. } = running.shown();
                 partitions
             }
-            None => kept.partitions(id),
+            None => kept.partitions(id)?,
         };
         Ok((self.of_order(&kept, id, &order), partitions))
     }
@@ -229,7 +231,7 @@ impl Verifications {
             error: String::new(),
             ..kept.run(id).unwrap_or_else(|| self.new_run(kept, id, order))
         };
-        let running = Running::new(run_now, kept.partitions(id));
+        let running = Running::new(run_now, kept.partitions(id)?);
         let (context, kept, started) = (self.context.clone(), kept.clone(), running.clone());
         let (these, of_this) = (self.running.clone(), place.clone());
         let job = async move {

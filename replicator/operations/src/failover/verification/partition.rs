@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use super::log::{Log, LogError, Reading};
 use super::matching_offsets::MatchingOffsets;
+use super::returned;
 use super::work::{HIDDEN, Logs, Opened, Work};
 use super::{VerifyError, compacted};
 
@@ -56,7 +57,11 @@ impl Work<'_> {
         if self.sides.settings(&copied.name.topic).is_compacted {
             return compacted::compare(self, copied, logs, entry).await;
         }
-        self.compare_ranges(copied, logs, entry).await
+        let obstacle = self.compare_ranges(copied, logs, entry).await?;
+        if obstacle.is_none() {
+            returned::look_for(self, copied, logs, entry).await?;
+        }
+        Ok(obstacle)
     }
 
     /// Compares all ranges that the scope chooses. Returns a reason if nothing can be compared.

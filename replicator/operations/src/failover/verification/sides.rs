@@ -3,18 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, Metadata, Topic, TopicConfig};
+use strait_failover::switch_point::SwitchPoint;
 use strait_failover::verification::{Known, PartitionProgress, PartitionVerification, Rules, Scope};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
 use strait_replicator_flow::configuration::{Flow, Isolation, Start, Timestamps};
 use strait_replicator_flow::flow::{
-    CopiedPartition, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
+    CopiedPartition, Direction, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
 };
 use strait_replicator_flow::status::HiddenTopic;
 
 use super::VerifyError;
 use crate::failover::FailoverContext;
+use crate::failover::pair::SWITCH_POINT;
 
 /// Connections of a verification's own, so that no fetch of the copy waits behind one of it.
 pub(super) struct Sides {
@@ -22,13 +24,17 @@ pub(super) struct Sides {
     pub(super) target: Cluster,
     pub(super) copy: StoredCopy,
     flow: Flow,
+    /// The flow in the other direction, if this daemon has one.
+    back: Option<Flow>,
+    /// Set if that flow writes without a producer id. Below this point, its copies would look like records that this flow has lost.
+    anonymous_until: Option<SwitchPoint>,
     selection: FlowSelection,
     others: OtherProducers,
     settings: BTreeMap<String, TopicSettings>,
     /// The states of partitions that do not copy until somebody acts, as far as this daemon runs them.
     halted: BTreeMap<(String, i32), StateName>,
     /// An operation has moved clients between the clusters, so applications have written at both.
-    have_clients_moved: bool,
+    pub(super) have_clients_moved: bool,
 }
 
 /// The partitions that a scope asks for.
@@ -62,12 +68,17 @@ pub(super) struct TopicSettings {
     pub(super) retention_ms: Option<i64>,
     /// The target stamps its own time.
     has_own_times: bool,
+    /// One of them does.
+    pub(super) has_append_times: bool,
 }
 
 impl Sides {
     pub(super) async fn connect(context: &FailoverContext, flow: &str) -> Result<Self, VerifyError> {
         let desired = context.control.flow(flow).ok_or_else(|| VerifyError::NoFlow(flow.to_owned()))?;
-        let flow = desired.flow;
+        Self::of(context, desired.flow).await
+    }
+
+    pub(super) async fn of(context: &FailoverContext, flow: Flow) -> Result<Self, VerifyError> {
         let (source, target) =
             tokio::try_join!(context.connect(&flow.source), context.connect(&flow.target))?;
         let copy = StoredCopy::find(&flow, &source, &target).await?;
@@ -80,10 +91,17 @@ impl Sides {
         let halted = halted.map(|one| ((one.topic, one.partition), one.state)).collect();
         let have_clients_moved =
             context.active_record(&flow).is_ok_and(|record| record.is_some_and(|record| record.since_ms > 0));
+        let back = context.applied_flow(&flow.reversed().id());
+        let anonymous_until = back
+            .as_ref()
+            .filter(|back| !back.has_producer_id() && context.control.is_derived(&flow.id()))
+            .and_then(|back| context.control.intact_document(&back.id(), SWITCH_POINT));
         Ok(Self {
             source,
             target,
             copy,
+            back,
+            anonymous_until,
             flow,
             selection,
             others,
@@ -109,6 +127,17 @@ impl Sides {
                 && self.selection.selects(topic).is_selected()
                 && (scope.topics.is_empty() || wanted.includes(topic))
         });
+        for one in &mut partitions {
+            let until = self
+                .anonymous_until
+                .as_ref()
+                .and_then(|point| point.end_of(&one.name.topic, one.name.partition));
+            if let Some(source) = until.filter(|until| *until > one.begin.source)
+                && let Some(target) = self.copy.translate(Direction::ToTarget, &one.name, source).await
+            {
+                (one.begin.source, one.begin.target) = (source, target);
+            }
+        }
         let topics: BTreeSet<&String> = partitions.iter().map(|one| &one.name.topic).collect();
         let remote: Vec<String> = topics.iter().map(|topic| self.remote_topic(topic)).collect();
         let topics: Vec<String> = topics.into_iter().cloned().collect();
@@ -131,6 +160,7 @@ impl Sides {
                 retention_ms: retention_ms.filter(|retention_ms| is_deleted_at_both && *retention_ms >= 0),
                 is_compacted: either("cleanup.policy", "compact"),
                 is_deleted: either("cleanup.policy", "delete"),
+                has_append_times: either("message.timestamp.type", "LogAppendTime"),
                 has_own_times: has(&at_target, &remote, "message.timestamp.type", "LogAppendTime"),
             };
             self.settings.insert(topic, settings);
@@ -216,6 +246,11 @@ impl Sides {
 
     pub(super) fn record_rules(&self, topic: &str) -> RecordRules {
         self.flow.record_rules(topic)
+    }
+
+    /// The rules with which a remote topic's records are copied to the source, if they are known.
+    pub(super) fn record_rules_back(&self, remote_topic: &str) -> Option<RecordRules> {
+        self.back.as_ref().map(|back| back.record_rules(remote_topic))
     }
 
     /// Whether the copy has committed records only.

@@ -59,7 +59,11 @@ impl Work<'_> {
         let others = sides.others();
         let place = (name.topic.as_str(), name.partition);
         let source = Log::open(&sides.source, place, others.at_source.clone(), sides.is_committed()).await?;
-        let Some(source) = source.map(|log| log.complete_until(copied.refills_until)) else {
+        // After a move, the last value of a key may have been written at either cluster.
+        let is_whole = sides.have_clients_moved && sides.settings(&name.topic).is_compacted;
+        let Some(source) =
+            source.map(|log| log.complete_until(if is_whole { i64::MAX } else { copied.refills_until }))
+        else {
             return Ok(Opened::NotComparable("the source no longer has the topic"));
         };
         let (rules, record_rules) = (sides.rules(copied), sides.record_rules(&name.topic));
@@ -72,6 +76,7 @@ impl Work<'_> {
             let reason = "the source's topic was deleted and recreated, and is not copied yet";
             return Ok(Opened::NotComparable(reason));
         }
+        let target = if is_whole { target.complete_until(i64::MAX) } else { target };
         Ok(Opened::Both(Logs { source, target: target.without_schema_ids(&record_rules), rules }))
     }
 }

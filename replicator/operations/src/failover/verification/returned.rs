@@ -1,0 +1,129 @@
+//! Looks for the records that came from the target. The flow does not copy them, but their origin does not prove that they are still
+//! there. No position and no offset map is used.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use strait_client::ListOffsetsAt;
+use strait_failover::verification::{Doubt, Mark, PartitionVerification, Presence, Rules, marks};
+use strait_replicator_flow::flow::CopiedPartition;
+
+use super::log::{Log, LogError, Reading};
+use super::pace::Pace;
+use super::work::{Logs, Work};
+
+/// How often the target's log is read at most. Only records that are missing or far out of order need a second pass.
+const MOST_PASSES: usize = 4;
+
+/// Adds its findings to `entry` only at its end, so that it can be repeated after an interruption.
+pub(super) async fn look_for(
+    work: &Work<'_>,
+    copied: &CopiedPartition,
+    logs: &Logs,
+    entry: &mut PartitionVerification,
+) -> Result<(), LogError> {
+    if work.is_tail_only || work.scope.sample < 1.0 || work.sides.others().at_source.is_empty() {
+        return Ok(());
+    }
+    let rules_back = work.sides.record_rules_back(&entry.remote_topic);
+    let are_rules_known = rules_back.is_some();
+    let record_rules = rules_back.unwrap_or_default();
+    let source = logs.source.clone().only_left_out().without_schema_ids(&record_rules);
+    let target = logs.target.clone().complete_until(i64::MAX).with_record_rules(record_rules, false);
+    let ignores_times = work.sides.settings(&copied.name.topic).has_append_times;
+    let rules = Rules { ignores_times, ..logs.rules.clone() };
+
+    let (from, to) = work.bounds(logs, source.offset(ListOffsetsAt::Latest).await?).await?;
+    let from = from
+        .max(work.first_expected_offset(copied, logs).await?)
+        .max(source.offset(ListOffsetsAt::Earliest).await?);
+    let mut wanted = Marks::new(&source, from..to, &rules, work.pace);
+    let mut presence = Presence::new(rules.known.clone(), entry.tally.clone());
+    let mut left_out = Vec::new();
+    wanted.fill(&mut presence).await?;
+    for _ in 0..MOST_PASSES {
+        if presence.is_idle() {
+            break;
+        }
+        let offsets =
+            target.offset(ListOffsetsAt::Earliest).await?..target.offset(ListOffsetsAt::Latest).await?;
+        let mut present = Marks::new(&target, offsets.clone(), &rules, work.pace);
+        presence.begin_pass();
+        while !presence.is_idle()
+            && let Some(record) = present.next().await?
+        {
+            presence.on_target_record(record);
+            wanted.fill(&mut presence).await?;
+        }
+        let (doubt, cause) = match are_rules_known {
+            true => (
+                (present.offsets.start > 0).then_some(Doubt::DeletedStart),
+                "the start of its log was deleted",
+            ),
+            false => (Some(Doubt::UnknownRules), "they were deleted there, or another flow has edited them"),
+        };
+        left_out.extend(presence.end_pass(offsets.end, doubt).map(|(first, last)| {
+            format!("records among the source offsets {first} to {last} came from the target, and were not found there: {cause}")
+        }));
+        wanted.fill(&mut presence).await?;
+    }
+    let (tally, undecided) = presence.finish();
+    left_out.extend(undecided.map(|first| {
+        format!("too many records that came from the target were not found there, so the search for them ended at source offset {first}")
+    }));
+    entry.tally = tally;
+    left_out.into_iter().for_each(|reason| entry.leave_out(reason));
+    Ok(())
+}
+
+/// The records of a range of offsets, one by one.
+struct Marks<'a> {
+    log: &'a Log,
+    /// Its start moves if retention overtakes the reading.
+    offsets: Range<i64>,
+    reading: Reading<'a>,
+    read: VecDeque<Mark>,
+    rules: &'a Rules,
+    pace: &'a Pace,
+}
+
+impl<'a> Marks<'a> {
+    fn new(log: &'a Log, offsets: Range<i64>, rules: &'a Rules, pace: &'a Pace) -> Self {
+        Self {
+            log,
+            reading: log.read(offsets.start, offsets.end),
+            offsets,
+            read: VecDeque::new(),
+            rules,
+            pace,
+        }
+    }
+
+    async fn next(&mut self) -> Result<Option<Mark>, LogError> {
+        while self.read.is_empty() {
+            let fetched = self.reading.next().await;
+            if let Err(LogError::Deleted { offset, .. }) = fetched {
+                self.offsets.start = self.log.offset(ListOffsetsAt::Earliest).await?.max(offset + 1);
+                self.reading = self.log.read(self.offsets.start, self.offsets.end);
+                continue;
+            }
+            let Some((batches, bytes)) = fetched? else { break };
+            for batch in batches {
+                let marks = marks(&batch, self.rules)
+                    .map_err(|error| self.log.wrong(batch.header().base_offset, error))?;
+                self.read.extend(marks.into_iter().filter(|mark| self.offsets.contains(&mark.offset)));
+            }
+            self.pace.after(bytes).await;
+        }
+        Ok(self.read.pop_front())
+    }
+
+    async fn fill(&mut self, presence: &mut Presence) -> Result<(), LogError> {
+        while presence.has_room()
+            && let Some(record) = self.next().await?
+        {
+            presence.want(record);
+        }
+        Ok(())
+    }
+}
