@@ -123,6 +123,8 @@ pub struct SourceTopic {
     pub partitions: usize,
     pub replicas: usize,
     pub retention: Retention,
+    /// The config by which the topic refuses old records, with its value.
+    pub age_limit: Option<(&'static str, i64)>,
 }
 
 /// When records are deleted; -1 is never. Nothing where it is not known, or where they are not deleted by time or size.
@@ -164,6 +166,8 @@ pub struct CopyFacts {
     pub open_at_target: Vec<OpenTransaction>,
     /// Some of `partitions` belong to topics of applications, as opposed to heartbeats and canaries.
     pub has_application_topics: bool,
+    /// The topics of heartbeats and canaries, whose records no application would miss.
+    pub own_topics: Vec<String>,
     /// Other workers or an active instance may copy partitions that this instance does not know of.
     pub is_shared: bool,
     /// The most important error that the flow has now.
@@ -222,10 +226,14 @@ pub struct SameOffsetsFacts {
 #[derive(Clone, Debug, Default)]
 pub struct GroupsFacts {
     pub groups: Vec<GroupFacts>,
+    /// The source's topics that are named like changelogs of Kafka Streams, each with whether the flow selects it.
+    pub changelogs: BTreeMap<String, bool>,
     /// Why they could not be synced the last time.
     pub error: Option<String>,
     /// Whether offsets are committed at the target at all.
     pub is_synced: bool,
+    /// The last sync does not cover every partition that is being copied.
+    pub awaits_sync: bool,
     /// 0 before the first time.
     pub synced_at_ms: i64,
     pub interval_ms: i64,

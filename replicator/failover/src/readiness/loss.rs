@@ -31,9 +31,7 @@ pub(super) fn loss(copy: &CopyFacts, now_ms: i64) -> LossEstimate {
     let measured_at_ms = copy.partitions.iter().filter_map(|partition| partition.measured_at_ms).min();
     let measured_at_ms = measured_at_ms.or(copy.last_loss.map(|(_, at_ms)| at_ms));
     let records = known_records(copy).map(|records| records + taken_since(copy, measured_at_ms, now_ms));
-    let mut worst: Vec<&PartitionFacts> = copy
-        .partitions
-        .iter()
+    let mut worst: Vec<&PartitionFacts> = of_applications(copy)
         .filter(|partition| partition.missing().is_some_and(|records| records > 0))
         .collect();
     worst.sort_by_key(|partition| std::cmp::Reverse(partition.missing()));
@@ -46,6 +44,10 @@ pub(super) fn loss(copy: &CopyFacts, now_ms: i64) -> LossEstimate {
     }
 }
 
+fn of_applications(copy: &CopyFacts) -> impl Iterator<Item = &PartitionFacts> {
+    copy.partitions.iter().filter(|partition| !copy.own_topics.contains(&partition.topic))
+}
+
 /// Unknown where a partition is unknown and nothing of the others is missing; a start without a source knows the last estimate.
 fn known_records(copy: &CopyFacts) -> Option<i64> {
     if copy.has_hidden_topics {
@@ -54,8 +56,8 @@ fn known_records(copy: &CopyFacts) -> Option<i64> {
     if copy.partitions.iter().all(|partition| partition.source_end.is_none()) {
         return copy.last_loss.map(|(records, _)| records);
     }
-    let records: i64 = copy.partitions.iter().filter_map(PartitionFacts::missing).sum();
-    let is_known = copy.partitions.iter().all(|partition| partition.missing().is_some());
+    let records: i64 = of_applications(copy).filter_map(PartitionFacts::missing).sum();
+    let is_known = of_applications(copy).all(|partition| partition.missing().is_some());
     (is_known || records > 0).then_some(records)
 }
 

@@ -65,6 +65,7 @@ fn well() -> Facts {
         source: cluster("east"),
         target: cluster("west"),
         source_topics: Ok(vec![SourceTopic {
+            age_limit: None,
             name: "orders".to_owned(),
             remote_topic: "east.orders".to_owned(),
             partitions: 1,
@@ -90,6 +91,7 @@ fn well() -> Facts {
             same_offsets: Vec::new(),
             partitions: vec![partition()],
             has_application_topics: true,
+            own_topics: Vec::new(),
             is_shared: false,
             error: None,
             rpo_seconds: Some(0.5),
@@ -102,8 +104,10 @@ fn well() -> Facts {
         },
         groups: GroupsFacts {
             groups: vec![group(GroupState::Synced)],
+            changelogs: Default::default(),
             error: None,
             is_synced: true,
+            awaits_sync: false,
             synced_at_ms: NOW_MS - 2_000,
             interval_ms: 5_000,
         },
@@ -378,6 +382,13 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             (facts.groups.synced_at_ms, facts.groups.error) =
                 (NOW_MS - 300_000, Some("source: gone".to_owned()));
             facts.source.outage = Some(outage(false));
+        }),
+        (Check::RemoteTopics, Warning, "refuses older records", "before a move", |facts| {
+            facts.source_topics.as_mut().expect("known")[0].age_limit =
+                Some(("message.timestamp.before.max.ms", 60_000));
+        }),
+        (Check::Groups, Warning, "copy has just begun", "next sync", |facts| {
+            facts.groups.awaits_sync = true;
         }),
         (Check::Groups, Warning, "not committed at the target", "sync_group_offsets=true", |facts| {
             facts.groups.is_synced = false;
@@ -723,4 +734,41 @@ fn a_failed_over_flow_names_the_next_step_and_never_advises_to_resume() {
     let fixes: Vec<&str> = readiness.checks.iter().map(|check| check.fix.as_str()).collect();
     assert!(fixes.contains(&"run `strait flow reverse east--west`"), "{fixes:?}");
     assert!(fixes.iter().all(|fix| !fix.contains("resume")), "{fixes:?}");
+}
+
+#[test]
+fn offsets_that_are_ahead_of_a_changelog_are_named() {
+    let cases = [
+        ("billing-totals-changelog", true, Some(1.0), None),
+        ("billing-totals-changelog", true, Some(30.0), Some("may be ahead of its state")),
+        ("billing-daily-totals-changelog", true, None, Some("does not know")),
+        ("billing-totals-changelog", false, None, Some("is not copied")),
+        ("billing-eu-totals-changelog", false, None, None),
+        ("billings-totals-changelog", false, None, None),
+        ("billing-changelog", false, None, None),
+    ];
+    for (topic, is_selected, lag_seconds, expected) in cases {
+        let mut facts = well();
+        facts.groups.groups.push(GroupFacts { id: "billing-eu".to_owned(), ..group(GroupState::NotCopied) });
+        facts.groups.changelogs.insert(topic.to_owned(), is_selected);
+        facts.copy.partitions.extend(is_selected.then(|| PartitionFacts {
+            topic: topic.to_owned(),
+            lag_seconds,
+            ..partition()
+        }));
+        let result = checks::check(Check::Groups, &facts);
+        assert_eq!(result.level, expected.map_or(Level::Ok, |_| Level::Warning), "{topic}: {}", result.found);
+        assert!(expected.is_none_or(|text| result.found.contains(text)), "{topic}: {}", result.found);
+    }
+}
+
+#[test]
+fn canaries_and_heartbeats_are_no_loss() {
+    let mut facts = well();
+    for (topic, position) in [("__strait_canary.to.west", Some(0)), ("heartbeats", None)] {
+        facts.copy.partitions.push(PartitionFacts { topic: topic.to_owned(), position, ..partition() });
+        facts.copy.own_topics.push(topic.to_owned());
+    }
+    let loss = Readiness::of(&facts).loss;
+    assert_eq!((loss.records, loss.partitions.len()), (Some(10), 1));
 }

@@ -8,6 +8,8 @@ mod topics;
 mod copy;
 // Groups, ACLs, quotas and users.
 mod synced;
+// The state that applications keep in changelogs.
+mod changelogs;
 // Who may write where, with which credentials.
 mod access;
 // Verifications and drills.

@@ -2,7 +2,7 @@
 
 use strait_replicator_core::group::GroupState;
 
-use super::Findings;
+use super::{Findings, changelogs};
 use crate::readiness::facts::{Facts, GroupFacts, SyncState};
 use crate::readiness::text::{between, counted};
 
@@ -52,10 +52,16 @@ pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
                  everything that they consumed since the last sync",
             );
         }
+    } else if known.awaits_sync {
+        findings.warning(
+            "offsets of groups were not synced yet for partitions whose copy has just begun".to_owned(),
+            "wait for the next sync",
+        );
     }
     for group in &known.groups {
         judge(group, flow, findings);
     }
+    changelogs::check(facts, findings);
     format!("offsets of {} {age}", counted(known.groups.len(), "group"))
 }
 

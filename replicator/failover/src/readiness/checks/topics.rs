@@ -90,6 +90,13 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
         let fix = "add replicas with kafka-reassign-partitions.sh; the flow's replication_factor applies only to new topics";
         findings.warning(found, fix);
     }
+    if let Some((config, ms)) = topic.age_limit {
+        let found = format!(
+            "{} has {config}={ms}, so after a move it refuses older records that are copied back to it",
+            topic.name
+        );
+        findings.warning(found, "remove that config before a move, and restore it when clients return");
+    }
     for (setting, is_shorter) in [
         ("retention.ms", is_shorter(topic.retention.ms, remote.retention.ms)),
         ("retention.bytes", is_shorter(topic.retention.bytes, remote.retention.bytes)),

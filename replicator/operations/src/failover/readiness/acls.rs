@@ -10,8 +10,8 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Monitored;
 
 use super::clusters::Clusters;
-use super::own_permissions::may_not_alter_acls;
 use crate::failover::cluster_acls;
+use crate::failover::own_permissions::may_not_alter_acls;
 
 /// The ACLs of a cluster; `None` if it has no authorizer.
 type AclsIfAny = Option<ClusterAcls>;

@@ -157,7 +157,12 @@ fn partition_facts(partition: PartitionStatus) -> PartitionFacts {
     }
 }
 
-pub(super) fn groups_facts(status: &FlowStatus, flow: &Flow, rates: &mut Rates) -> GroupsFacts {
+pub(super) fn groups_facts(
+    status: &FlowStatus,
+    flow: &Flow,
+    changelogs: BTreeMap<String, bool>,
+    rates: &mut Rates,
+) -> GroupsFacts {
     rates.see_groups(status);
     let groups =
         status.groups.reasons().filter(|_| !status.is_synced_elsewhere).map(|(id, state, reason)| {
@@ -167,8 +172,10 @@ pub(super) fn groups_facts(status: &FlowStatus, flow: &Flow, rates: &mut Rates) 
         });
     GroupsFacts {
         groups: groups.collect(),
+        changelogs,
         error: status.groups_error().map(str::to_owned),
         is_synced: flow.sync_groups,
+        awaits_sync: status.awaits_group_sync(),
         synced_at_ms: status.groups.at_ms,
         interval_ms: i64::try_from(flow.group_interval_ms).unwrap_or(i64::MAX / 8),
     }

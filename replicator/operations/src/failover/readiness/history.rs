@@ -9,10 +9,11 @@ use strait_replicator_flow::clock::unix_ms;
 use tracing::debug;
 
 use super::lock;
+use crate::control::Document;
 use crate::failover::FailoverContext;
 
 /// Begins the names of the documents; the hour since 1970 follows.
-const NAME: &str = "rpo/";
+const NAME: &Document<RpoHour> = &Document::new("rpo/");
 /// A process that ends soon leaves something too.
 const FIRST_WRITE: Duration = Duration::from_secs(15);
 const WRITE_INTERVAL: Duration = Duration::from_secs(60);
@@ -51,8 +52,7 @@ pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHist
     if runs_here && lock(kept).is_written_here {
         return;
     }
-    let documents = context.control.documents(id, NAME);
-    let hours = documents.values().filter_map(|text| serde_json::from_str::<RpoHour>(text).ok());
+    let hours = context.control.intact_documents(id, NAME).into_values();
     let (mut before, mut kept) = (RpoHistory::default(), lock(kept));
     kept.is_written_here &= runs_here;
     for hour in hours {
@@ -93,7 +93,7 @@ async fn write(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>, h
         let kept = lock(kept);
         kept.samples.hour(hour, kept.produced_per_second)
     };
-    let written = context.control.write_document(id, &format!("{NAME}{hour}"), &document).await;
+    let written = context.control.write_document(id, &NAME.with_id(hour), &document).await;
     match &written {
         Ok(()) => lock(kept).is_written_here = true,
         Err(error) => {
@@ -104,13 +104,10 @@ async fn write(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>, h
 }
 
 async fn forget_old(context: &FailoverContext, id: &str, now: i64) {
-    let names: Vec<String> = context.control.documents(id, NAME).into_keys().collect();
-    let is_old = |name: &&String| {
-        let hour = name.strip_prefix(NAME).and_then(|hour| hour.parse::<i64>().ok());
-        hour.is_some_and(|hour| hour < now - KEPT_HOURS)
-    };
-    for name in names.iter().filter(is_old) {
-        if let Err(error) = context.control.remove_document(id, name).await {
+    let hours =
+        context.control.document_ids(id, NAME).into_iter().filter_map(|hour| hour.parse::<i64>().ok());
+    for hour in hours.filter(|hour| *hour < now - KEPT_HOURS) {
+        if let Err(error) = context.control.remove_document(id, &NAME.with_id(hour)).await {
             debug!(flow = id, %error, "failed to delete an old part of the history of the replication lag (RPO), retrying");
         }
     }

@@ -1,6 +1,6 @@
 //! One look at a flow: both clusters are asked at once, and what does not answer in time is not known.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::Duration;
 
@@ -34,6 +34,8 @@ pub(super) struct Looker {
     way_back: reverse::KnownWayBack,
     /// As the source had them when it answered last.
     source_topics: Option<Vec<SourceTopic>>,
+    /// As the flow has listed them last.
+    changelogs: BTreeMap<String, bool>,
 }
 
 impl Looker {
@@ -53,8 +55,13 @@ impl Looker {
         let remote = remote_partitions(&status, flow);
         let (source, target) = (flow.source.as_str(), flow.target.as_str());
         let rules = self.selection.of(flow);
+        if let (Some(running), Ok(rules)) = (context.flows.get(id), rules) {
+            self.changelogs = selection::changelogs(rules, &*running.source.metadata().await);
+        }
         let counts = |topic: &&str| rules.as_ref().is_ok_and(|rules| is_of_applications(rules, topic));
         let of_applications: BTreeSet<&str> = copied.keys().map(String::as_str).filter(counts).collect();
+        let own_topics =
+            copied.keys().filter(|topic| rules.is_ok() && !counts(&topic.as_str())).cloned().collect();
         let mut returning = copied.clone();
         returning.retain(|topic, _| of_applications.contains(topic.as_str()));
         let way_back = self.way_back.of(context, flow, returning.clone());
@@ -127,14 +134,14 @@ impl Looker {
             target_topics: with_configs(target_topics, target, &mut unknown_configs),
             unknown_configs,
             not_copied: problems.map(|topic| (topic.topic.clone(), topic.reason.clone())).collect(),
-            groups: groups_facts(&status, flow, &mut self.rates),
+            groups: groups_facts(&status, flow, self.changelogs.clone(), &mut self.rates),
             synced: synced_facts(&status),
             schemas: schemas::facts(&configured.clusters, flow, &status.schemas),
             is_synced_elsewhere: status.is_synced_elsewhere,
             selection,
             access,
-            verification: context.control.document(id, verification::SUMMARY),
-            drill: context.control.document(id, LAST_DRILL),
+            verification: context.control.intact_document(id, verification::SUMMARY),
+            drill: context.control.intact_document(id, LAST_DRILL),
             disks,
             other_writers,
             reverse,
@@ -145,6 +152,7 @@ impl Looker {
                 .map(|inactive| inactive.next_step.clone()),
             copy: CopyFacts {
                 has_application_topics: !of_applications.is_empty(),
+                own_topics,
                 is_shared,
                 open_at_target: self.writers.open_transactions(),
                 same_offsets: super::copied::same_offsets_facts(&status, flow),
@@ -162,16 +170,16 @@ impl Looker {
     }
 }
 
-/// A flow that has just started or resumed shows its partitions only after a moment, and must not be taken for one that copies nothing.
+/// A flow that has just started or resumed shows its partitions and groups only after a moment, and must not be taken for one that has none.
 async fn status_after_start(daemon: &DaemonStatus, flow: &Flow) -> Option<FlowStatus> {
     let deadline = Instant::now() + START_LIMIT;
     loop {
         let status = daemon.flow(&flow.id())?;
         // A resumed flow still shows the state `paused` until then.
-        let may_be_starting = !flow.paused
-            && [StateName::Waiting, StateName::Paused].contains(&status.state)
-            && status.partitions.is_empty()
-            && status.last_error.is_none();
+        let shows_nothing =
+            [StateName::Waiting, StateName::Paused].contains(&status.state) && status.partitions.is_empty();
+        let may_be_starting =
+            !flow.paused && status.last_error.is_none() && (shows_nothing || status.awaits_group_sync());
         if !may_be_starting || Instant::now() >= deadline {
             return Some(status);
         }

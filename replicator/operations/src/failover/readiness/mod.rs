@@ -22,8 +22,6 @@ mod credentials;
 mod writers;
 // Whether a flow in the other direction can run.
 mod reverse;
-// Whether Strait may do what an operation does.
-mod own_permissions;
 // What would have been lost, over a day.
 mod history;
 

@@ -6,8 +6,8 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::topic_names::CURRENT;
 
 use super::clusters::Clusters;
-use super::own_permissions::lacking;
 use crate::failover::FailoverContext;
+use crate::failover::own_permissions::lacking;
 use crate::failover::way_back::{Reverse, with_moved_topics};
 
 /// Strait's permissions are checked for at most this many topics.

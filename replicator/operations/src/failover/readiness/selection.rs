@@ -1,7 +1,8 @@
 //! Whether the source has the topics that a flow asks for.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use strait_client::Metadata;
 use strait_failover::readiness::facts::{Known, SelectionFacts};
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::FlowSelection;
@@ -53,4 +54,10 @@ pub(super) async fn look(
     };
     let metadata = clusters.ask(source, all).await?;
     Ok(among(&selected_topics(selection, &metadata).map(|topic| topic.name.as_str()).collect()))
+}
+
+/// The topics that are named like changelogs of Kafka Streams, each with whether the flow selects it.
+pub(super) fn changelogs(selection: &FlowSelection, source: &Metadata) -> BTreeMap<String, bool> {
+    let names = source.topics.keys().filter(|topic| topic.ends_with("-changelog"));
+    names.map(|topic| (topic.clone(), selection.selects(topic).is_selected())).collect()
 }

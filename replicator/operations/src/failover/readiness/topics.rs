@@ -9,7 +9,9 @@ use strait_failover::readiness::facts::{
 use strait_replicator_flow::topic_names::is_own_topic;
 
 const LEAST_IN_SYNC: &str = "min.insync.replicas";
-const CONFIGS: [&str; 4] = [LEAST_IN_SYNC, "cleanup.policy", "retention.ms", "retention.bytes"];
+const AGE_LIMITS: [&str; 2] = ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
+const CONFIGS: [&str; 6] =
+    [LEAST_IN_SYNC, "cleanup.policy", "retention.ms", "retention.bytes", AGE_LIMITS[0], AGE_LIMITS[1]];
 /// What a target needs besides remote topics, once somebody uses it.
 const NEEDED: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
@@ -39,6 +41,10 @@ pub(super) async fn of_source(cluster: Cluster, copied: &Copied) -> Known<WithCo
                 .min()
                 .unwrap_or_default(),
             retention: retention(&configs, name),
+            age_limit: AGE_LIMITS.into_iter().find_map(|config| {
+                let ms = value(&configs, name, config)?.parse().ok()?;
+                (ms < i64::MAX).then_some((config, ms))
+            }),
         })
     });
     Ok((topics.collect(), reason))

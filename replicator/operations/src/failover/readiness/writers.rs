@@ -9,7 +9,6 @@ use strait_client::{
 };
 use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::readiness::facts::{Known, OpenTransaction, OtherWriter};
-use strait_failover::report::Report;
 use strait_replicator_core::copy::Identity;
 use strait_replicator_core::state_record::Value;
 use strait_replicator_flow::clock::unix_ms;
@@ -163,7 +162,7 @@ impl Writers {
 }
 
 /// Leaves out the producers that wrote while the flow's target was the active side. A failback of the flow, or a promote of its reverse
-/// flow, has copied their records to the flow's source.
+/// flow, has copied their records to the flow's source, and a reverse has counted them.
 pub(super) fn since_clients_left(
     context: &FailoverContext,
     flow: &Flow,
@@ -171,13 +170,13 @@ pub(super) fn since_clients_left(
 ) -> Vec<OtherWriter> {
     if !writers.is_empty() {
         let last_ended = |flow: &str, kind: OperationKind| {
-            let operations =
-                context.reports::<Report>(flow, REPORT).into_iter().map(|report| report.operation);
+            let operations = context.reports(flow, REPORT).into_iter().map(|report| report.operation);
             let done = operations.filter(|one| one.kind == kind && one.state == OperationState::Done);
             done.filter_map(|one| one.ended_at_ms).max()
         };
         let left_at_ms = last_ended(&flow.id(), OperationKind::Failback)
-            .max(last_ended(&flow.reversed().id(), OperationKind::Promote));
+            .max(last_ended(&flow.reversed().id(), OperationKind::Promote))
+            .max(last_ended(&flow.reversed().id(), OperationKind::Reverse));
         writers.retain(|writer| Some(writer.at_ms) > left_at_ms);
     }
     writers
