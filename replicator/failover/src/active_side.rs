@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::operation::{Operation, Side};
+use crate::operation::{Operation, OperationState, Side};
 
 /// The record of the active side. Unknown fields are ignored, so that a later version can add some.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,9 @@ pub struct ActiveRecord {
     /// Topics that have moved to the target while the others are still at the source, by their names at the source.
     #[serde(default)]
     pub moved_topics: BTreeSet<String>,
+    /// While an operation runs: the record of the opposite flow that it has replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) replaced: Option<Box<Self>>,
 }
 
 /// What a daemon knows about the record at one cluster.
@@ -70,6 +73,10 @@ impl ActiveRecord {
             (Some(Side::Source), Side::Source)
         };
         let changed = operation.steps.iter().rev().find(|begun| begun.step.opens().is_some());
+        let replaced = before.and_then(|before| match before.source == source {
+            true => before.replaced.clone().filter(|_| before.operation == operation.id),
+            false => Some(Box::new(Self { replaced: None, ..before.clone() })),
+        });
         let record = Self {
             generation: before
                 .map_or(0, |before| before.generation.saturating_add(1))
@@ -82,8 +89,25 @@ impl ActiveRecord {
             groups,
             since_ms: changed.map_or(0, |begun| begun.started_at_ms),
             moved_topics,
+            replaced: replaced.clone().filter(|_| !operation.state.has_ended()),
         };
+        // After a clean abort, the earlier move stands, and may still need its reverse or failback.
+        let is_undone = operation.state == OperationState::Aborted
+            && operation.steps.iter().all(|begun| !begun.is_incomplete);
+        if let Some(earlier) = replaced.filter(|earlier| is_undone && earlier.places() == record.places()) {
+            return Self {
+                generation: record.generation,
+                operation_started_at_ms: operation.started_at_ms,
+                ..*earlier
+            };
+        }
         match before {
+            // Single topics that fail over to the others are there from the first step on.
+            Some(before)
+                if changed.is_none() && before.source != source && !before.moved_topics.is_empty() =>
+            {
+                Self { since_ms: operation.started_at_ms, ..record }
+            }
             Some(before) if changed.is_none() || before.places() == record.places() => {
                 Self { since_ms: before.since_ms, ..record }
             }
@@ -115,6 +139,11 @@ impl ActiveRecord {
     /// The alias of the cluster that accepts writes.
     pub fn writes_at(&self) -> Option<&str> {
         self.writes.map(|side| self.cluster(side))
+    }
+
+    /// Whether the clients of any topic work at the target.
+    pub fn is_away(&self) -> bool {
+        self.writes == Some(Side::Target) || !self.moved_topics.is_empty()
     }
 
     /// Whether a later operation has taken the place of this one.
@@ -206,6 +235,26 @@ mod tests {
             };
             assert_eq!(found, expected, "{case}");
         }
+    }
+
+    #[test]
+    fn an_aborted_move_in_the_other_direction_leaves_the_earlier_one_standing() {
+        let failed_over = ActiveRecord::of(&advanced(begun(OperationKind::Failover, 1), None), ENDS, None);
+        let (mut promote, back) =
+            (advanced(begun(OperationKind::Promote, 5), Some(Step::Drain)), ("west", "east"));
+        let running = ActiveRecord::of(&promote, back, Some(&failed_over));
+        assert_eq!(running.writes_at(), None);
+        promote.abort(String::new(), 6).expect("nothing was opened");
+        while let Next::Undo(_, place) = promote.next() {
+            promote.undone(place, 7);
+        }
+        let aborted = ActiveRecord::of(&promote, back, Some(&running));
+        assert!(
+            aborted.agrees_with(&ActiveRecord { operation_started_at_ms: 5, ..failed_over }),
+            "{aborted:?}"
+        );
+        assert!(aborted.generation > running.generation);
+        assert!(ActiveRecord::of(&promote, back, Some(&aborted)).agrees_with(&aborted));
     }
 
     #[test]

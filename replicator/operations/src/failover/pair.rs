@@ -2,14 +2,14 @@
 
 use strait_failover::active_side::{ActiveRecord, StoredRecord, UnknownSide};
 use strait_failover::operation::Operation;
+use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_flow::configuration::Flow;
 
 use super::FailoverContext;
-use crate::control::ControlError;
+use crate::control::{ControlError, Document, OPERATION};
 
-/// The newest operation of a flow.
-pub(super) const OPERATION: &str = "operation";
-const ACTIVE: &str = "active";
+pub(super) const SWITCH_POINT: &Document<SwitchPoint> = &Document::new("pair-switch-point");
+const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
 
 impl FailoverContext {
     /// Where the clients of a flow's clusters work. `None` means that no operation has ever moved them.
@@ -20,9 +20,9 @@ impl FailoverContext {
         // Version 0.2.0 stored only its operations.
         for (source, target) in [(&flow.source, &flow.target), (&flow.target, &flow.source)] {
             let id = format!("{source}--{target}");
-            let Some(text) = self.control.document_at(target, &id, OPERATION).flatten() else { continue };
-            let operation = match serde_json::from_str::<Operation>(&text) {
-                Ok(operation) => operation,
+            let operation = match self.control.document_at(target, &id, OPERATION).unwrap_or(Ok(None)) {
+                Ok(Some(operation)) => operation,
+                Ok(None) => continue,
                 Err(_) if record.is_some() => continue,
                 Err(_) => return Err(UnknownSide::DamagedOperation(id)),
             };
@@ -50,25 +50,32 @@ impl FailoverContext {
         }
     }
 
-    /// Carries the record to the cluster at which its operation is not stored, if that cluster has an older one.
+    /// Carries the record to the cluster that has an older one.
     pub(super) async fn spread_active_side(
         &self,
         flow: &Flow,
         record: &ActiveRecord,
     ) -> Result<(), ControlError> {
-        match self.stored_record(flow, &record.source) {
-            StoredRecord::Present(stored) if stored.generation >= record.generation => Ok(()),
-            _ => self.control.write_document_at(&record.source, &flow.pair_id(), ACTIVE, record).await,
-        }
+        // A running operation writes to the record's target itself, unless it belongs to the opposite flow and was aborted.
+        let alias = match (self.stored_record(flow, &record.source), self.stored_record(flow, &record.target))
+        {
+            (_, StoredRecord::Present(stored))
+                if stored.generation < record.generation && stored.source != record.source =>
+            {
+                &record.target
+            }
+            (StoredRecord::Present(stored), _) if stored.generation >= record.generation => return Ok(()),
+            _ => &record.source,
+        };
+        self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await
     }
 
     fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {
         match self.control.document_at(alias, &flow.pair_id(), ACTIVE) {
             None => StoredRecord::Unread,
-            Some(None) => StoredRecord::Absent,
-            Some(Some(text)) => {
-                serde_json::from_str(&text).map_or(StoredRecord::Damaged, StoredRecord::Present)
-            }
+            Some(Ok(None)) => StoredRecord::Absent,
+            Some(Ok(Some(record))) => StoredRecord::Present(Box::new(record)),
+            Some(Err(_)) => StoredRecord::Damaged,
         }
     }
 }

@@ -4,13 +4,16 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{OperationKind, Side};
+use strait_failover::operation::{Operation, OperationKind, Side};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::Inactive;
 use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::request::OperationError;
+use crate::control::ControlError;
+use crate::failover::pair::SWITCH_POINT;
+use crate::failover::way_back::{selection_of, with_moved_topics};
 
 /// Where the clients of a flow are to work.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -40,8 +43,13 @@ impl FailoverOperations {
         let moving = self
             .running_of(&known)
             .filter(|operation| topic.is_some_and(|topic| operation.topics.contains(topic)));
+        let home = topic
+            .filter(|_| record.is_some())
+            .and_then(|topic| self.home_of_uncopied(&known, topic))
+            .transpose()?;
         let (writes, groups) = match &record {
             None => (Some(known.source.as_str()), known.source.as_str()),
+            Some(_) if let Some(home) = &home => (Some(home.as_str()), home.as_str()),
             // The record has only where topics are between operations, while producers and consumers move at different steps.
             Some(record)
                 if let Some(operation) = moving.filter(|operation| operation.flow == record.flow()) =>
@@ -67,6 +75,100 @@ impl FailoverOperations {
         })
     }
 
+    /// If the pair's configured flow does not select a topic and the last move did not include it, returns the cluster at which its
+    /// clients have stayed. `topic` is a name at the source of `flow`.
+    fn home_of_uncopied(&self, flow: &Flow, topic: &str) -> Option<Result<String, ControlError>> {
+        let (control, opposite) = (&self.context.control, self.context.applied_flow(&flow.reversed().id()));
+        let (configured, topic) = match opposite {
+            Some(opposite) if control.is_derived(&flow.id()) => {
+                (opposite, flow.policy().ok()?.remote_topic(flow.name_of_source(), topic))
+            }
+            Some(opposite) if !control.is_derived(&opposite.id()) => return None,
+            _ => (flow.clone(), topic.to_owned()),
+        };
+        let configured = with_moved_topics(configured);
+        let selection =
+            selection_of(&configured).ok().filter(|selection| !selection.selects(&topic).is_selected())?;
+        let remote = selection.policy.remote_topic(configured.name_of_source(), &topic);
+        match control.document(&configured.id(), SWITCH_POINT).transpose()? {
+            // Somebody may ask with the remote name.
+            Ok(point) => (point.lacks(&remote) && point.lacks(&topic)).then_some(Ok(configured.source)),
+            Err(damaged) => Some(Err(damaged.into())),
+        }
+    }
+
+    /// Fails if adding a topic would make it count as moved, although the target lacks its records, offsets and ACLs.
+    pub async fn check_addable(&self, id: &str, topic: &str) -> Result<(), ControlError> {
+        let control = &self.context.control;
+        let Some(flow) = self.context.applied_flow(id).filter(|_| !control.is_derived(id)) else {
+            return Ok(());
+        };
+        control.read_documents_at(&flow.target, id).await?;
+        match self.home_of_uncopied(&flow, topic).filter(|_| control.role(id).is_held).transpose()? {
+            Some(home) => Err(ControlError::Conflict(format!(
+                "flow {id} cannot copy {topic} while its other topics are active at {}. Leave the clients of {topic} at {home}, and add \
+                 the topic after `strait move {id} --to {home}`",
+                flow.target
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether clients are being moved between a flow's clusters, or some of them work at its target. Fails if that is not known.
+    pub fn is_failed_over(&self, flow: &Flow) -> Result<bool, ControlError> {
+        let unknown = |reason| ControlError::Conflict(OperationError::UnknownSide(reason).to_string());
+        let record = self.context.active_record(flow).map_err(unknown)?;
+        // After a promote of the way back, clients are where the configuration has them.
+        let is_home = |record: &ActiveRecord| self.context.control.role(&record.flow()).is_settled_way_back();
+        Ok(self.runs(flow) || record.is_some_and(|record| record.is_away() && !is_home(&record)))
+    }
+
+    /// Fails if a flow's remote topics must not be deleted, because they may hold the only copy of records. With `topic`, only the copy
+    /// of that source topic counts.
+    pub async fn check_deletable(&self, flow: &Flow, topic: Option<&str>) -> Result<(), ControlError> {
+        let id = flow.id();
+        self.context.control.read_documents_at(&flow.target, &id).await?;
+        let has_stayed =
+            self.context.active_record(flow).ok().flatten().zip(topic).is_some_and(|(record, topic)| {
+                record.flow() == id
+                    && record.writes == Some(Side::Source)
+                    && !record.moved_topics.contains(topic)
+            });
+        if has_stayed && !self.runs(flow) || !self.is_failed_over(flow)? {
+            return Ok(());
+        }
+        Err(ControlError::Conflict(format!(
+            "the clients of {id} are failed over, so its remote topics may hold records that exist nowhere else; fail back first"
+        )))
+    }
+
+    /// Whether the reverse flow copies all topics that have moved to this flow's target.
+    pub(super) fn is_copied_back(&self, flow: &Flow) -> bool {
+        // After single topics have moved, the reverse flow selects only those, and a failover does not widen it.
+        let has_outgrown_it = |last: Operation| {
+            last.kind == OperationKind::Failover
+                && !last.already_moved.is_empty()
+                && self
+                    .context
+                    .active_record(flow)
+                    .is_ok_and(|record| record.is_some_and(|record| record.operation == last.id))
+        };
+        self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
+            && !self.stored(&flow.id()).is_some_and(has_outgrown_it)
+    }
+
+    /// Whether new records at the flow's target have no copy. A planned move has such a moment, which needs nobody's attention.
+    fn lacks_copy(&self, flow: &Flow) -> bool {
+        self.running_of(flow)
+            .map_or_else(|| !self.is_copied_back(flow), |running| running.kind == OperationKind::Reverse)
+    }
+
+    /// Whether only its pause keeps a flow from copying to the active cluster, as after a move by version 0.3.0.
+    pub fn relies_on_pause(&self, flow: &str) -> bool {
+        self.context.control.role(flow).generation == 0
+            && self.latest(flow).is_some_and(|operation| operation.is_open(Side::Target))
+    }
+
     /// Brings a flow's status in line with the active side of its pair.
     pub(super) fn show_active_side(&self, flow: &Flow) {
         let record = self.context.active_record(flow).ok().flatten();
@@ -79,9 +181,15 @@ impl FailoverOperations {
             });
         let holds_groups =
             is_moving_groups || inactive.as_ref().is_some_and(|inactive| inactive.is_failed_over);
-        self.context
-            .status
-            .update(&flow.id(), |status| (status.inactive, status.holds_groups) = (inactive, holds_groups));
+        let (id, Flow { source, target, .. }) = (flow.id(), flow);
+        let is_split = record.is_some_and(|record| record.flow() == id && !record.moved_topics.is_empty());
+        let problem = (is_split && self.lacks_copy(flow)).then(|| format!(
+"new records of topics that have moved to {target} have no copy; when {source} answers, run `strait flow reverse {id}` unless \
+                 that operation has already begun"));
+        self.context.status.update(&id, |status| {
+            (status.inactive, status.holds_groups, status.moved_topics_problem) =
+                (inactive, holds_groups, problem);
+        });
     }
 
     /// Whether the flow has nothing to copy, because its clients work at its target.
@@ -96,15 +204,30 @@ impl FailoverOperations {
         if record.writes_at() != Some(&flow.target) || !is_failed_over && !flow.paused {
             return None;
         }
-        let copies_back =
-            self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused);
-        let next_step = match (is_failed_over, copies_back) {
-            (false, _) => format!("nothing to do; the next promote or failover of {id} resumes this flow"),
-            (true, true) => {
-                format!("to move clients back to {}, run `strait flow failback {id}`", flow.source)
+        let (Flow { source, target, .. }, copies_back) = (flow, self.is_copied_back(flow));
+        let is_move = self.stored(&id).is_some_and(|operation| operation.is_move);
+        let next_step = match (is_failed_over, copies_back, is_move) {
+            (false, ..) => format!("nothing to do; the next move to {source} resumes this flow"),
+            (true, true, true) if let Some(records @ 1..) = self.context.control.role(&id).unsent_records => {
+                format!(
+                    "{records} records exist only at {source} and wait for your decision; to move clients there, run \
+                 `strait move {id} --to {source} --unsent drop`, `export` or `replay`"
+                )
             }
-            (true, false) => format!("when {} is back, run `strait flow reverse {id}`", flow.source),
+            (true, true, true) => {
+                format!("to move clients to {source}, run `strait move {id} --to {source}`")
+            }
+            (true, true, false) => {
+                format!("to move clients back to {source}, run `strait flow failback {id}`")
+            }
+            (true, false, true) => format!(
+                "Strait copies back to {source} when it returns; if it has a new cluster id, or that does not begin, run \
+                 `strait move {id} --to {target}`"
+            ),
+            (true, false, false) => format!("when {source} is back, run `strait flow reverse {id}`"),
         };
-        Some(Inactive::new(is_failed_over, record.since_ms, next_step))
+        let mut inactive = Inactive::new(is_failed_over, record.since_ms, next_step);
+        inactive.lacks_copy = is_failed_over && self.lacks_copy(flow);
+        Some(inactive)
     }
 }

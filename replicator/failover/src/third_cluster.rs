@@ -1,0 +1,127 @@
+//! A topic has one active cluster, however many flows copy it. So a move must begin at the cluster where the topic's clients work.
+
+use crate::active_side::ActiveRecord;
+
+/// A configured flow that copies a topic to or from the cluster that a move is to leave, its *origin*.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Link<'a> {
+    /// The flow's other cluster.
+    pub cluster: &'a str,
+    pub kind: LinkKind,
+    /// Whether the topic's clients work at the origin, and since when. `None` if they have never moved along this flow.
+    last_move: Option<(bool, i64)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LinkKind {
+    /// The flow copies from the origin.
+    Outbound,
+    /// The flow copies to the origin, so the topic there is only a copy until clients arrive.
+    Inbound,
+    /// The same, but other flows copy the topic back, so that each cluster can have applications of its own.
+    InboundOfRing,
+}
+
+impl<'a> Link<'a> {
+    /// The topic has the names `at_origin` and `at_cluster`, and `record` is that of the flow's pair.
+    pub fn new(
+        kind: LinkKind,
+        cluster: &'a str,
+        (at_origin, at_cluster): (&str, &str),
+        record: Option<&ActiveRecord>,
+    ) -> Self {
+        let last_move = record.map(|record| {
+            let name = if record.source == cluster { at_cluster } else { at_origin };
+            let active = if record.moved_topics.contains(name) {
+                Some(record.target.as_str())
+            } else {
+                record.writes_at()
+            };
+            (active.is_some_and(|active| active != cluster), record.since_ms)
+        });
+        Self { cluster, kind, last_move }
+    }
+}
+
+/// The link that leads to the topic's clients, if they do not work at the origin of a move to `destination`.
+pub fn towards_clients<'a>(links: &[Link<'a>], destination: &str) -> Option<Link<'a>> {
+    let arrivals = links.iter().filter(|link| link.kind != LinkKind::Outbound).filter_map(|link| {
+        // The move may supersede one of its own pair, during which neither side is active.
+        link.last_move.filter(|(is_at_origin, _)| *is_at_origin || link.cluster == destination)
+    });
+    let arrived_at_ms = arrivals.map(|(_, since_ms)| since_ms).max();
+    let mut others = links.iter().filter(|link| link.cluster != destination).copied();
+    let departure = others.clone().find(|link| {
+        link.kind == LinkKind::Outbound
+            && matches!(link.last_move, Some((false, since_ms)) if Some(since_ms) > arrived_at_ms)
+    });
+    departure.or_else(|| others.find(|link| link.kind == LinkKind::Inbound && arrived_at_ms.is_none()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::LinkKind::{Inbound, InboundOfRing, Outbound};
+    use super::*;
+    use crate::operation::Side;
+
+    #[test]
+    fn a_move_begins_where_the_clients_work() {
+        let (here, away) = (|at_ms| Some((true, at_ms)), |at_ms| Some((false, at_ms)));
+        let cases = [
+            ("a second target", vec![(Outbound, "south", None)], None),
+            ("gone to that target", vec![(Outbound, "south", away(1))], Some("south")),
+            ("back from it", vec![(Outbound, "south", here(2))], None),
+            (
+                "back from another one",
+                vec![(Outbound, "south", away(1)), (Outbound, "east", here(2))],
+                Some("south"),
+            ),
+            ("the middle of a chain", vec![(Inbound, "east", None)], Some("east")),
+            ("arrived in the middle", vec![(Inbound, "east", here(1))], None),
+            ("back at its head", vec![(Inbound, "east", away(2))], Some("east")),
+            ("a ring", vec![(InboundOfRing, "east", None)], None),
+            (
+                "once around a ring",
+                vec![(Outbound, "south", away(1)), (InboundOfRing, "east", here(2))],
+                None,
+            ),
+            ("one path of a diamond", vec![(Inbound, "east", None), (Inbound, "south", here(1))], None),
+            ("a failback", vec![(Inbound, "north", here(1)), (Inbound, "east", None)], None),
+            (
+                "a failback after moving on",
+                vec![(Inbound, "north", here(1)), (Outbound, "south", away(2))],
+                Some("south"),
+            ),
+        ];
+        for (case, links, expected) in cases {
+            let links = Vec::from_iter(links.into_iter().map(|(kind, cluster, last_move)| Link {
+                cluster,
+                kind,
+                last_move,
+            }));
+            assert_eq!(towards_clients(&links, "north").map(|link| link.cluster), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_single_topic_is_found_under_its_name_at_the_source() {
+        let record = ActiveRecord {
+            generation: 1,
+            source: "east".to_owned(),
+            target: "west".to_owned(),
+            operation: String::new(),
+            operation_started_at_ms: 1,
+            writes: Some(Side::Source),
+            groups: Side::Source,
+            since_ms: 7,
+            replaced: None,
+            moved_topics: ["orders".to_owned()].into(),
+        };
+        let last_move = |kind, cluster, names| Link::new(kind, cluster, names, Some(&record)).last_move;
+        assert_eq!(last_move(Inbound, "east", ("east.orders", "orders")), Some((true, 7)));
+        assert_eq!(last_move(Inbound, "east", ("east.prices", "prices")), Some((false, 7)));
+        assert_eq!(last_move(Outbound, "west", ("orders", "east.orders")), Some((false, 7)));
+    }
+}

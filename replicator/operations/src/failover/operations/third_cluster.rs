@@ -1,0 +1,168 @@
+//! Gathers what the other flows of a cluster say about the topics that are to leave it. `strait-failover` has the rule.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use strait_failover::operation::{OperationKind, Side};
+use strait_failover::third_cluster::{Link, LinkKind, towards_clients};
+use strait_failover::way_back::CopiedTopics;
+use strait_replicator_flow::configuration::{Flow, Routes};
+use tokio::time::timeout;
+
+use super::FailoverOperations;
+use crate::failover::way_back::{selection_of, with_moved_topics};
+
+/// How long a cluster that may be lost is given to answer.
+const ANSWER_LIMIT: Duration = Duration::from_secs(2);
+
+/// The clients of a topic work at a third cluster, or beyond it.
+pub(super) struct Elsewhere {
+    pub(super) topic: String,
+    pub(super) cluster: String,
+    /// They have moved there from the origin. Otherwise the origin has only a copy of their topic.
+    pub(super) have_left: bool,
+    /// That cluster does not answer.
+    pub(super) is_lost: bool,
+}
+
+/// The flows around the cluster that an operation leaves.
+pub(super) struct Surroundings<'a> {
+    operations: &'a FailoverOperations,
+    origin: &'a str,
+    destination: &'a str,
+    /// All flows that Strait has not derived.
+    configured: Vec<Flow>,
+    /// A failback lets a configured flow from the origin keep running.
+    stops_flow: bool,
+}
+
+impl<'a> Surroundings<'a> {
+    pub(super) fn of(operations: &'a FailoverOperations, flow: &'a Flow, kind: OperationKind) -> Self {
+        let (origin, destination) = match kind.leaves() {
+            Side::Source => (&flow.source, &flow.target),
+            Side::Target => (&flow.target, &flow.source),
+        };
+        let control = &operations.context.control;
+        let applied = control.applied_flows();
+        let configured = applied.flows.iter().filter(|flow| !control.is_derived(&flow.id()));
+        Self {
+            operations,
+            origin,
+            destination,
+            stops_flow: kind.leaves() == Side::Source,
+            configured: configured.cloned().map(with_moved_topics).collect(),
+        }
+    }
+
+    /// The flows to and from the origin, each with its other cluster.
+    fn links(&self) -> Vec<(&Flow, &str)> {
+        let links =
+            self.configured.iter().filter(|flow| flow.source == self.origin || flow.target == self.origin);
+        links
+            .map(|flow| (flow, if flow.source == self.origin { &*flow.target } else { &*flow.source }))
+            .collect()
+    }
+
+    /// What [`Self::elsewhere`] cannot know. A third cluster that is down must not prevent a move, so these are only warnings.
+    pub(super) fn doubts(&self) -> BTreeSet<String> {
+        let others = self.links().into_iter().filter(|(_, cluster)| *cluster != self.destination);
+        let doubts = others.filter_map(|(flow, cluster)| {
+            let reason = self.operations.context.active_record(flow).err()?;
+            Some(format!("make sure that no clients of these topics work at {cluster}: {reason}"))
+        });
+        doubts.chain(self.interrupted_paths()).collect()
+    }
+
+    /// A move stops the flow from the origin, and so also the records that this flow has passed on for other clusters.
+    fn interrupted_paths(&self) -> impl Iterator<Item = String> {
+        let Self { origin, destination, .. } = *self;
+        let reaches_destination = move |source: &str| {
+            self.configured.iter().any(|flow| flow.source == source && flow.target == destination)
+        };
+        let inbound = self.configured.iter().filter(move |flow| {
+            self.stops_flow && reaches_destination(origin) && flow.target == origin && !flow.paused
+        });
+        inbound.filter(move |flow| flow.source != destination && !reaches_destination(&flow.source)).map(move |flow| {
+format!("while clients work at {destination}, they do not get the records that {} copies to {origin}; if they need them, create the flow {}--{destination}", flow.id(), flow.source)
+})
+    }
+
+    /// Those of the origin's `topics` whose clients do not work there.
+    pub(super) async fn elsewhere(&self, topics: Vec<&String>) -> Vec<Elsewhere> {
+        let links = self.links();
+        if links.iter().all(|(_, cluster)| *cluster == self.destination) {
+            return Vec::new();
+        }
+        let names = join_all(Vec::from_iter(links.iter().map(|(flow, _)| self.names(flow, &topics)))).await;
+        let records =
+            Vec::from_iter(links.iter().map(|(flow, _)| self.operations.context.active_record(flow)));
+        let routes = Routes::new(&self.configured);
+        let found = topics.into_iter().filter_map(|topic| {
+            let of_topic =
+                links.iter().zip(&names).zip(&records).filter_map(|(((flow, cluster), names), record)| {
+                    let (name, record) = (names.get(topic)?, record.as_ref().ok()?);
+                    let kind = if flow.source == self.origin {
+                        LinkKind::Outbound
+                    } else if routes.hops_back(flow, name, topic).is_some() {
+                        LinkKind::InboundOfRing
+                    } else {
+                        LinkKind::Inbound
+                    };
+                    Some(Link::new(kind, cluster, (topic, name), record.as_ref()))
+                });
+            let link = towards_clients(&Vec::from_iter(of_topic), self.destination)?;
+            Some(Elsewhere {
+                topic: topic.clone(),
+                cluster: link.cluster.to_owned(),
+                have_left: link.kind == LinkKind::Outbound,
+                is_lost: false,
+            })
+        });
+        let mut found = Vec::from_iter(found);
+        for cluster in
+            BTreeSet::from_iter(found.iter().filter(|one| one.have_left).map(|one| one.cluster.clone()))
+        {
+            let is_lost = !self.operations.context.answers(&cluster).await;
+            found.iter_mut().filter(|one| one.cluster == cluster).for_each(|one| one.is_lost = is_lost);
+        }
+        found
+    }
+
+    /// Topics of the origin that a flow copies, each with its name at the flow's other cluster.
+    async fn names(&self, flow: &Flow, topics: &[&String]) -> BTreeMap<String, String> {
+        if flow.target == self.origin {
+            let mut names = BTreeMap::from_iter(
+                self.copied_here(flow).await.into_iter().map(|(topic, remote)| (remote, topic)),
+            );
+            // A flow that a move holds shows no topics, but its reverse flow selects them.
+            let (context, id) = (&self.operations.context, flow.reversed().id());
+            if let Some(back) = context.applied_flow(&id).filter(|_| context.control.is_derived(&id)) {
+                names.extend(remote_names(&back, topics));
+            }
+            return names;
+        }
+        remote_names(flow, topics)
+    }
+
+    /// If the origin does not answer, the flow's status still has the topics that this daemon was copying.
+    async fn copied_here(&self, flow: &Flow) -> CopiedTopics {
+        let context = &self.operations.context;
+        if !context.is_away(self.origin)
+            && let Ok(Ok(copied)) = timeout(ANSWER_LIMIT, self.operations.copied_topics(flow)).await
+        {
+            return copied;
+        }
+        let partitions = context.status.flow(&flow.id()).into_iter().flat_map(|status| status.partitions);
+        partitions.map(|partition| (partition.topic, partition.remote_topic)).collect()
+    }
+}
+
+fn remote_names(flow: &Flow, topics: &[&String]) -> CopiedTopics {
+    // A flow with an invalid pattern copies nothing.
+    let Ok(selection) = selection_of(flow) else { return BTreeMap::new() };
+    let selected = topics.iter().filter(|topic| selection.selects(topic).is_selected());
+    selected
+        .map(|topic| ((*topic).clone(), selection.policy.remote_topic(flow.name_of_source(), topic)))
+        .collect()
+}
