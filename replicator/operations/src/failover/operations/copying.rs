@@ -1,5 +1,6 @@
 //! Steps that wait for the copy: until a side is quiet, until all of it is copied.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use strait_client::IsolationLevel;
@@ -8,6 +9,7 @@ use strait_failover::report::Findings;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use tokio::time::Instant;
 
+use super::deleted_topics;
 use super::outcome::{NotDone, Tried, counted, unchanged};
 use super::progress::{Leg, Offsets, named};
 use super::steps::Steps;
@@ -39,7 +41,7 @@ impl Steps {
                 .collect();
             if !grown.is_empty() {
                 return Err(NotDone::not_yet(format!(
-                    "producers are still writing to {}: {}",
+                    "producers are still writing to {}: {}; stop them",
                     leg.flow.source,
                     named(&grown)
                 )));
@@ -70,6 +72,7 @@ impl Steps {
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
             leg.check_nothing_is_hidden().await?;
+            leg.check_source_kept_log(&ends).await?;
             leg.check_padded(&ends).await?;
             leg.check_target_kept_copy(&self.context).await?;
             return unchanged(format!(
@@ -106,12 +109,7 @@ impl Steps {
     }
 
     /// Proves that the side which clients left has nothing that the other side lacks.
-    pub(super) async fn compare(
-        &self,
-        direction: Direction,
-        verifications: &Verifications,
-        findings: &mut Findings,
-    ) -> Tried {
+    pub(super) async fn compare(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let leg = self.leg(direction).await?;
         let (ends, positions) = (leg.ends_to_copy().await?, leg.positions(&self.context).await?);
         findings.partitions = self.accounts(direction, &positions, Some(&ends)).await?;
@@ -124,15 +122,32 @@ impl Steps {
             )));
         }
         self.check_groups_stayed(self.asked.kind.leaves(), findings).await?;
+        if let Some(warning) = deleted_topics::warning(&leg).await? {
+            findings.note(warning);
+        }
         // Clients have moved by now, so the operation continues, but it does not pass.
         match (leg.hidden_topic().await?, direction) {
             (Some(reason), _) => findings.note_gap(reason),
             (None, Direction::Forward) => findings.unsent = Some(Vec::new()),
             (None, Direction::Back) => self.check_nothing_is_stranded(&leg, findings).await?,
         }
-        let level = format!("the copy has reached the end of {}", counted(ends.len(), "partition"));
-        let topics = leg.topics().await?.into_iter().collect();
-        match verifications.compare_end(&leg.flow.id(), Some(topics), COMPARED_RECORDS).await {
+        unchanged(format!("the copy has reached the end of {}", counted(ends.len(), "partition")))
+    }
+
+    pub(super) async fn compare_records(
+        &self,
+        direction: Direction,
+        verifications: &Verifications,
+        findings: &mut Findings,
+    ) -> Tried {
+        let leg = self.leg(direction).await?;
+        let mut topics = BTreeSet::from_iter(leg.topics().await?);
+        // A topic that clients have created since the move was never copied in this direction.
+        topics.retain(|topic| {
+            findings.partitions.is_empty()
+                || findings.partitions.binary_search_by(|one| one.topic.cmp(topic)).is_ok()
+        });
+        match verifications.compare_end(leg.flow, Some(topics), COMPARED_RECORDS).await {
             Ok((result, compacted)) => {
                 findings.verification = Some(result);
                 if compacted > 0 {
@@ -140,14 +155,12 @@ impl Steps {
                         "the last records of {compacted} compacted partitions were not compared; `strait flow verify` compares their keys"
                     ));
                 }
-                unchanged(format!(
-                    "{level}; of the last {} records, {} differ",
-                    result.records, result.differences
-                ))
+                unchanged(format!("of the last {} records, {} differ", result.records, result.differences))
             }
             Err(error) => {
-                findings.note_gap(format!("the last records of both sides were not compared: {error}"));
-                unchanged(level)
+                let found = format!("the last records of both sides were not compared: {error}");
+                findings.note_gap(found.clone());
+                unchanged(found)
             }
         }
     }

@@ -22,7 +22,7 @@ impl Steps {
         let id = cluster.cluster_id().unwrap_or_default();
         match (side, source_id) {
             (Side::Target, _) if !has_flow => Err(NotDone::lasting(format!(
-                "the address of {} leads to cluster {id}, which has no record of this failover operation",
+                "the address of {} leads to cluster {id}, which has no record of this failover operation, or does not let Strait read its state topic",
                 flow.target
             ))),
             (Side::Source, Some(expected)) if !id.is_empty() && id != expected => {
@@ -49,14 +49,37 @@ impl Steps {
         }
     }
 
-    /// A cluster with another id counts as the rebuilt source if it has no records in the flow's topics, or if the user says so.
+    /// The id of the cluster at the source's address, if the flow has copied from another one.
+    pub(super) async fn new_source_id(&self) -> Result<Option<String>, NotDone> {
+        let flow = self.configured_flow()?;
+        let id = self.connection(&flow.source).await?.cluster_id().filter(|id| !id.is_empty());
+        let (target, known) = (self.connection(&flow.target).await?, self.state(&flow.target));
+        let expected = newest_source_id(
+            &*known.read(&target, &flow.target, Isolation::OutsideTransactions).await?,
+            &self.id,
+        );
+        Ok(id.filter(|id| expected.is_some_and(|expected| expected != *id)))
+    }
+
+    /// A cluster with another id counts as the rebuilt source if it has no records in the flow's topics, if the reverse flow already
+    /// copies to it, or if the user says so.
     async fn is_rebuilt_source(&self, cluster: &Cluster, id: &str) -> Result<bool, NotDone> {
         if self.asked.options.force
-            || self.pending_repair().is_some_and(|repair| repair.source_cluster_id == id)
+            || self.pending_repair()?.is_some_and(|repair| repair.source_cluster_id == id)
         {
             return Ok(true);
         }
         let flow = self.flow()?;
+        let known = self.state(&flow.source);
+        let fed_by = newest_source_id(
+            &*known.read(cluster, &flow.source, Isolation::OutsideTransactions).await?,
+            &flow.reversed().id(),
+        );
+        let is_copying =
+            self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused);
+        if is_copying && fed_by.is_some() && fed_by == self.connection(&flow.target).await?.cluster_id() {
+            return Ok(true);
+        }
         cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
         let topics: Vec<String> = self.copied_by(&flow).await?.into_keys().collect();
         let ends = ends_at(cluster, &flow.source, &topics, IsolationLevel::ReadUncommitted).await?;

@@ -10,19 +10,28 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::Direction;
+use strait_failover::operation::{Operation, OperationKind, Options, Side};
+use strait_failover::report::Findings;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
+use strait_replicator_flow::flow::Refill;
 use strait_replicator_flow::partition_reader::PartitionReader;
+use strait_replicator_flow::state_topic::Isolation;
+use strait_wire::batch::Record;
 
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, read_from};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, equal_offsets, named, newest_source_id, read_from};
 use super::steps::Steps;
+use crate::control::Document;
 use crate::failover::records::{are_same, first_at};
 
-const REPAIR: &str = "pair-repair";
+const REPAIR: &Document<Repair> = &Document::new("pair-repair");
 /// How many offsets before the position are tried to find a record that was copied. The others are markers or aborted records.
 const PROBED_OFFSETS: i64 = 4;
+/// How many offsets from its timestamp on are searched for the original of a record.
+const SEARCHED_OFFSETS: i64 = 100_000;
 
 /// What a source has lost.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -60,8 +69,8 @@ impl Repair {
 
 impl Steps {
     /// The repair that has begun and not ended.
-    pub(super) fn pending_repair(&self) -> Option<Repair> {
-        self.context.control.document(&self.id, REPAIR)
+    pub(super) fn pending_repair(&self) -> Result<Option<Repair>, NotDone> {
+        Ok(self.context.control.document(&self.id, REPAIR)?)
     }
 
     pub(super) async fn note_refill_begun(&self, repair: Repair) -> Result<(), NotDone> {
@@ -72,7 +81,7 @@ impl Steps {
     pub(super) async fn find_damage(&self, leg: &Leg) -> Result<Option<Repair>, NotDone> {
         let source_cluster_id = leg.source.cluster_id().unwrap_or_default();
         if let Some(repair) =
-            self.pending_repair().filter(|repair| repair.source_cluster_id == source_cluster_id)
+            self.pending_repair()?.filter(|repair| repair.source_cluster_id == source_cluster_id)
         {
             return Ok(Some(repair));
         }
@@ -85,20 +94,28 @@ impl Steps {
         };
         let is_rebuilt =
             leg.stored().await?.is_empty() || !positions.iter().any(|(place, at)| is_intact(place, at));
-        // On a cluster that has kept other topics, a missing one was deleted on purpose.
-        positions.retain(|place, position| is_rebuilt || is_intact(place, position));
+        // On a cluster that has kept other topics, a missing one was deleted on purpose. One that was created again and is empty is refilled.
+        positions.retain(|place, position| {
+            is_rebuilt || is_intact(place, position) || ends.get(place) == Some(&0)
+        });
+        // A recreated remote topic has other records, so comparing it would blame the source.
+        let recreated = self.recreated_topics().await?;
+        positions.retain(|place, position| {
+            is_rebuilt || !is_intact(place, position) || !recreated.contains(&leg.remote_topic(&place.0))
+        });
         let accounts = self.accounts(Direction::Forward, &Offsets::new(), Some(&ends)).await?.into_iter();
         let search = Search {
             leg,
+            back_leg: self.leg(Direction::Back).await?,
             ledger: accounts.map(|one| ((one.topic, one.partition), one.not_copied)).collect(),
             forward: self.offset_map(Direction::Forward).await?,
             back: self.offset_map(Direction::Back).await?,
             copies_at_source: Arc::new(leg.producers_at_source().await?),
-            may_have_crashed: self.switch_point().is_unplanned,
+            may_have_crashed: self.switch_point()?.is_unplanned,
         };
         let (search, ends) = (&search, &ends);
         let found = stream::iter(positions).map(|(place, position)| async move {
-            let damage = match ends.get(&place).filter(|_| !is_rebuilt) {
+            let damage = match ends.get(&place).filter(|_| !is_rebuilt && is_intact(&place, &position)) {
                 Some(end) => search.damage(&place, &position, *end).await?,
                 None => Some(Damage { lost_from: 0, refill_from: search.target_start(&place).await? }),
             };
@@ -116,23 +133,134 @@ impl Steps {
         Ok(Some(repair))
     }
 
+    /// A failover of the way back may have opened a cluster that had lost records, and was never refilled. Their copies then exist only at
+    /// the flow's source. Copying them now would put them behind newer records, so they are entered into the ledger.
+    pub(super) async fn report_unrepaired_target(
+        &self,
+        leg: &Leg,
+        starts: &Offsets,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let (control, opened) = (&self.context.control, self.switch_point()?);
+        if !opened.is_unplanned || !control.is_derived(&self.id) {
+            return Ok(());
+        }
+        let (opposite, returned) = (self.leg(Direction::Back).await?, leg.stored().await?);
+        let map = self.offset_map(Direction::Back).await?;
+        let (mut ranges, mut lost) = (Vec::new(), Offsets::new());
+        for (original, copied) in opposite.stored().await? {
+            let place = (opposite.remote_topic(&original.0), original.1);
+            let (Some(&start), Some(end)) = (starts.get(&place), opened.end_of(&original.0, original.1))
+            else {
+                continue;
+            };
+            let is_same_topic = opened.may_have_opened(&original.0, &copied.source_topic_id.to_string());
+            // A way back that has a position was started by a reverse, which refills what is missing.
+            if is_same_topic && end >= copied.source_offset || returned.contains_key(&place) {
+                continue;
+            }
+            let kept_until =
+                map.translate_one(ToTarget, &original, end).await?.exact().filter(|_| is_same_topic);
+            let first = kept_until.unwrap_or(start).max(start);
+            if first < copied.target_offset {
+                lost.insert(place.clone(), copied.target_offset - first);
+                ranges.push((place, first, copied.target_offset - 1));
+            }
+        }
+        if !lost.is_empty() {
+            findings.note_gap(format!("{} had lost records when clients failed over to it. Their copies exist only at {}, and Strait does not copy them back behind \
+                 newer records; `strait flow losses {}` lists their offsets: {}", leg.flow.target, leg.flow.source, self.id, named(&lost)));
+        }
+        leg.report_losses(&self.context, StateName::Truncated, ranges).await
+    }
+
+    /// A failover may open a cluster that the flow was still refilling. The records that it lacks are then no unsent ones, so no later count
+    /// includes them.
+    pub(super) async fn note_unfinished_refill(&self, findings: &mut Findings) -> Result<(), NotDone> {
+        let (alias, target) = (self.alias(Side::Target)?, self.cluster(Side::Target).await?);
+        let known = self.state(&alias);
+        // Reading committed positions can wait for a transaction, which a failover does only if it must.
+        if Refill::ends(&*known.read(&target, &alias, Isolation::OutsideTransactions).await?, &self.id)
+            .is_empty()
+        {
+            return Ok(());
+        }
+        let state = known.read(&target, &alias, Isolation::Committed).await?;
+        let source_id = newest_source_id(&state, &self.id).unwrap_or_default();
+        let missing =
+            Offsets::from_iter(Refill::ends(&state, &self.id).into_iter().filter_map(|(name, end)| {
+                let key = Key::Position {
+                    flow: self.id.clone(),
+                    source_cluster_id: source_id.clone(),
+                    topic: name.topic.clone(),
+                    partition: name.partition,
+                };
+                let Value::Position(position) = state.get(&key)? else { return None };
+                (position.source_offset < end)
+                    .then(|| ((name.topic, name.partition), end - position.source_offset))
+            }));
+        if !missing.is_empty() {
+            findings.note_gap(format!("{alias} had lost records and was still being refilled, so it lacks up to this many offsets: {}", named(&missing)));
+        }
+        Ok(())
+    }
+
+    /// Finishes the repair of the opposite flow. Its failback would have, but clients have returned through an operation of this flow.
+    pub(super) async fn finish_repair_of(&self, opposite: &str) -> Result<(), NotDone> {
+        // This operation has already identified both clusters.
+        let options = Options { force: true, ..Options::default() };
+        let operation = Operation::new(opposite, OperationKind::Reverse, options, 0);
+        Self::new(self.context.clone(), &operation).finish_repair().await
+    }
+
+    /// Forgets a repair that was never finished, although the flow has run since. It would hide the next damage.
+    pub(super) async fn forget_outdated_repair(&self) -> Result<(), NotDone> {
+        let control = &self.context.control;
+        if self.asked.flow_ran && control.has_document(&self.id, REPAIR) {
+            control.remove_document(&self.id, REPAIR).await.map_err(NotDone::not_yet)?;
+        }
+        Ok(())
+    }
+
     /// Moves the flow's positions to where the source has lost records. Nobody may write for the flow meanwhile.
     pub(super) async fn finish_repair(&self) -> Result<(), NotDone> {
-        let Some(mut repair) = self.pending_repair() else { return Ok(()) };
+        let Some(mut repair) = self.pending_repair()? else { return Ok(()) };
         let leg = self.leg(Direction::Forward).await?;
         let metadata = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
         let (source_cluster_id, generation) = (leg.source_id().await?, leg.next_generation().await?);
         let is_moved = |topic: &str| leg.selection().selects(topic).is_selected();
-        let (earlier, mut written, mut removed) = (leg.stored().await?, Vec::new(), Vec::new());
+        let returned = self.leg(Direction::Back).await?.stored().await?;
+        let lost_from = repair.places().map(|(place, damage)| (place, damage.lost_from)).collect();
+        let mut written = Refill::cut(&*leg.target_state().await?, &self.id, &lost_from);
+        let (earlier, mut removed) = (leg.stored().await?, Vec::new());
         for (place, damage) in repair.places().filter(|((topic, _), _)| is_moved(topic)) {
             let Some(topic) = metadata.topics.get(&place.0) else { continue };
             let position = StoredPosition {
                 generation,
                 source_topic_id: topic.id,
                 leader_epoch: -1,
-                source_offset: damage.lost_from,
-                target_offset: leg.target_reader(&place).uncommitted_end().await.map_err(NotDone::not_yet)?,
                 ..StoredPosition::default()
+            };
+            // With equal offsets nothing is replayed, and the two logs agree as far as the refill has got.
+            let refilled = returned
+                .get(&(leg.remote_topic(&place.0), place.1))
+                .filter(|_| leg.flow.keeps_offsets(&place.0));
+            let position = match refilled {
+                Some(refilled) => StoredPosition {
+                    source_offset: refilled.target_offset,
+                    target_offset: refilled.source_offset,
+                    sequences: equal_offsets(),
+                    ..position
+                },
+                None => StoredPosition {
+                    source_offset: damage.lost_from,
+                    target_offset: leg
+                        .target_reader(&place)
+                        .uncommitted_end()
+                        .await
+                        .map_err(NotDone::not_yet)?,
+                    ..position
+                },
             }
             .replacing(earlier.get(&place));
             let (flow, source_cluster_id, (topic, partition)) =
@@ -180,6 +308,7 @@ impl Steps {
 /// Looks for the first record that a partition of the source has lost.
 struct Search<'a> {
     leg: &'a Leg,
+    back_leg: Leg,
     /// The first and last offset of each range that the flow has left out on purpose.
     ledger: BTreeMap<Place, Vec<(i64, i64)>>,
     forward: OffsetMap,
@@ -206,14 +335,78 @@ impl Search<'_> {
         let copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
         let returned =
             self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?;
-        let refill_from = copied.into_iter().chain(returned.exact()).min().ok_or_else(|| {
+        let behind_copy = self.behind_last_kept(place, lost_from).await?;
+        let mut refill_from = [copied, returned.exact(), behind_copy].into_iter().flatten().min().ok_or_else(|| {
             NotDone::lasting(format!(
                 "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
                  to restore it completely, rebuild the source and run `strait flow reverse` again",
                 place.0, place.1
             ))
         })?;
+        if behind_copy.is_none() && returned.exact() != Some(refill_from) {
+            refill_from =
+                self.behind_last_returned(place, lost_from, refill_from).await?.unwrap_or(refill_from);
+        }
         Ok(Some(Damage { lost_from, refill_from: refill_from.max(self.target_start(place).await?) }))
+    }
+
+    /// The target offset behind the copy of the last record that the source has kept, if the flow has copied that record. The source has
+    /// nothing that the target got later. Unlike the map of the reverse flow, this survives a restore of the source.
+    async fn behind_last_kept(&self, place: &Place, lost_from: i64) -> Result<Option<i64>, NotDone> {
+        if lost_from == 0 {
+            return Ok(Some(0));
+        }
+        let (reader, mut last_kept) = (self.leg.source_reader(place).committed(), None);
+        read_from(&reader, lost_from - PROBED_OFFSETS, |record| {
+            last_kept = Some(record.offset).filter(|offset| *offset < lost_from).or(last_kept);
+            record.offset < lost_from
+        })
+        .await?;
+        let Some(offset) = last_kept else { return Ok(None) };
+        let Some(at) = self.forward.translate_one(ToTarget, place, offset).await?.exact() else {
+            return Ok(None);
+        };
+        Ok((self.forward.translate_one(ToSource, place, at).await?.exact() == Some(offset)).then_some(at + 1))
+    }
+
+    /// The target offset behind the original of the last record that the source has kept, if the reverse flow has brought that record.
+    /// Whatever followed it at the source reached the target later. The source may have lost that flow's map, so the log is searched.
+    async fn behind_last_returned(
+        &self,
+        place: &Place,
+        lost_from: i64,
+        from: i64,
+    ) -> Result<Option<i64>, NotDone> {
+        let mut kept = None;
+        read_from(&self.leg.source_reader(place).committed(), lost_from - PROBED_OFFSETS, |record| {
+            let is_kept = record.offset < lost_from;
+            if is_kept {
+                kept = Some(record);
+            }
+            is_kept
+        })
+        .await?;
+        // A producer may have sent a dropped record to the target again.
+        let is_dropped = |offset| {
+            self.ledger
+                .get(place)
+                .into_iter()
+                .flatten()
+                .any(|(first, last)| (*first..=*last).contains(&offset))
+        };
+        let Some(kept) = kept.filter(|kept| !is_dropped(kept.offset) && kept.timestamp >= 0) else {
+            return Ok(None);
+        };
+        let (target, mut found) = (self.leg.target_reader(place).committed(), None);
+        let from = from
+            .max(target.offset(ListOffsetsAt::Timestamp(kept.timestamp)).await.map_err(NotDone::not_yet)?);
+        read_from(&target, from, |record| {
+            found =
+                (record.timestamp == kept.timestamp && are_same(&record, &kept)).then_some(record.offset + 1);
+            found.is_none() && record.offset < from + SEARCHED_OFFSETS
+        })
+        .await?;
+        Ok(found)
     }
 
     /// The first offset below `until` whose record differs from its copy; `until` if the last copied record is the same.
@@ -246,7 +439,7 @@ impl Search<'_> {
         let record = first_at(&source, offset).await.map_err(NotDone::not_yet)?;
         let Some(record) = record.filter(|record| record.offset < until) else { return Ok(None) };
         let Some(at) = self.forward.translate_one(ToTarget, place, record.offset).await?.exact() else {
-            return Ok(None);
+            return Ok(self.replaces_copy(place, &record).await?.then_some(true));
         };
         // An offset that was skipped translates to the next record that was copied.
         let Some(copied) = self.forward.translate_one(ToSource, place, at).await?.exact() else {
@@ -258,12 +451,36 @@ impl Search<'_> {
             let is_explained = left_out.any(|(first, last)| (*first..=*last).contains(&record.offset));
             return Ok((!is_explained).then_some(true));
         }
-        if at < self.target_start(place).await? {
+        // The target may have lost records too.
+        let target_end = self.leg.target_reader(place).uncommitted_end().await.map_err(NotDone::not_yet)?;
+        if !(self.target_start(place).await?..target_end).contains(&at) {
             return Ok(None);
         }
         let copy =
             first_at(&self.leg.target_reader(place).committed(), at).await.map_err(NotDone::not_yet)?;
         Ok(copy.filter(|copy| copy.offset == at).map(|copy| !are_same(&record, &copy)))
+    }
+
+    /// Whether an application's record has an offset to which the opposite flow has copied another record. A way back begins behind
+    /// those copies, so its own map does not have them.
+    async fn replaces_copy(&self, place: &Place, record: &Record) -> Result<bool, NotDone> {
+        let remote = (self.leg.remote_topic(&place.0), place.1);
+        let at = self.back.translate_one(ToSource, &remote, record.offset).await?.exact();
+        let Some(at) = at.filter(|_| self.back_leg.flow.has_producer_id()) else { return Ok(false) };
+        let reader = self.back_leg.copied_reader(&remote).committed();
+        let offsets =
+            self.target_start(place).await?..reader.uncommitted_end().await.map_err(NotDone::not_yet)?;
+        let copy_of =
+            async |at| Ok::<_, NotDone>(self.back.translate_one(ToTarget, &remote, at).await?.exact());
+        // The end of a map translates too, although no record is there.
+        if !offsets.contains(&at)
+            || copy_of(at).await? != Some(record.offset)
+            || copy_of(at + 1).await? <= Some(record.offset)
+        {
+            return Ok(false);
+        }
+        let original = first_at(&reader, at).await.map_err(NotDone::not_yet)?;
+        Ok(original.is_some_and(|original| original.offset == at && !are_same(record, &original)))
     }
 
     /// A daemon that was killed has copied more than its stored position says, and the source may have lost just these records.

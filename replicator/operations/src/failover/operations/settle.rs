@@ -6,13 +6,13 @@ use std::sync::Arc;
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_replicator_core::copy::StateName;
-use strait_replicator_core::state_record::{Key, Value};
-use strait_replicator_flow::clock::unix_ms;
 
 use super::export::export;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
-use super::progress::{Leg, Offsets, Place, read_from};
+use super::progress::{Leg, Offsets, Place, places_of, read_from};
+use super::resumption::pass_returned;
 use super::steps::Steps;
+use crate::failover::pair::SWITCH_POINT;
 
 /// The most ranges that a replay leaves out because their keys have newer values. Each is an entry of the ledger.
 const MOST_OUTDATED_RANGES: usize = 10_000;
@@ -22,8 +22,13 @@ const CLEANUP_POLICY: &str = "cleanup.policy";
 type SkippedRange = (Place, i64, i64);
 
 /// Does what `--unsent` says, as far as an abort can still take it back.
-pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
+pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
     let (unsent, records) = (unsent_of(findings), findings.unsent_records().unwrap_or(0));
+    if findings.unsent_records().is_none() {
+        return unchanged(
+            "the source has no records to drop, export or replay; it is not known how many it has lost",
+        );
+    }
     if records == 0 {
         return unchanged("all records reached the target, so there are none to drop, export or replay");
     }
@@ -44,9 +49,7 @@ pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
                 "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
             ))
         }
-        Unsent::Replay if compacted_topics(&leg, unsent).await?.is_empty() => {
-            replay(steps, &leg, findings).await
-        }
+        Unsent::Replay if !has_compacted(&leg, unsent).await? => replay(steps, &leg, findings).await,
         Unsent::Replay => changed(format!(
             "{records} records will be replayed after writes to the target are blocked, because some topics are compacted"
         )),
@@ -54,12 +57,15 @@ pub(super) async fn settle(steps: &Steps, findings: &Findings) -> Tried {
 }
 
 /// Replays what `settle` has put off. Only while the target accepts no writes is it known which keys have newer values there.
-pub(super) async fn replay_compacted(steps: &Steps, findings: &Findings) -> Result<Option<Done>, NotDone> {
+pub(super) async fn replay_compacted(
+    steps: &Steps,
+    findings: &mut Findings,
+) -> Result<Option<Done>, NotDone> {
     if steps.asked.options.unsent != Unsent::Replay || unsent_of(findings).is_empty() {
         return Ok(None);
     }
     let leg = steps.leg(Direction::Forward).await?;
-    if compacted_topics(&leg, unsent_of(findings)).await?.is_empty() {
+    if !has_compacted(&leg, unsent_of(findings)).await? {
         return Ok(None);
     }
     replay(steps, &leg, findings).await.map(Some)
@@ -75,6 +81,20 @@ pub(super) async fn record_dropped(steps: &Steps, findings: &Findings) -> Result
     skip(&steps.leg(Direction::Forward).await?, ranges.collect()).await
 }
 
+/// Whether `--unsent` may make the flow skip some of these records.
+pub(super) async fn leaves_records_out(
+    steps: &Steps,
+    leg: &Leg,
+    unsent: &[UnsentPartition],
+) -> Result<bool, NotDone> {
+    Ok(!unsent.is_empty()
+        && match steps.asked.options.unsent {
+            Unsent::Ask => false,
+            Unsent::Drop | Unsent::Export => true,
+            Unsent::Replay => has_compacted(leg, unsent).await?,
+        })
+}
+
 fn unsent_of(findings: &Findings) -> &[UnsentPartition] {
     findings.unsent.as_deref().unwrap_or_default()
 }
@@ -84,17 +104,19 @@ fn place_of(unsent: &UnsentPartition) -> Place {
 }
 
 /// Lets the flow copy the records to the end of their remote partitions, and stops it again.
-async fn replay(steps: &Steps, leg: &Leg, findings: &Findings) -> Tried {
-    let unsent = unsent_of(findings);
+async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
+    let unsent = &unsent_of(findings).to_vec();
     let ends: Offsets = unsent.iter().map(|one| (place_of(one), one.last_offset + 1)).collect();
     // Until the repair has ended, the stored positions refer to records that the source has lost.
     let is_repairing =
-        steps.pending_repair().is_some_and(|repair| ends.keys().any(|place| repair.damage(place).is_some()));
+        steps.pending_repair()?.is_some_and(|repair| ends.keys().any(|place| repair.damage(place).is_some()));
     let left: i64 = leg.behind(&steps.context, &ends).await?.values().sum();
     if left > 0 || is_repairing {
         let prepare = async || {
             steps.finish_repair().await?;
-            skip(leg, outdated_ranges(steps, leg, unsent).await?).await
+            pass_returned(steps, Direction::Forward, findings).await?;
+            let ranges = unsent.iter().map(|one| (place_of(one), one.first_offset, one.last_offset));
+            skip(leg, outdated_ranges(steps, Direction::Forward, ranges.collect()).await?).await
         };
         steps.start_forward(prepare).await?;
         let reason = format!("{left} offsets are still to be copied to {}", leg.flow.target);
@@ -103,17 +125,44 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &Findings) -> Tried {
     steps.stop_forward().await?;
     steps.offset_maps.forget().await;
     let (records, target) = (findings.unsent_records().unwrap_or(0), &leg.flow.target);
-    changed(match compacted_topics(leg, unsent).await?.is_empty() {
-        true => format!("{records} records were appended at {target}"),
-        false => format!(
+    changed(match has_compacted(leg, unsent).await? {
+        false => format!("{records} records were appended at {target}"),
+        true => format!(
             "{records} records were appended at {target}, except those whose keys have \
              newer values there, which `strait flow losses` lists"
         ),
     })
 }
 
-async fn compacted_topics(leg: &Leg, unsent: &[UnsentPartition]) -> Result<BTreeSet<String>, NotDone> {
-    let topics = Vec::from_iter(unsent.iter().map(|one| one.topic.clone()).collect::<BTreeSet<_>>());
+/// Prepares a reverse flow that a failover once stopped. Its unsent records are at the active cluster now, so they are copied without a
+/// question, except for those whose keys have newer values at its target.
+pub(super) async fn skip_outdated_back(steps: &Steps, findings: &mut Findings) -> Result<(), NotDone> {
+    let (back, point) = (steps.leg(Direction::Back).await?, steps.switch_point()?);
+    let (stored, places) = (back.stored().await?, places_of(&back.source, &back.topics().await?).await);
+    let unsent = places.into_iter().filter_map(|place| {
+        let from = stored.get(&place).map_or(0, |position| position.source_offset);
+        let reopened_at = point.end_of(&place.0, place.1).filter(|end| *end > from)?;
+        Some((place, from, reopened_at - 1))
+    });
+    let ranges = outdated_ranges(steps, Direction::Back, unsent.collect()).await?;
+    if !ranges.is_empty() {
+        let (id, target) = (back.flow.id(), &back.flow.target);
+        findings.note(format!("some records from before an earlier failover are not copied, because their keys have newer values at {target}; \
+             `strait flow losses {id}` lists them"));
+    }
+    skip(&back, ranges).await
+}
+
+async fn has_compacted(leg: &Leg, unsent: &[UnsentPartition]) -> Result<bool, NotDone> {
+    Ok(!compacted_topics(leg, unsent.iter().map(|one| one.topic.clone()).collect()).await?.is_empty())
+}
+
+pub(super) async fn compacted_topics(
+    leg: &Leg,
+    topics: BTreeSet<String>,
+) -> Result<BTreeSet<String>, NotDone> {
+    let existing = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
+    let topics = Vec::from_iter(topics.into_iter().filter(|topic| existing.topics.contains_key(topic)));
     let described = leg.source.describe_some_topic_configs(&topics, &[CLEANUP_POLICY]).await;
     let mut compacted = BTreeSet::new();
     for (topic, configs) in described.map_err(|error| leg.source_failed(&error))? {
@@ -131,27 +180,41 @@ async fn compacted_topics(leg: &Leg, unsent: &[UnsentPartition]) -> Result<BTree
 /// The unsent records of compacted topics whose keys applications have written at the target since the failover.
 async fn outdated_ranges(
     steps: &Steps,
-    leg: &Leg,
-    unsent: &[UnsentPartition],
+    direction: Direction,
+    unsent: Vec<SkippedRange>,
 ) -> Result<Vec<SkippedRange>, NotDone> {
-    let (compacted, point) = (compacted_topics(leg, unsent).await?, steps.switch_point());
+    let leg = &steps.leg(direction).await?;
+    let compacted =
+        compacted_topics(leg, unsent.iter().map(|((topic, _), ..)| topic.clone()).collect()).await?;
+    let point = steps.context.control.document(&leg.flow.id(), SWITCH_POINT)?.unwrap_or_default();
+    let remote_topics =
+        leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
     let copies_at_source = Arc::new(leg.producers_at_source().await?);
-    let copies_at_target = Arc::new(steps.leg(Direction::Back).await?.producers_at_source().await?);
+    let copies_at_target = Arc::new(steps.leg(direction.opposite()).await?.producers_at_source().await?);
     let stored = leg.stored().await?;
     let mut ranges: Vec<SkippedRange> = Vec::new();
-    for one in unsent.iter().filter(|one| compacted.contains(&one.topic)) {
-        let (place, mut records) = (place_of(one), Vec::new());
+    for (place, first_offset, last_offset) in unsent {
+        let (remote, mut records) = (leg.remote_topic(&place.0), Vec::new());
+        if !compacted.contains(&place.0)
+            || !remote_topics.topics.get(&remote).is_some_and(|topic| topic.partitions.contains_key(&place.1))
+        {
+            continue;
+        }
         let source = leg.copied_reader(&place).committed().without(copies_at_source.clone());
-        read_from(&source, one.first_offset, |record| {
+        read_from(&source, first_offset, |record| {
             // A copy of the key, because the record shares the memory of its whole batch.
             records.push((record.offset, record.key.map(|key| key.to_vec())));
-            record.offset < one.last_offset
+            record.offset < last_offset
         })
         .await?;
+        records.retain(|(offset, _)| *offset <= last_offset);
+        if records.is_empty() {
+            continue;
+        }
         let mut current: HashSet<&[u8]> = records.iter().filter_map(|(_, key)| key.as_deref()).collect();
+        // Records before the switch point may be unsent ones of an even earlier failover.
         let copied_until = stored.get(&place).map(|position| position.target_offset);
-        let from =
-            point.end_of(&leg.remote_topic(&one.topic), one.partition).into_iter().chain(copied_until).min();
+        let from = point.end_of(&remote, place.1).or(copied_until);
         let target = leg.target_reader(&place).committed().without(copies_at_target.clone());
         read_from(&target, from.unwrap_or(0), |record| {
             if let Some(key) = record.key {
@@ -178,16 +241,5 @@ async fn outdated_ranges(
 
 /// Enters ranges into the ledger, as `strait flow topic skip` does. The flow reads there what to leave out when it starts.
 async fn skip(leg: &Leg, ranges: Vec<SkippedRange>) -> Result<(), NotDone> {
-    let source_cluster_id = leg.source_id().await?;
-    let losses = ranges.into_iter().map(|((topic, partition), first_offset, last_offset)| {
-        let key = Key::Loss {
-            flow: leg.flow.id(),
-            source_cluster_id: source_cluster_id.clone(),
-            topic,
-            partition,
-            first_offset,
-        };
-        (key, Value::Loss { reason: StateName::Refused.to_string(), last_offset, at_ms: unix_ms() })
-    });
-    leg.write_state(losses.collect(), &[]).await
+    leg.record_losses(StateName::Refused, ranges).await
 }

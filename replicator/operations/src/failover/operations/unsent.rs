@@ -1,19 +1,25 @@
 //! Counts the records that the source accepted and Strait had not yet copied, once the source is back.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use strait_client::{IsolationLevel, ListOffsetsAt};
+use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
+use strait_replicator_core::copy::{StateName, UnansweredRequests};
+use strait_replicator_core::ownership::follows_clean_stop;
+use strait_replicator_core::shares::Shard;
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 
 use super::outcome::{NotDone, Tried, unchanged};
-use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from};
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from, starts_at};
 use super::repair::{Repair, pass};
 use super::steps::Steps;
+use super::{returned_ranges, settle};
 
 /// Reads the source from the end of the copy on.
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
@@ -22,20 +28,41 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let (topics, producers) = (leg.topics().await?, Arc::new(leg.producers_at_source().await?));
     let ends = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
     await_transactions(leg, &topics, &ends, &producers).await?;
+    let late_batches = rule_out_late_batches(steps, leg).await;
     let repair = steps.find_damage(leg).await?;
-    let starts = log_starts(leg, &ends).await?;
-    let positions = copied_until(leg, (&starts, &ends), &producers, repair.as_ref()).await?;
+    let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
+    let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
+    let mut positions = copied_until(leg, (&starts, &ends), &producers, &returned, repair.as_ref()).await?;
+    if repair.is_none() {
+        pass_anonymous_copies(steps, &ends, &mut positions)?;
+        steps.report_unrepaired_target(leg, &starts, findings).await?;
+    }
     let expired = expired(steps, leg, &starts, &positions, repair.as_ref()).await?;
-    let begun: Vec<(Place, i64)> =
-        positions.clone().into_iter().filter(|(place, from)| *from < ends[place]).collect();
+    let gone = expired.iter().filter_map(|(place, offsets)| {
+        starts.get(place).map(|start| (place.clone(), start - offsets, start - 1))
+    });
+    leg.report_losses(&steps.context, StateName::RetentionGap, gone.collect()).await?;
+
+    let mut begun = positions.clone();
+    begun.retain(|place, from| {
+        returned.get(place).filter(|range| range.contains(from)).map_or(*from, |range| range.end)
+            < ends[place]
+    });
     let counted = stream::iter(begun).map(|(place, from)| {
-        let reader = leg.copied_reader(&place).committed().without(producers.clone());
+        let reader = leg
+            .copied_reader(&place)
+            .committed()
+            .without(producers.clone())
+            .skipping(returned.get(&place).cloned().unwrap_or_default());
         async move { count_partition(&reader, from).await }
     });
     let counted: Vec<Option<UnsentPartition>> = counted.buffered(READ_AT_ONCE).try_collect().await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     let records: u64 = unsent.iter().map(|partition| partition.records).sum();
+    if steps.asked.kind == OperationKind::Failback && settle::leaves_records_out(steps, leg, &unsent).await? {
+        late_batches?;
+    }
     findings.groups = steps.groups_since_failover(leg, repair.is_none().then_some(&positions)).await?;
     if steps.asked.kind == OperationKind::Failback {
         // The failback replaces these counts with its own when it moves the groups.
@@ -48,7 +75,10 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     findings.partitions = steps.accounts(Direction::Forward, &positions, Some(&ends)).await?;
     findings.has_source_lost_records = repair.is_some();
     findings.unsent = (repair.is_none() && expired.is_empty() || records > 0).then_some(unsent);
-    steps.check_jump(leg, findings);
+    if steps.asked.already_moved.is_empty() {
+        steps.change_role(&leg.flow, |role| role.unsent_records = findings.unsent_records()).await?;
+    }
+    steps.check_jump(leg, &steps.switch_point()?, findings);
     let (source, target) = (&leg.flow.source, &leg.flow.target);
     if !expired.is_empty() {
         findings.note_gap(format!(
@@ -69,6 +99,40 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions and is refilled from {target}, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
+}
+
+/// Fails while a batch from before the failover may still reach the target. If its records were left out as unsent, the next records
+/// would get its sequence numbers, and the flow would take them for copied.
+async fn rule_out_late_batches(steps: &Steps, leg: &Leg) -> Result<(), NotDone> {
+    let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
+    let waited_ms = unix_ms().abs_diff(record.map_or(0, |record| record.since_ms));
+    let state = leg.target_state().await?;
+    let mut shards = state.all_lease_renewals().filter_map(|(shard, _)| shard.parse::<Shard>().ok());
+    if waited_ms >= UnansweredRequests::LONGEST_DELAY_MS
+        || shards.all(|shard| shard.flow != steps.id || follows_clean_stop(&state, &shard))
+    {
+        return Ok(());
+    }
+    let seconds = UnansweredRequests::LONGEST_DELAY_MS / 1_000;
+    let reason =
+        format!("batches may still reach {} for up to {seconds} s after the failover", leg.flow.target);
+    Err(NotDone::not_yet(reason).at(unix_ms()))
+}
+
+/// Copies without a producer id look like the records of applications. They end where the opposite flow's target was opened, and a
+/// way back that has never run has no position there.
+fn pass_anonymous_copies(steps: &Steps, ends: &Offsets, positions: &mut Offsets) -> Result<(), NotDone> {
+    let opposite = steps.context.applied_flow(&steps.configured_flow()?.reversed().id());
+    let has_such_copies =
+        steps.context.control.is_derived(&steps.id) && opposite.is_some_and(|flow| !flow.has_producer_id());
+    let Some(opened) = steps.opposite_switch_point()?.filter(|_| has_such_copies) else { return Ok(()) };
+    for (place, position) in positions.iter_mut().filter(|(_, position)| **position == 0) {
+        *position = opened
+            .end_of(&place.0, place.1)
+            .filter(|opened_at| Some(opened_at) <= ends.get(place))
+            .unwrap_or(0);
+    }
+    Ok(())
 }
 
 /// An open transaction of an application hides the records after it, including committed ones.
@@ -108,19 +172,6 @@ async fn await_transactions(
     }
 }
 
-/// The first offset of each of these source partitions.
-async fn log_starts(leg: &Leg, ends: &Offsets) -> Result<Offsets, NotDone> {
-    let places = Vec::from_iter(ends.keys().cloned());
-    let listed =
-        leg.source.list_offsets(&places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await;
-    let listed = listed.map_err(|error| leg.source_failed(&error))?.into_iter();
-    listed
-        .map(|(place, start)| {
-            Ok((place, start.map_err(|error| NotDone::at_cluster(&leg.flow.source, &error))?.offset))
-        })
-        .collect()
-}
-
 /// How many offsets retention has removed behind the end of the copy. Those that the reverse flow wrote are no loss, so nothing is
 /// known while it runs, and the operation that started it has reported them.
 async fn expired(
@@ -133,13 +184,19 @@ async fn expired(
     if steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|reverse| !reverse.paused) {
         return Ok(Offsets::new());
     }
-    let (copied, returned) = (leg.stored().await?, steps.leg(Direction::Back).await?.stored().await?);
+    let returned = steps.leg(Direction::Back).await?.stored().await?;
+    let mut places = BTreeSet::from_iter(leg.stored().await?.into_keys());
+    // The way back may never have run. Its source then holds the records of applications behind the point at which it was opened.
+    let opened = steps.opposite_switch_point()?.filter(|_| steps.context.control.is_derived(&steps.id));
+    let opened_at = |(topic, partition): &Place| opened.as_ref()?.end_of(topic, *partition);
+    places.extend(starts.keys().filter(|place| opened_at(place).is_some()).cloned());
     let intact =
-        copied.into_keys().filter(|place| repair.is_none_or(|repair| repair.damage(place).is_none()));
+        places.into_iter().filter(|place| repair.is_none_or(|repair| repair.damage(place).is_none()));
     let expired = intact.filter_map(|place| {
         let returned =
-            returned.get(&(leg.remote_topic(&place.0), place.1)).map_or(0, |position| position.target_offset);
-        let offsets = starts.get(&place)? - returned.max(*positions.get(&place)?);
+            returned.get(&(leg.remote_topic(&place.0), place.1)).map(|position| position.target_offset);
+        let explained_until = returned.max(opened_at(&place)).unwrap_or(0);
+        let offsets = starts.get(&place)? - explained_until.max(*positions.get(&place)?);
         (offsets > 0).then_some((place, offsets))
     });
     Ok(expired.collect())
@@ -150,16 +207,27 @@ async fn copied_until(
     leg: &Leg,
     (starts, ends): (&Offsets, &Offsets),
     producers: &Arc<BTreeSet<i64>>,
+    returned: &BTreeMap<Place, Range<i64>>,
     repair: Option<&Repair>,
 ) -> Result<Offsets, NotDone> {
     let (stored, metadata) = (&leg.stored().await?, &leg.source.metadata().await);
+    let remote_topics =
+        &leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
     let positions = stream::iter(ends.clone()).map(|(place, end)| async move {
         let topic_id = metadata.topics.get(&place.0).map(|topic| topic.id);
         let stored = stored.get(&place).filter(|stored| Some(stored.source_topic_id) == topic_id);
         let offset = match (repair.and_then(|repair| repair.damage(&place)), stored) {
             (Some(damage), _) => damage.lost_from,
             (None, None) => 0,
-            (None, Some(stored)) if stored.source_offset >= end => stored.source_offset,
+            (None, Some(stored))
+                if stored.source_offset >= end
+                    || returned
+                        .get(&place)
+                        .is_some_and(|range| range.contains(&stored.source_offset) && range.end >= end)
+                    || !remote_topics.topics.contains_key(&leg.remote_topic(&place.0)) =>
+            {
+                stored.source_offset
+            }
             (None, Some(stored)) => {
                 let reader = leg.copied_reader(&place).committed().without(producers.clone());
                 let beyond = leg.copied_beyond(&place, stored).await?;

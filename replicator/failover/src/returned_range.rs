@@ -1,0 +1,110 @@
+//! Which offsets of a partition hold only records that came from the other cluster.
+//!
+//! While clients are away, the flow that leaves a cluster rests, and the opposite flow appends to its source. If the resting flow later
+//! continued at its old position, it would read all of these records only to drop them. It would also report those that retention or
+//! compaction has removed by then as lost. So the log is examined while it still has them, and the flow continues behind them.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use strait_replicator_core::copy::Sequence;
+
+/// Where the opposite flow's copy ends in the partition.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct CopyEnd {
+    pub offset: i64,
+    /// Counts the records that the flow has written outside transactions.
+    sequence: Option<Sequence>,
+}
+
+impl CopyEnd {
+    pub fn new(offset: i64, sequence: Option<Sequence>) -> Self {
+        Self { offset, sequence }
+    }
+}
+
+/// The newest offsets of a partition that have no committed record of anybody but the opposite flow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReturnedRange {
+    from: i64,
+    until: i64,
+    /// That of the [`CopyEnd`] at `until`, if the range reaches one.
+    sequence: Option<i32>,
+}
+
+impl ReturnedRange {
+    /// An empty range. It also replaces a range behind which somebody else has written, or which can no longer be examined.
+    pub fn at(offset: i64) -> Self {
+        Self { from: offset, until: offset, sequence: None }
+    }
+
+    pub fn offsets(&self) -> Range<i64> {
+        self.from..self.until
+    }
+
+    /// Extends the range without a look at the log, if the copy has grown by exactly as many offsets as records.
+    pub fn extend_by_count(&mut self, end: CopyEnd) {
+        let counted = self
+            .sequence
+            .and_then(Sequence::new)
+            .map(|sequence| sequence.advance(end.offset.saturating_sub(self.until)));
+        if counted.is_some() && counted == end.sequence {
+            self.extend_by_log(end.offset, None, end);
+        }
+    }
+
+    /// Takes in a batch that ends before `next_offset`. `last_other` is the offset of its last record if that is somebody else's.
+    pub fn extend_by_log(&mut self, next_offset: i64, last_other: Option<i64>, end: CopyEnd) {
+        if next_offset > self.until {
+            self.from = last_other.map_or(self.from, |offset| self.from.max(offset + 1));
+            self.until = next_offset;
+            self.sequence = end.sequence.filter(|_| next_offset == end.offset).map(Sequence::value);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn end(offset: i64, sequence: i32) -> CopyEnd {
+        CopyEnd::new(offset, Sequence::new(sequence))
+    }
+
+    #[test]
+    fn a_count_extends_the_range_only_if_it_explains_every_offset() {
+        const WRAP: i64 = 1 << 31;
+        for (later, until) in [
+            (end(50, 40), 50),
+            (end(51, 40), 20),
+            (end(50, -1), 20),
+            (end(15, 5), 20),
+            (end(WRAP + 12, 2), WRAP + 12),
+        ] {
+            let mut range = ReturnedRange::at(10);
+            range.extend_by_log(20, None, end(20, 10));
+            range.extend_by_count(later);
+            assert_eq!(range.offsets(), 10..until, "{later:?}");
+        }
+    }
+
+    #[test]
+    fn nothing_is_counted_before_the_log_was_read_up_to_an_end_of_the_copy() {
+        let mut range = ReturnedRange::at(10);
+        range.extend_by_count(end(30, -1));
+        range.extend_by_log(20, None, end(30, 20));
+        range.extend_by_count(end(30, 30));
+        assert_eq!(range.offsets(), 10..20);
+    }
+
+    #[test]
+    fn the_range_begins_behind_the_last_record_of_another_producer() {
+        let mut range = ReturnedRange::at(10);
+        for (next_offset, last_other) in [(12, Some(11)), (20, None), (23, Some(22)), (30, None)] {
+            range.extend_by_log(next_offset, last_other, end(30, 15));
+        }
+        assert_eq!(range.offsets(), 23..30);
+    }
+}

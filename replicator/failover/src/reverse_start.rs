@@ -1,0 +1,136 @@
+//! Where the reverse flow begins in a partition. *Home* is the cluster that clients have left, and the *remote* partition is the one at
+//! which they work now.
+
+/// A flow's position, by cluster instead of by direction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Point {
+    pub home: i64,
+    pub remote: i64,
+}
+
+impl Point {
+    pub fn new(home: i64, remote: i64) -> Self {
+        Self { home, remote }
+    }
+}
+
+/// What is known about a partition before its reverse flow runs.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct PartitionFacts {
+    /// The position of the flow that has filled the remote partition.
+    pub copied: Option<Point>,
+    /// The position that the reverse flow has from an earlier run.
+    pub returned: Option<Point>,
+    /// The first copied record that home has lost.
+    pub lost: Option<Point>,
+    /// Where the remote partition ended when it was opened for writes.
+    pub switched_at: Option<i64>,
+    /// The remote topic was deleted and created again after that.
+    pub is_recreated: bool,
+    pub home_end: i64,
+    /// The log start offset of the remote partition. It matters only with equal offsets.
+    pub remote_start: Option<i64>,
+    pub keeps_offsets: bool,
+    /// The copies have no producer id, so the reverse flow would take them for new records.
+    pub has_anonymous_copies: bool,
+    /// If the reverse flow has run since home was emptied, it has noticed that and copied every record.
+    pub has_refilled: bool,
+}
+
+/// A new position for the reverse flow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Start {
+    pub remote_offset: i64,
+    /// Copies return too, because home has lost their originals.
+    pub refills: bool,
+    /// The offsets that the reverse flow has written behind the damage, and whose records the refill brings again.
+    pub repeated: i64,
+}
+
+impl PartitionFacts {
+    /// `None` if the reverse flow needs no new position.
+    pub fn start(&self) -> Option<Start> {
+        let at = |remote_offset| Start { remote_offset, refills: false, repeated: 0 };
+        let Some(copied) = self.copied else {
+            // Applications have created the topic at both clusters. Without a position, the flow would refuse to shift its offsets.
+            return (self.keeps_offsets && self.home_end > 0 && self.returned.is_none()).then(|| at(0));
+        };
+        if let Some(lost) = self.lost {
+            let behind_damage =
+                self.returned.filter(|returned| (lost.home + 1..=self.home_end).contains(&returned.home));
+            let repeated = behind_damage.map_or(0, |returned| returned.home - lost.home);
+            let remote_offset = if self.is_recreated { 0 } else { lost.remote };
+            let is_complete = copied.home == 0 || self.has_refilled && lost.home == 0;
+            return (repeated == 0 || !is_complete).then_some(Start {
+                remote_offset,
+                refills: true,
+                repeated,
+            });
+        }
+        if self.is_recreated {
+            // A flow that has a position notices the new topic itself.
+            return self.returned.is_none().then(|| at(0));
+        }
+        let switched_at = self.switched_at.unwrap_or(copied.remote);
+        // If retention has removed the jump, the flow pads home. Were it to begin before the unsent records, it could delete them with
+        // its fillers.
+        let behind_unsent = self
+            .remote_start
+            .filter(|_| self.keeps_offsets)
+            .map(|start| start.min(self.home_end).min(switched_at))
+            .filter(|offset| *offset > copied.remote);
+        let earliest = behind_unsent.or(self.has_anonymous_copies.then_some(switched_at));
+        match self.returned {
+            Some(returned) => earliest.filter(|offset| returned.remote < *offset).map(at),
+            None => Some(at(earliest.unwrap_or(switched_at.min(copied.remote)))),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reverse_flow_skips_no_new_record_and_returns_no_copy_that_home_has() {
+        let point = |home, remote| Some(Point::new(home, remote));
+        let at = |remote_offset| Some(Start { remote_offset, refills: false, repeated: 0 });
+        let refill = |remote_offset, repeated| Some(Start { remote_offset, refills: true, repeated });
+        let moved = PartitionFacts {
+            copied: point(20, 20),
+            switched_at: Some(1_020),
+            home_end: 26,
+            ..PartitionFacts::default()
+        };
+        let anonymous = PartitionFacts { has_anonymous_copies: true, ..moved };
+        let equal = PartitionFacts { keeps_offsets: true, remote_start: Some(0), ..moved };
+        let emptied = PartitionFacts { lost: point(0, 3), home_end: 2, ..moved };
+        let cases = [
+            (moved, at(20)),
+            (PartitionFacts { returned: point(5, 5), ..moved }, None),
+            (anonymous, at(1_020)),
+            (PartitionFacts { returned: point(5, 5), ..anonymous }, at(1_020)),
+            (PartitionFacts { returned: point(26, 1_026), ..anonymous }, None),
+            (PartitionFacts { is_recreated: true, ..anonymous }, at(0)),
+            (PartitionFacts { is_recreated: true, returned: point(5, 5), ..anonymous }, None),
+            (equal, at(20)),
+            (PartitionFacts { remote_start: Some(1_020), ..equal }, at(26)),
+            (PartitionFacts { remote_start: Some(1_020), returned: point(5, 5), ..equal }, at(26)),
+            (PartitionFacts { copied: None, ..equal }, at(0)),
+            (PartitionFacts { copied: None, home_end: 0, ..equal }, None),
+            (PartitionFacts { copied: None, ..moved }, None),
+            (emptied, refill(3, 0)),
+            (PartitionFacts { has_refilled: true, ..emptied }, refill(3, 0)),
+            (PartitionFacts { returned: point(2, 5), has_refilled: true, ..emptied }, None),
+            (PartitionFacts { returned: point(9, 9), ..emptied }, refill(3, 0)),
+            (PartitionFacts { returned: point(2, 22), ..emptied }, refill(3, 2)),
+            (PartitionFacts { returned: point(2, 2), copied: point(0, 0), ..emptied }, None),
+        ];
+        for (facts, expected) in cases {
+            assert_eq!(facts.start(), expected, "{facts:?}");
+        }
+    }
+}

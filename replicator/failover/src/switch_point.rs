@@ -1,0 +1,78 @@
+//! Where the remote partitions ended when the target was opened.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// The last move of clients to the target.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SwitchPoint {
+    pub operation: String,
+    /// It was a failover, so the source may have crashed.
+    pub is_unplanned: bool,
+    /// No application wrote at the target before this time. Version 0.3.0 did not store it.
+    #[serde(default)]
+    pub at_ms: Option<i64>,
+    /// By remote topic and partition.
+    pub ends: BTreeMap<String, BTreeMap<i32, i64>>,
+    /// The ends are known for every partition that had been copied, so all others were empty.
+    pub is_complete: bool,
+    /// By remote topic. Version 0.3.0 stored none.
+    #[serde(default)]
+    pub topic_ids: BTreeMap<String, String>,
+    /// The offsets have yet to jump. If the jump is given up, these ends still tell older records from newer ones.
+    #[serde(default)]
+    pub is_before_jump: bool,
+}
+
+impl SwitchPoint {
+    /// That of a new move, before its ends are added.
+    pub fn at(at_ms: i64) -> Self {
+        Self { is_complete: true, at_ms: Some(at_ms), ..Self::default() }
+    }
+
+    /// Stands for a point that was never stored.
+    pub fn unknown() -> Self {
+        Self { is_unplanned: true, ..Self::default() }
+    }
+
+    /// Whether this operation has stored its final point, after which applications may have written.
+    pub fn is_final_for(&self, operation: &str) -> bool {
+        self.operation == operation && !self.is_before_jump
+    }
+
+    /// Whether the move is known to have left this topic out.
+    pub fn lacks(&self, remote_topic: &str) -> bool {
+        self.is_complete && !self.ends.contains_key(remote_topic)
+    }
+
+    pub fn topic_id(&self, remote_topic: &str) -> Option<&String> {
+        self.topic_ids.get(remote_topic)
+    }
+
+    /// False only if the topic is known to have been missing, or to have had another id.
+    pub fn may_have_opened(&self, remote_topic: &str, topic_id: &str) -> bool {
+        !self.lacks(remote_topic) && self.topic_id(remote_topic).is_none_or(|id| id == topic_id)
+    }
+
+    pub fn end_of(&self, remote_topic: &str, partition: i32) -> Option<i64> {
+        let end = self.ends.get(remote_topic).and_then(|ends| ends.get(&partition));
+        end.copied().or(self.is_complete.then_some(0))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_point_without_topic_ids_proves_no_recreation() {
+        let stored =
+            r#"{"operation":"1-failover","is_unplanned":true,"ends":{"orders":{"0":5}},"is_complete":true}"#;
+        let mut point: SwitchPoint = serde_json::from_str(stored).expect("as version 0.3.0 stored it");
+        assert!(point.may_have_opened("orders", "a") && !point.may_have_opened("payments", "a"));
+        point.topic_ids.insert("orders".to_owned(), "b".to_owned());
+        assert!(point.may_have_opened("orders", "b") && !point.may_have_opened("orders", "a"));
+    }
+}

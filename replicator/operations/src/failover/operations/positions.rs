@@ -1,0 +1,276 @@
+//! Gives a flow the positions at which it continues after a move.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strait_client::IsolationLevel;
+use strait_failover::operation::Direction;
+use strait_failover::report::Findings;
+use strait_failover::reverse_start::{PartitionFacts, Point};
+use strait_failover::way_back::WayBack;
+use strait_replicator_core::state_record::{Key, StoredPosition, Value};
+use strait_replicator_flow::flow::{Refill, reopened_record};
+use strait_wire::ids::Uuid;
+
+use super::outcome::NotDone;
+use super::progress::{Offsets, equal_offsets, named, places_of, starts_at};
+use super::settle::compacted_topics;
+use super::steps::Steps;
+
+impl Steps {
+    /// Gives the reverse flow its first positions: where the copy ended, or where the source has to be refilled.
+    pub(super) async fn position_reverse(
+        &self,
+        way_back: &WayBack,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let repair = self.pending_repair()?.filter(|repair| !repair.is_refill_begun);
+        if *way_back != WayBack::Inverse {
+            let Some(repair) = repair else { return Ok(()) };
+            findings.note_gap(
+                "Strait does not restore lost records between clusters that replicate in both \
+                 directions, so the source still lacks the records that it lost"
+                    .to_owned(),
+            );
+            return self.note_refill_begun(repair).await;
+        }
+        let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
+        let home_ends = forward.ends(&forward.topics().await?, IsolationLevel::ReadUncommitted).await?;
+        let remote_ends = back.ends(&back.topics().await?, IsolationLevel::ReadUncommitted).await?;
+        let (metadata, point, begun) =
+            (back.source.metadata().await, self.switch_point()?, back.stored().await?);
+        let (flow, generation) = (back.flow.id(), back.next_generation().await?);
+        let source_cluster_id = back.source.cluster_id().unwrap_or_default();
+        let copied = forward.newest_stored().await?;
+        let kept =
+            Vec::from_iter(remote_ends.keys().filter(|(topic, _)| back.flow.keeps_offsets(topic)).cloned());
+        // Records that an earlier failover left unsent must not be passed without an entry in the ledger.
+        let remote_starts = match kept.is_empty() || self.context.control.role(&flow).has_unsent {
+            true => Offsets::new(),
+            false => starts_at(&back.source, &back.flow.source, &kept).await?,
+        };
+        let is_new_cluster = forward.stored().await?.is_empty();
+        let (mut copied_twice, mut new_logs) = (Offsets::new(), Offsets::new());
+        let (mut records, mut refills) = (Vec::new(), BTreeMap::<String, Refill>::new());
+        for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys())) {
+            let remote = (forward.remote_topic(&place.0), place.1);
+            let (Some(topic), Some(end)) = (metadata.topics.get(&remote.0), remote_ends.get(&remote)) else {
+                continue;
+            };
+            let opened_id = point.topic_id(&remote.0);
+            // A position in an earlier topic of this name, as after a recopy, means nothing.
+            let is_valid = |known: &&StoredPosition| match back.flow.keeps_offsets(&remote.0) {
+                true => has_begun(known, topic.id),
+                false => {
+                    known.source_topic_id == topic.id
+                        || opened_id.is_none_or(|id| *id == known.source_topic_id.to_string())
+                }
+            };
+            let mut facts = PartitionFacts::default();
+            facts.copied = copied.get(place).map(|at| Point::new(at.source_offset, at.target_offset));
+            facts.returned =
+                begun.get(&remote).filter(is_valid).map(|at| Point::new(at.target_offset, at.source_offset));
+            facts.lost = repair
+                .as_ref()
+                .and_then(|repair| repair.damage(place))
+                .map(|damage| Point::new(damage.lost_from, damage.refill_from));
+            facts.switched_at = point.end_of(&remote.0, remote.1);
+            // Without a stored id, a position that had to be discarded is the only sign.
+            let is_discarded =
+                facts.copied.is_some() && facts.returned.is_none() && begun.contains_key(&remote);
+            facts.is_recreated = opened_id.map_or(is_discarded, |id| *id != topic.id.to_string());
+            facts.home_end = home_ends.get(place).copied().unwrap_or(0);
+            facts.remote_start = remote_starts.get(&remote).copied();
+            facts.keeps_offsets = back.flow.keeps_offsets(&remote.0);
+            facts.has_anonymous_copies = !forward.flow.has_producer_id();
+            facts.has_refilled =
+                is_new_cluster || begun.get(&remote).is_some_and(|known| known.refills_until() > 0);
+            new_logs.extend(facts.returned.is_none().then(|| (remote.clone(), 0)));
+            let Some(start) = facts.start() else { continue };
+            if facts.is_recreated {
+                findings.note_gap(format!(
+                    "{} was created again after the move, so all its records are appended to {} at {}",
+                    remote.0, place.0, back.flow.target
+                ));
+            }
+            if start.refills {
+                let refill = refills.entry(remote.0.clone()).or_default();
+                refill.topic.clone_from(&remote.0);
+                refill.until.insert(remote.1, *end);
+            }
+            // Without the map of its earlier runs, a group that has yet to read their copies would be moved past them.
+            let keeps_map = facts.has_anonymous_copies
+                && !start.refills
+                && facts.returned.is_some_and(|returned| returned.home <= facts.home_end);
+            copied_twice.extend((start.repeated > 0).then(|| (place.clone(), start.repeated)));
+            let position = StoredPosition {
+                generation,
+                source_topic_id: topic.id,
+                leader_epoch: -1,
+                source_offset: start.remote_offset,
+                target_offset: facts.home_end,
+                sequences: if facts.keeps_offsets { equal_offsets() } else { Vec::new() },
+                map: begun
+                    .get(&remote)
+                    .filter(|_| keeps_map)
+                    .map(|earlier| earlier.map.clone())
+                    .unwrap_or_default(),
+            }
+            .replacing(begun.get(&remote));
+            let (flow, source_cluster_id, (topic, partition)) =
+                (flow.clone(), source_cluster_id.clone(), remote);
+            records.push((
+                Key::Position { flow, source_cluster_id, topic, partition },
+                Value::Position(position),
+            ));
+        }
+        if !copied_twice.is_empty() {
+            findings.note_gap(format!("{flow} had written to {} before the refill began, so the records at some offsets may be there twice: {}", back.flow.target, named(&copied_twice)));
+        }
+        let refills = refills.values().map(|refill| refill.record(&flow));
+        let outdated = Refill::cut(&*back.target_state().await?, &flow, &new_logs);
+        back.write_state(outdated.into_iter().chain(refills).chain(records).collect(), &[]).await?;
+        match repair {
+            Some(repair) => self.note_refill_begun(repair).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Tells a flow since when its source has had anything new to copy. It would otherwise count the time of its rest as lag, and report
+    /// missed tombstones.
+    pub(super) async fn note_reopened(&self, direction: Direction) -> Result<(), NotDone> {
+        let at_ms = match direction {
+            Direction::Forward => Some(self.asked.started_at_ms),
+            Direction::Back => self.switch_point()?.at_ms,
+        };
+        let (Some(at_ms), leg) = (at_ms, self.leg(direction).await?) else { return Ok(()) };
+        // Without this note the flow is only more cautious, so hidden configs must not keep it from running.
+        let mut topics =
+            compacted_topics(&leg, leg.topics().await?.into_iter().collect()).await.unwrap_or_default();
+        // A partition that has lost only some records needs older tombstones too.
+        let repair = self.pending_repair()?.unwrap_or_default();
+        let shortened = BTreeSet::from_iter(
+            repair.places().filter(|(_, damage)| damage.lost_from > 0).map(|((topic, _), _)| topic),
+        );
+        topics.retain(|topic| !shortened.contains(&leg.remote_topic(topic)));
+        leg.write_state(
+            topics.iter().map(|topic| reopened_record(&leg.flow.id(), topic, at_ms)).collect(),
+            &[],
+        )
+        .await
+    }
+
+    /// Whether the running reverse flow has yet to begin a partition with equal offsets, which it may be unable to do automatically.
+    pub(super) async fn reverse_lacks_positions(&self) -> Result<bool, NotDone> {
+        if !self.flow()?.may_keep_offsets() {
+            return Ok(false);
+        }
+        let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
+        let (topics, begun, metadata) =
+            (back.topics().await?, back.stored().await?, back.source.metadata().await);
+        let home_ends = forward.ends(&forward.topics().await?, IsolationLevel::ReadUncommitted).await?;
+        Ok(places_of(&back.source, &topics).await.iter().any(|remote| {
+            let place = (back.remote_topic(&remote.0), remote.1);
+            back.flow.keeps_offsets(&remote.0)
+                && home_ends.get(&place) > Some(&0)
+                && !begun
+                    .get(remote)
+                    .zip(metadata.topics.get(&remote.0))
+                    .is_some_and(|(known, topic)| has_begun(known, topic.id))
+        }))
+    }
+
+    /// Gives the flow first positions for the partitions with equal offsets that were created while the target was active. The reverse
+    /// flow has copied them to the source, and without a position the flow would refuse a remote partition that has records.
+    pub(super) async fn position_new_partitions(&self) -> Result<(), NotDone> {
+        if !self.flow()?.may_keep_offsets() {
+            return Ok(());
+        }
+        let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
+        let (topics, begun, returned) =
+            (forward.topics().await?, forward.stored().await?, back.stored().await?);
+        let (metadata, generation) = (forward.source.metadata().await, forward.next_generation().await?);
+        let source_cluster_id = forward.source.cluster_id().unwrap_or_default();
+        let mut records = Vec::new();
+        for name in topics.into_iter().filter(|topic| forward.flow.keeps_offsets(topic)) {
+            let Some(topic) = metadata.topics.get(&name) else { continue };
+            let remote = forward.remote_topic(&name);
+            for &partition in
+                topic.partitions.keys().filter(|index| !begun.contains_key(&(name.clone(), **index)))
+            {
+                let copied =
+                    returned.get(&(remote.clone(), partition)).filter(|copied| copied.alignment().is_some());
+                let Some(copied) = copied else { continue };
+                // After a shift, the flow passes the returned records between the two ends and fills their offsets.
+                let offset = copied.source_offset.min(copied.target_offset);
+                let position = StoredPosition {
+                    generation,
+                    source_topic_id: topic.id,
+                    leader_epoch: -1,
+                    source_offset: offset,
+                    target_offset: offset,
+                    sequences: equal_offsets(),
+                    ..StoredPosition::default()
+                };
+                let (flow, source_cluster_id) = (forward.flow.id(), source_cluster_id.clone());
+                let key = Key::Position { flow, source_cluster_id, topic: name.clone(), partition };
+                records.push((key, Value::Position(position)));
+            }
+        }
+        forward.write_state(records, &[]).await
+    }
+
+    /// Lets the flow continue behind what has returned from a recreated topic. Its old position and map would send groups to other records.
+    pub(super) async fn position_recreated_topics(&self, findings: &mut Findings) -> Result<(), NotDone> {
+        let recreated = self.recreated_topics().await?;
+        if recreated.is_empty() {
+            return Ok(());
+        }
+        let (forward, returned) =
+            (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?.stored().await?);
+        let (source_cluster_id, generation) = (forward.source_id().await?, forward.next_generation().await?);
+        let mut records = Vec::new();
+        for ((topic, partition), earlier) in forward.stored().await? {
+            let remote = (forward.remote_topic(&topic), partition);
+            let Some(returned) = returned.get(&remote).filter(|_| recreated.contains(&remote.0)) else {
+                continue;
+            };
+            let (flow, source, target) = (self.id.clone(), &forward.flow.source, &forward.flow.target);
+            findings.note_gap(format!("{} was created again at {target}, so it lacks the older records that {source} still has; to copy them, run `strait flow topic recopy {flow} {topic}`", remote.0));
+            let position = StoredPosition {
+                generation,
+                source_topic_id: earlier.source_topic_id,
+                leader_epoch: -1,
+                source_offset: returned.target_offset.max(earlier.source_offset),
+                target_offset: returned.source_offset,
+                ..StoredPosition::default()
+            };
+            let key = Key::Position { flow, source_cluster_id: source_cluster_id.clone(), topic, partition };
+            records.push((key, Value::Position(position.replacing(Some(&earlier)))));
+        }
+        forward.write_state(records, &[]).await
+    }
+
+    /// Has the flow report the records that the reverse flow has copied to other offsets, since that flow is paused from now on.
+    pub(super) async fn carry_shifts_back(&self) -> Result<(), NotDone> {
+        if !self.flow()?.may_keep_offsets() {
+            return Ok(());
+        }
+        let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
+        let (returned, generation) = (back.stored().await?, forward.next_generation().await?);
+        let source_cluster_id = forward.source.cluster_id().unwrap_or_default();
+        let records = forward.stored().await?.into_iter().filter_map(|((topic, partition), position)| {
+            let position =
+                position.with_shifts_of(returned.get(&(forward.remote_topic(&topic), partition))?)?;
+            let (flow, source_cluster_id) = (forward.flow.id(), source_cluster_id.clone());
+            let key = Key::Position { flow, source_cluster_id, topic, partition };
+            Some((key, Value::Position(StoredPosition { generation, ..position })))
+        });
+        forward.write_state(records.collect(), &[]).await
+    }
+}
+
+/// A flow stores a position before it has found out whether it can keep the offsets of a partition.
+fn has_begun(position: &StoredPosition, topic_id: Uuid) -> bool {
+    [topic_id, Uuid::ZERO].contains(&position.source_topic_id)
+        && (position.source_offset > 0 || position.alignment().is_some())
+}

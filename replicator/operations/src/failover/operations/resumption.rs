@@ -1,0 +1,128 @@
+//! Lets a flow that has rested continue behind the records that were copied to its source meanwhile.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use strait_failover::operation::Direction;
+use strait_failover::report::Findings;
+use strait_replicator_core::copy::{PartitionLedger, StateName, StoredLoss};
+use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_flow::flow::Refill;
+
+use super::outcome::NotDone;
+use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, starts_at};
+use super::returned_ranges;
+use super::steps::Steps;
+use crate::failover::records::first_at;
+
+/// Moves each position over its returned range, unless a record before that range has yet to be copied. The flow must be held.
+pub(super) async fn pass_returned(
+    steps: &Steps,
+    direction: Direction,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    let leg = &steps.leg(direction).await?;
+    let ranges = returned_ranges::confirmed(steps, leg, direction.opposite()).await?;
+    if ranges.is_empty() {
+        return Ok(());
+    }
+    let (flow, source_cluster_id, generation) =
+        (leg.flow.id(), leg.source_id().await?, leg.next_generation().await?);
+    let (mut positions, opposite) =
+        (leg.stored().await?, steps.leg(direction.opposite()).await?.stored().await?);
+    let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ranges.keys().cloned())).await?;
+    let (refills, mut ledgers) = {
+        let state = leg.target_state().await?;
+        (Refill::ends(&state, &flow), ledgers(&state, &flow, &source_cluster_id))
+    };
+    let partitions = Vec::from_iter(ranges.into_iter().filter_map(|(place, returned)| {
+        let (name, position) = (TopicPartition::new(&place.0, place.1), positions.remove(&place)?);
+        let copied = opposite.get(&(leg.remote_topic(&place.0), place.1))?;
+        let may_pass =
+            position.source_offset < returned.end && refills.get(&name) <= Some(&position.source_offset);
+        let passed = position.passing_to(returned.end, copied.source_offset).filter(|_| may_pass)?;
+        let (log_start, ledger) = (*starts.get(&place)?, ledgers.remove(&name).unwrap_or_default());
+        Some((Resting { place, position, log_start, returned_from: returned.start, ledger }, passed))
+    }));
+    let checked = stream::iter(partitions).map(|(resting, passed)| async move {
+        Ok::<_, NotDone>(resting.is_settled(leg).await?.then_some((resting, passed)))
+    });
+    let checked: Vec<_> = checked.buffered(READ_AT_ONCE).try_collect().await?;
+    let (mut records, mut losses) = (Vec::new(), Vec::new());
+    for (resting, passed) in checked.into_iter().flatten() {
+        losses
+            .extend(resting.unreported_loss().map(|lost| (resting.place.clone(), lost.start, lost.end - 1)));
+        let (flow, source_cluster_id, (topic, partition)) =
+            (flow.clone(), source_cluster_id.clone(), resting.place);
+        records.push((
+            Key::Position { flow, source_cluster_id, topic, partition },
+            Value::Position(StoredPosition { generation, ..passed }),
+        ));
+    }
+    if !losses.is_empty() {
+        let lost =
+            Offsets::from_iter(losses.iter().map(|(place, first, last)| (place.clone(), last - first + 1)));
+        findings.note_gap(format!(
+            "{} has deleted offsets that {flow} had not copied; `strait flow losses {flow}` lists them: {}",
+            leg.flow.source,
+            named(&lost)
+        ));
+    }
+    leg.report_losses(&steps.context, StateName::RetentionGap, losses).await?;
+    leg.write_state(records, &[]).await
+}
+
+/// A partition of the flow. The offsets between its position and its returned range are those that a failover has left unsent.
+struct Resting {
+    place: Place,
+    position: StoredPosition,
+    log_start: i64,
+    returned_from: i64,
+    ledger: PartitionLedger,
+}
+
+impl Resting {
+    /// Whether every record before the returned range was copied, dropped on purpose, or deleted.
+    async fn is_settled(&self, leg: &Leg) -> Result<bool, NotDone> {
+        let next = self.position.source_offset;
+        if next >= self.returned_from {
+            return Ok(true);
+        }
+        let must_stop = self.log_start > next && leg.flow.stops_at_retention_gap(&self.place.0);
+        // Only the flow can count off the records that a killed daemon has copied beyond the position.
+        if must_stop || leg.copied_beyond(&self.place, &self.position).await? > 0 {
+            return Ok(false);
+        }
+        if self.log_start >= self.returned_from {
+            return Ok(true);
+        }
+        let record = first_at(&leg.source_reader(&self.place), next.max(self.log_start))
+            .await
+            .map_err(NotDone::not_yet)?;
+        Ok(record.is_some_and(|record| {
+            self.ledger
+                .refused()
+                .any(|(first, last)| first <= record.offset && last + 1 >= self.returned_from)
+        }))
+    }
+
+    /// The deleted offsets before the returned range, from the first one on that the ledger lacks.
+    fn unreported_loss(&self) -> Option<Range<i64>> {
+        let first = self.ledger.losses().fold(self.position.source_offset, |next, loss| {
+            let is_listed = [StateName::RetentionGap, StateName::Refused].contains(&loss.reason)
+                && (loss.first_offset..=loss.last_offset).contains(&next);
+            if is_listed { loss.last_offset + 1 } else { next }
+        });
+        Some(first..self.log_start.min(self.returned_from)).filter(|lost| !lost.is_empty())
+    }
+}
+
+fn ledgers(state: &State, flow: &str, source_id: &str) -> BTreeMap<TopicPartition, PartitionLedger> {
+    let losses = state
+        .iter()
+        .filter(|(key, _)| key.flow() == flow)
+        .filter_map(|record| StoredLoss::of(record, source_id));
+    PartitionLedger::restore(&Vec::from_iter(losses))
+}

@@ -1,0 +1,245 @@
+//! Keeps track of the offsets that the opposite flow appends to the source of a resting flow. `strait-failover` has the rule.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use strait_client::IsolationLevel;
+use strait_failover::operation::{Direction, Operation, OperationKind, Options};
+use strait_failover::returned_range::{CopyEnd, ReturnedRange};
+use strait_replicator_core::copy::{OtherWriters, Route};
+use strait_replicator_flow::configuration::Delivery;
+use strait_replicator_flow::last_failure::LastFailure;
+use strait_replicator_flow::partition_reader::{Leader, PartitionReader};
+use tokio::time::{Instant, sleep, timeout};
+use tracing::warn;
+
+use super::outcome::NotDone;
+use super::progress::{Leg, Place, READ_AT_ONCE, starts_at};
+use super::steps::Steps;
+use crate::control::Document;
+use crate::failover::FailoverContext;
+
+/// By topic: its id, and the range of each partition.
+type Stored = BTreeMap<String, (String, BTreeMap<i32, ReturnedRange>)>;
+
+/// It is stored at the cluster whose logs it describes, so that it is lost or restored together with them.
+const RANGES: &Document<Stored> = &Document::new("returned-ranges");
+/// The pause between two rounds grows with the size of the document that they write.
+const INTERVAL: Duration = Duration::from_secs(10);
+const INTERVAL_PER_PARTITION: Duration = Duration::from_millis(10);
+/// A round reads one partition for at most this long, and the next round continues there.
+const READING_LIMIT: Duration = Duration::from_secs(10);
+const ROUND_LIMIT: Duration = Duration::from_secs(30 * 60);
+/// A probe takes one round trip and the memory of one batch.
+const PROBED_AT_ONCE: usize = 4 * READ_AT_ONCE;
+
+/// The partitions of a flow's source to which the opposite flow has written beyond the flow's position.
+struct Ranges<'a> {
+    leg: &'a Leg,
+    partitions: BTreeMap<Place, (ReturnedRange, CopyEnd)>,
+    /// The producer ids whose batches the flow drops.
+    returning: Arc<BTreeSet<i64>>,
+}
+
+impl<'a> Ranges<'a> {
+    /// The stored ranges, extended as far as the positions of the opposite flow allow.
+    async fn load(steps: &Steps, leg: &'a Leg, opposite: &Leg) -> Result<Self, NotDone> {
+        let (stored, positions) = (stored(&steps.context, leg), leg.stored().await?);
+        let (copies, log_ends, metadata) =
+            (opposite.stored().await?, leg.ends_to_copy().await?, leg.source.metadata().await);
+        let repair = steps.pending_repair()?.filter(|_| leg.flow.id() == steps.id);
+        let partitions = copies.into_iter().filter_map(|((topic, partition), copied)| {
+            let place = (opposite.remote_topic(&topic), partition);
+            let topic_id = metadata.topics.get(&place.0)?.id;
+            let position = positions.get(&place).filter(|position| position.source_topic_id == topic_id);
+            let lost_from =
+                repair.as_ref().and_then(|repair| repair.damage(&place)).map(|damage| damage.lost_from);
+            let position = lost_from.or(position.map(|position| position.source_offset)).unwrap_or(0);
+            // Such a flow ends each copy with a marker, of which its positions say nothing.
+            let marker = i64::from(opposite.flow.delivery == Delivery::Transactions);
+            let end = (copied.copy_end() + marker).min(*log_ends.get(&place)?);
+            let end = CopyEnd::new(end, copied.total_sequence().filter(|_| end >= copied.target_offset));
+            let known = stored
+                .get(&place.0)
+                .filter(|(id, _)| *id == topic_id.to_string())
+                .and_then(|(_, ranges)| ranges.get(&partition));
+            let known = known.filter(|range| (position..=end.offset).contains(&range.offsets().end));
+            let mut range = known.copied().unwrap_or(ReturnedRange::at(position));
+            range.extend_by_count(end);
+            (end.offset > position).then_some((place, (range, end)))
+        });
+        let partitions = partitions.collect();
+        let route = Route {
+            flow: leg.flow.id(),
+            source_cluster_id: leg.source_id().await?,
+            target_cluster_id: leg.target.cluster_id().unwrap_or_default(),
+        };
+        // A flow publishes its producer id before it writes, so this is read after its positions.
+        let returning =
+            OtherWriters::of(&route, &*leg.source_state().await?, &*leg.target_state().await?).at_source;
+        Ok(Self { leg, partitions, returning: Arc::new(returning) })
+    }
+
+    /// Reads the records that the flow would copy.
+    async fn reader(&self, place: &Place) -> Result<(PartitionReader, Leader), NotDone> {
+        let reader = self.leg.source_reader(place).without(self.returning.clone());
+        let reader = if IsolationLevel::from(self.leg.flow.isolation) == IsolationLevel::ReadCommitted {
+            reader.committed()
+        } else {
+            reader
+        };
+        let leader = reader.known_leader().await;
+        Ok((
+            reader,
+            leader.ok_or_else(|| NotDone::not_yet(format!("{}-{} has no leader", place.0, place.1)))?,
+        ))
+    }
+
+    /// Reads the offsets that no count explains, such as those of transactions.
+    async fn examine(&mut self) -> Result<(), NotDone> {
+        let behind = self.partitions.iter().filter(|(_, (range, end))| range.offsets().end < end.offset);
+        let behind = Vec::from_iter(behind.map(|(place, _)| place.clone()));
+        let (starts, this) = (starts_at(&self.leg.source, &self.leg.flow.source, &behind).await?, &*self);
+        let examined = stream::iter(starts).map(|(place, start)| async move {
+            let Some((mut range, end)) = this.partitions.get(&place).copied() else { return Ok(None) };
+            if start > range.offsets().end {
+                range = ReturnedRange::at(start);
+            }
+            let ((reader, leader), began) = (this.reader(&place).await?, Instant::now());
+            while range.offsets().end < end.offset && began.elapsed() < READING_LIMIT {
+                let (before, batches) =
+                    (range, reader.batches(&leader, range.offsets().end).await.map_err(NotDone::not_yet)?);
+                for batch in batches.iter().take_while(|batch| batch.next_offset <= end.offset) {
+                    range.extend_by_log(
+                        batch.next_offset,
+                        batch.records.last().map(|record| record.offset),
+                        end,
+                    );
+                }
+                if range == before {
+                    break;
+                }
+            }
+            Ok::<_, NotDone>(Some((place, (range, end))))
+        });
+        let examined: Vec<_> = examined.buffer_unordered(READ_AT_ONCE).try_collect().await?;
+        self.partitions.extend(examined.into_iter().flatten());
+        Ok(())
+    }
+
+    async fn store(&self, context: &FailoverContext) -> Result<(), NotDone> {
+        let (flow, metadata, mut ranges) = (&self.leg.flow, self.leg.source.metadata().await, Stored::new());
+        for ((name, partition), (range, _)) in &self.partitions {
+            let Some(topic) = metadata.topics.get(name) else { continue };
+            ranges
+                .entry(name.clone())
+                .or_insert_with(|| (topic.id.to_string(), BTreeMap::new()))
+                .1
+                .insert(*partition, *range);
+        }
+        if ranges == stored(context, self.leg) {
+            return Ok(());
+        }
+        context
+            .control
+            .write_document_at(&flow.source, &flow.pair_id(), RANGES, &ranges)
+            .await
+            .map_err(NotDone::not_yet)
+    }
+}
+
+/// Without the document the log is read instead, so one that is damaged is logged and replaced.
+fn stored(context: &FailoverContext, leg: &Leg) -> Stored {
+    let read = context.control.document_at(&leg.flow.source, &leg.flow.pair_id(), RANGES);
+    read.and_then(|read| context.control.unless_damaged(read)).flatten().unwrap_or_default()
+}
+
+/// The ranges that the source's logs confirm. A log loses records from its end, so the last batch of a range vouches for the others.
+pub(super) async fn confirmed(
+    steps: &Steps,
+    leg: &Leg,
+    opposite: Direction,
+) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
+    if stored(&steps.context, leg).is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let ranges = &Ranges::load(steps, leg, &steps.leg(opposite).await?).await?;
+
+    let mut found = BTreeMap::from_iter(
+        ranges.partitions.iter().map(|(place, (range, _))| (place.clone(), range.offsets())),
+    );
+    found.retain(|_, offsets| !offsets.is_empty());
+    let starts = &starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(found.keys().cloned())).await?;
+    let probed = stream::iter(found).map(|(place, offsets)| async move {
+        if starts.get(&place) < Some(&offsets.end) {
+            let (reader, leader) = ranges.reader(&place).await?;
+            let last = reader.batch_at(&leader, offsets.end - 1).await.map_err(NotDone::not_yet)?;
+            if last.is_none_or(|batch| batch.records.iter().any(|record| record.offset < offsets.end)) {
+                return Ok(None);
+            }
+        }
+        Ok::<_, NotDone>(Some((place, offsets)))
+    });
+    let probed: Vec<_> = probed.buffer_unordered(PROBED_AT_ONCE).try_collect().await?;
+    Ok(probed.into_iter().flatten().collect())
+}
+
+/// Keeps the ranges of each resting flow up to date, if its opposite flow runs in this daemon.
+pub(super) async fn keep_stored(context: &FailoverContext) {
+    let (mut watched, mut failures) =
+        (BTreeMap::<(String, i64), Steps>::new(), BTreeMap::<String, LastFailure>::new());
+    loop {
+        let (mut before, mut pause) = (std::mem::take(&mut watched), INTERVAL);
+        for writer in
+            context.control.applied_flows().flows.iter().filter(|flow| !flow.paused && flow.has_producer_id())
+        {
+            let id = writer.reversed().id();
+            let role = context.control.role(&id);
+            let rests =
+                context.applied_flow(&id).is_some() && (role.is_held || !role.moved_topics.is_empty());
+            if !rests
+                || context.flows.get(&writer.id()).is_none()
+                || context.is_away(&writer.source)
+                || context.is_away(&writer.target)
+            {
+                continue;
+            }
+            let steps = before.remove(&(id.clone(), role.generation)).unwrap_or_else(|| {
+                let reverse = Operation::new(&id, OperationKind::Reverse, Options::default(), 0);
+                // Ranges name their topic's id, so a rebuilt cluster does no harm.
+                Steps::new(context.clone(), &Operation { topics: role.moved_topics, ..reverse })
+                    .accepting_any_cluster()
+            });
+            match timeout(ROUND_LIMIT, Box::pin(round(&steps))).await.map_err(NotDone::not_yet).flatten() {
+                Ok(partitions) => {
+                    pause += INTERVAL_PER_PARTITION * u32::try_from(partitions).unwrap_or(u32::MAX);
+                    failures.remove(&id);
+                    watched.insert((id, role.generation), steps);
+                }
+                // The next round connects again.
+                Err(error) => {
+                    if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {
+                        warn!(
+                            flow = id,
+                            error,
+                            "failed to record which offsets of the source were copied there from the target, retrying"
+                        );
+                    }
+                }
+            }
+        }
+        sleep(pause).await;
+    }
+}
+
+/// Returns the number of partitions that have a range.
+async fn round(steps: &Steps) -> Result<usize, NotDone> {
+    let leg = steps.leg(Direction::Forward).await?;
+    let mut ranges = Ranges::load(steps, &leg, &steps.leg(Direction::Back).await?).await?;
+    ranges.examine().await?;
+    ranges.store(&steps.context).await?;
+    Ok(ranges.partitions.len())
+}
