@@ -87,6 +87,8 @@ enum Command {
     Replicate(command::replicate::Arguments),
     /// Show the clusters and flows of a running replicator on one screen, with everything that needs attention.
     Status(command::status::Arguments),
+    /// Move clients to another cluster, and copy back from there. Exits with code 3 if the result is not `passed`.
+    Move(command::flow::move_clients::Arguments),
     /// Run a Kafka-compatible broker.
     Broker(command::broker::Arguments),
     /// Check whether a broker can join an Apache Kafka 4.x cluster.
@@ -152,6 +154,7 @@ fn main() -> ExitCode {
         Command::Check(arguments) => command::check::run(&arguments),
         Command::Replicate(arguments) => command::replicate::run(&arguments, log),
         Command::Status(arguments) => command::status::run(&arguments),
+        Command::Move(arguments) => command::flow::move_clients::run(&arguments),
         Command::LogLevel(arguments) => command::log_level::run(&arguments),
         Command::SupportBundle(arguments) => command::support_bundle::run(&arguments),
         Command::Broker(arguments) => command::broker::run(&arguments),

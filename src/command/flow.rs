@@ -14,6 +14,8 @@ mod filter;
 mod help;
 // How fast a flow may read.
 mod limit;
+// `strait move`.
+pub(crate) mod move_clients;
 // Whether it can fail over.
 mod readiness;
 // Remote topics deleted and copied again.

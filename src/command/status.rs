@@ -84,6 +84,19 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
             attention
                 .push(format!("Split brain: applications have written at {source} since {id} failed over."));
         }
+        let moved = list(&active["moved_topics"]).count();
+        if moved > 0 && active["side"] == "source" {
+            let target = word(flow, "target");
+            notes.push(format!(
+                "Topics of {id} whose clients work at {target}: {moved}. See `strait flow active {id}`."
+            ));
+        }
+        if flow["inactive"]["lacks_copy"] == true {
+            let (source, target) = (word(flow, "source"), word(flow, "target"));
+            attention.push(format!(
+                "New records at {target} have no copy, because nothing copies them back to {source}."
+            ));
+        }
         if let Some(note) = failover_note(flow) {
             notes.push(format!("{note}."));
         } else if state == "paused" {
@@ -97,6 +110,10 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
             }));
         }
         let is_ready = match ready.map(|ready| ready["is_ready"] == true) {
+            // Readiness can be some seconds older than the state of the clusters.
+            _ if clusters.iter().any(|one| one["cluster"] == flow["target"] && one["state"] == "down") => {
+                "no"
+            }
             Some(false) => "no",
             // A standby does not see what the owner's copy lacks.
             Some(true) if state != "standby" => "yes",

@@ -98,6 +98,7 @@ MOVING = [
     Call("get_operation"),
     Call("get_report", names=LATEST),
     Call("reverse", {}, DRY),
+    Call("move_clients", {"to": "east"}, DRY),
     *approved("failback"),
     Call("list_reports", until=has_rows("reports")),
 ]

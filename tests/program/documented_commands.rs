@@ -32,6 +32,8 @@ const ELSEWHERE: &[&str] = &[
     "strait cluster",
     "strait context",
     "strait bootstrap",
+    // Its examples need a cluster that is lost: `tests/cluster/tests/replicator/failover/runbooks.rs`.
+    "strait move",
     "strait topic alter orders --set strait.clients",
     "strait topic alter orders --unset strait.clients",
     "strait flow list --context",

@@ -123,6 +123,7 @@ fn valid_body(operation: &str) -> Map<String, Value> {
         "change_flow" | "limit_flow" | "limit_topic" => json!({ "rate_limit_bytes": 1_000_000 }),
         "reset_topic" => json!({ "to": "earliest" }),
         "skip_records" => json!({ "partition": 0, "first_offset": 0 }),
+        "move_clients" => json!({ "to": "west" }),
         "run_drill" => json!({ "mode": "isolate" }),
         "translate_offsets" => json!({ "all_groups": true }),
         _ => json!({}),

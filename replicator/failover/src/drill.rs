@@ -94,7 +94,7 @@ pub enum AfterIsolation {
     Resume,
     /// An operation runs: its end decides.
     Wait,
-    /// Clients work at the target now.
+    /// The clients of all topics work at the target now.
     StayPaused,
 }
 
@@ -102,7 +102,9 @@ impl AfterIsolation {
     /// By the newest operation of the flow.
     pub fn of(latest: Option<&Operation>) -> Self {
         match latest {
-            Some(operation) if operation.is_open(Side::Target) => Self::StayPaused,
+            Some(operation) if operation.is_open(Side::Target) && operation.topics.is_empty() => {
+                Self::StayPaused
+            }
             Some(operation) if !operation.state.has_ended() => Self::Wait,
             _ => Self::Resume,
         }

@@ -6,6 +6,16 @@ pub mod readiness;
 pub mod operation;
 // Where the clients of a pair of clusters work.
 pub mod active_side;
+// Whether the clients of a topic work outside a pair.
+pub mod third_cluster;
+// Which operation moves clients to a cluster.
+pub mod move_choice;
+// What moves have made of a flow.
+pub mod role;
+// Where a group continues at the other side.
+pub mod landing;
+// The same for an offset that no offset map covers.
+pub mod unread_search;
 // The topic names of the flow that copies back.
 pub mod way_back;
 // Producer ids that two clusters must not share.
@@ -18,5 +28,11 @@ pub mod jump;
 pub mod permissions;
 // What an operation or a drill did, for people and programs.
 pub mod report;
+// Where the reverse flow begins in a partition.
+pub mod reverse_start;
+// Where the target was opened.
+pub mod switch_point;
+// Offsets that a resting flow need not read.
+pub mod returned_range;
 // Whether both sides hold the same records.
 pub mod verification;

@@ -49,7 +49,11 @@ impl RunningShards {
 
     /// Stops what is not wanted; `start` starts the others.
     pub(crate) fn want(&mut self, wanted: BTreeSet<Shard>) {
-        self.wanted = wanted;
+        let before = std::mem::replace(&mut self.wanted, wanted);
+        // A shard that ended while it was still wanted has kept its status.
+        for shard in before.difference(&self.wanted).filter(|shard| !self.running.contains_key(shard)) {
+            self.status.remove_shard(shard);
+        }
         for (_, running) in self.running.iter().filter(|(shard, _)| !self.wanted.contains(shard)) {
             running.stop.send_replace(true);
         }

@@ -18,7 +18,7 @@ const STEP_COLUMNS: Columns = Columns {
     all: &["step", "started_at_ms", "ended_at_ms", "found", "has_changed", "is_undone"],
     table: &["step", "found"],
 };
-const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
+pub(super) const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
 
 #[derive(Subcommand)]
 pub(super) enum Action {
@@ -102,10 +102,17 @@ pub(super) struct Begun {
     #[arg(value_parser = flow)]
     flow: String,
     #[command(flatten)]
-    change: ChangeArguments,
+    how: OperationArguments,
+}
+
+/// How an operation is carried out.
+#[derive(clap::Args)]
+pub(super) struct OperationArguments {
+    #[command(flatten)]
+    pub(super) change: ChangeArguments,
     /// Do not ask for confirmation.
     #[arg(long)]
-    yes: bool,
+    pub(super) yes: bool,
     /// Start even if a failover readiness check has failed. With `reverse`, also accept a rebuilt source cluster whose topics are
     /// not empty.
     #[arg(long)]
@@ -126,7 +133,7 @@ pub(super) struct Begun {
     step_timeout: Option<Duration>,
     /// Return as soon as the operation has started.
     #[arg(long)]
-    no_wait: bool,
+    pub(super) no_wait: bool,
 }
 
 /// An operation that can move some topics only.
@@ -210,7 +217,7 @@ fn print_row(output: Output, answer: &Value, columns: &'static [&'static str]) -
 }
 
 /// One line about an operation.
-fn summary(operation: &Value) -> String {
+pub(super) fn summary(operation: &Value) -> String {
     let text = |key: &str| operation[key].as_str().unwrap_or_default();
     let waits = match text("waits_for") {
         "" => String::new(),
@@ -235,6 +242,11 @@ impl Told {
         let request = Request { method: "POST", ..Request::get(&path) };
         let answer = self.change.begin(daemon, request, false)?;
         output::tell(&summary(&answer));
+        if verb == "abort" && answer["state"] == "running" {
+            output::tell(
+                "an abort takes the steps back in the background; `strait flow report` has its result when it has ended",
+            );
+        }
         show(output, &answer, "steps", &STEP_COLUMNS)
     }
 }
@@ -248,7 +260,7 @@ impl Begun {
         topics: &[String],
         unsent: Option<&str>,
     ) -> Result<(), Failure> {
-        let mut body = self.options(unsent);
+        let mut body = self.how.options(unsent);
         if !topics.is_empty() {
             body["topics"] = json!(topics);
         }
@@ -272,20 +284,26 @@ impl Begun {
     ) -> Result<Option<Value>, Failure> {
         let path = ["v1", "flows", &self.flow, route];
         let request = || Request { method: "POST", body: Some(body), ..Request::get(&path) };
-        if self.change.is_dry() {
-            return show_plan(output, &self.change.begin(daemon, request(), true)?).map(|()| None);
+        if self.how.change.is_dry() {
+            return show_plan(output, &self.how.change.begin(daemon, request(), true)?).map(|()| None);
         }
         let planned = || {
-            let plan = self.change.begin(daemon, request(), true)?;
+            let plan = self.how.change.begin(daemon, request(), true)?;
             tell_warnings(&plan);
             Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
         };
-        self.change.confirmed(self.yes, &format!("{what} flow {}", self.flow), &planned)?;
-        let operation = self.change.begin(daemon, request(), false)?;
-        if self.no_wait { Ok(Some(operation)) } else { follow(daemon, &self.flow, operation).map(Some) }
+        self.how.change.confirmed(self.how.yes, &format!("{what} flow {}", self.flow), &planned)?;
+        let operation = self.how.change.begin(daemon, request(), false)?;
+        if self.how.no_wait {
+            Ok(Some(operation))
+        } else {
+            follow(daemon, &self.flow, operation, tell_step).map(Some)
+        }
     }
+}
 
-    fn options(&self, unsent: Option<&str>) -> Value {
+impl OperationArguments {
+    pub(super) fn options(&self, unsent: Option<&str>) -> Value {
         let mut options = json!({ "force": self.force, "deny_writes": !self.no_deny_writes });
         options["send_clients_away"] = json!(self.send_clients_away);
         for (key, duration) in [("quiet_ms", &self.quiet), ("step_timeout_ms", &self.step_timeout)] {
@@ -307,7 +325,7 @@ fn ms(duration: &Duration) -> u64 {
 impl DrillArguments {
     fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
         let (begun, isolate_ms) = (&self.begun, self.isolate_for.as_ref().map(ms));
-        let options = begun.options(self.unsent.as_deref());
+        let options = begun.how.options(self.unsent.as_deref());
         let body = json!({ "mode": self.mode, "isolate_ms": isolate_ms, "options": options });
         if !["rehearse", "isolate"].contains(&self.mode.as_str()) {
             return match begun.operate(daemon, output, ("move the clients of", "drills"), &body)? {
@@ -318,15 +336,15 @@ impl DrillArguments {
         }
         let path = ["v1", "flows", &begun.flow, "drills"];
         let request = Request { method: "POST", body: Some(&body), ..Request::get(&path) };
-        if begun.no_wait && !begun.change.is_dry() {
-            begun.change.begin(daemon, request, false)?;
+        if begun.how.no_wait && !begun.how.change.is_dry() {
+            begun.how.change.begin(daemon, request, false)?;
             output::tell(&format!(
                 "the drill has begun; `strait flow drill {}` shows its report afterwards",
                 begun.flow
             ));
             return Ok(());
         }
-        show_drill(daemon, output, &begun.flow, &begun.change.call(daemon, request, false)?)
+        show_drill(daemon, output, &begun.flow, &begun.how.change.call(daemon, request, false)?)
     }
 }
 
@@ -361,7 +379,7 @@ fn show_operation(output: Output, operation: &Value) -> Result<(), Failure> {
 }
 
 /// Says how an operation has ended, and fails unless it has passed.
-fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
+pub(super) fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
     // A daemon of version 0.2.0 does not judge its reports.
     let Some(result) = report["result"].as_str() else { return Ok(()) };
     if result == "passed" {
@@ -385,7 +403,7 @@ fn tell_list(what: &str, names: &Value) {
 }
 
 /// Says what somebody has to know before confirming an operation.
-fn tell_warnings(plan: &Value) {
+pub(super) fn tell_warnings(plan: &Value) {
     for warning in plan["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
         output::tell(&format!("warning: {warning}"));
     }
@@ -405,17 +423,26 @@ fn tell_warnings(plan: &Value) {
     });
 }
 
-/// Tells each step as it ends, and gives the operation once it has ended or waits for an approval.
-fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, Failure> {
+pub(super) fn tell_step(step: &Value) {
+    let text = |key: &str| step[key].as_str().unwrap_or_default();
+    let given_up = if step["is_incomplete"] == true { " (given up)" } else { "" };
+    output::tell(&format!("{}{given_up}: {}", text("step"), text("found")));
+}
+
+/// Passes each step on as it ends, and gives the operation once it has ended or waits for an approval.
+pub(super) fn follow(
+    daemon: &DaemonArguments,
+    flow: &str,
+    begun: Value,
+    mut on_step: impl FnMut(&Value),
+) -> Result<Value, Failure> {
     let id = begun["id"].clone();
     let (mut told, mut waits, mut operation) = (0, String::new(), begun);
-    let mut quiet_until = Instant::now();
+    let mut quiet_until = Instant::now() + WAITS_INTERVAL;
     loop {
         let steps = operation["steps"].as_array().cloned().unwrap_or_default();
         for step in steps.iter().skip(told).take_while(|step| !step["ended_at_ms"].is_null()) {
-            let text = |key: &str| step[key].as_str().unwrap_or_default();
-            let given_up = if step["is_incomplete"] == true { " (given up)" } else { "" };
-            output::tell(&format!("{}{given_up}: {}", text("step"), text("found")));
+            on_step(step);
             told += 1;
         }
         let now = operation["waits_for"].as_str().unwrap_or_default();
@@ -450,7 +477,7 @@ fn follow(daemon: &DaemonArguments, flow: &str, begun: Value) -> Result<Value, F
     }
 }
 
-fn show_plan(output: Output, plan: &Value) -> Result<(), Failure> {
+pub(super) fn show_plan(output: Output, plan: &Value) -> Result<(), Failure> {
     if output.is_whole() {
         return print_answer(output, plan);
     }

@@ -224,6 +224,19 @@ fn replicator(more: Value) -> String {
 }
 
 #[test]
+fn connectors_in_both_directions_share_their_two_clusters() {
+    let connector = |source: &str, target: &str| {
+        replicator(
+            json!({ "src.kafka.bootstrap.servers": source, "dest.kafka.bootstrap.servers": target, "src.kafka.security.protocol": "SSL" }),
+        )
+    };
+    let (read, _) =
+        super::imported(&[("there.json", &connector("a:1", "b:1")), ("back.json", &connector("b:1", "a:1"))]);
+    assert_eq!(read.clusters.len(), 2);
+    assert_eq!(read.flows[1].id(), read.flows[0].reversed().id());
+}
+
+#[test]
 fn a_connector_of_confluent_replicator_is_imported() {
     let (plain, said) = tables("replicator.json", &replicator(json!({ "topic.poll.interval.ms": 1 })));
     let clusters =

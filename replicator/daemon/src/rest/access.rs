@@ -36,8 +36,11 @@ pub(crate) fn need(method: &Method, path: Option<&str>) -> Need {
         }
         // At which side clients work.
         (&Method::POST, _)
-            if ["promote", "failover", "reverse", "failback", "approve", "abort", "rehearse", "drills"]
-                .contains(&action) =>
+            if [
+                "move", "promote", "failover", "reverse", "failback", "approve", "abort", "rehearse",
+                "drills",
+            ]
+            .contains(&action) =>
         {
             Need { role: Role::Operator, is_open_without_tokens: false }
         }

@@ -10,7 +10,7 @@ use strait_failover::operation::{Operation, OperationKind, Options};
 use strait_failover::report::Report;
 use strait_http::Problem;
 use strait_replicator_operations::failover::operations::{
-    self, ActiveSide, FailoverOperations, OperationError, Plan,
+    self, ActiveSide, AskedMove, FailoverOperations, OperationError, Plan,
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
@@ -21,6 +21,7 @@ use super::changes::{Asked, ChangeQuery, unchanged};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
+        .routes(routes!(move_clients))
         .routes(routes!(promote))
         .routes(routes!(failover))
         .routes(routes!(reverse))
@@ -71,7 +72,8 @@ async fn begin(
     Asked(how): Asked,
     OperationRequest { options, topics }: OperationRequest,
 ) -> Result<Response, Problem> {
-    let asked = operations::Asked { kind, options, topics, is_drill: false, author: how.author };
+    let asked =
+        operations::Asked { kind, options, topics, is_drill: false, is_move: false, author: how.author };
     begin_asked(operations, flow, asked, how.dry_run).await
 }
 
@@ -85,9 +87,55 @@ pub(super) async fn begin_asked(
         let plan = operations.plan(flow, &asked).await.map_err(|error| refused(&error))?;
         return Ok(Json(plan).into_response());
     }
-    let begun = operations.request(flow, asked).await.map_err(|error| refused(&error))?;
+    operations.request(flow, asked).await.map(accepted).map_err(|error| refused(&error))
+}
+
+fn accepted(begun: Operation) -> Response {
     let location = format!("/v1/operations/{}", begun.id);
-    Ok((StatusCode::ACCEPTED, [(header::LOCATION, location)], Json(begun)).into_response())
+    (StatusCode::ACCEPTED, [(header::LOCATION, location)], Json(begun)).into_response()
+}
+
+/// Where clients are to work, and how they get there.
+#[derive(Deserialize, ToSchema)]
+struct MoveRequest {
+    /// The alias of one of the flow's two clusters.
+    to: String,
+    /// Moves even if the active cluster does not answer. The records that Strait has not yet copied from it are then missing.
+    #[serde(default)]
+    accept_loss: bool,
+    #[serde(flatten)]
+    operation: OperationRequest,
+}
+
+/// Moves clients to either cluster of a flow
+///
+/// If the active cluster answers, nothing is lost. Otherwise the move needs `accept_loss`, and Strait brings that cluster up to date when it
+/// returns. The answer names the operation that Strait has chosen, and the flow under which you can follow it.
+#[utoipa::path(
+    post, path = "/v1/flows/{flow}/move", tag = "failover", params(ChangeQuery),
+    security(("token" = ["operator"])),
+    request_body = MoveRequest,
+    responses(
+        (status = 200, description = "What it would do, with `dry_run`.", body = Plan),
+        (status = 202, description = "It has begun.", body = Operation),
+        (status = 409, description = "Clients are already there, another operation runs, or the move needs `accept_loss`, `unsent` or `force`."),
+        (status = 502, description = "The destination can't store the operation."),
+    )
+)]
+async fn move_clients(
+    State(operations): State<FailoverOperations>,
+    Path(flow): Path<String>,
+    Asked(how): Asked,
+    Json(MoveRequest { to, accept_loss, operation }): Json<MoveRequest>,
+) -> Result<Response, Problem> {
+    let mut asked = AskedMove::default();
+    (asked.to, asked.accepts_loss, asked.author) = (to, accept_loss, how.author);
+    (asked.options, asked.topics) = (operation.options, operation.topics);
+    let answer = match how.dry_run {
+        true => operations.plan_move(&flow, asked).await.map(|plan| Json(plan).into_response()),
+        false => operations.request_move(&flow, asked).await.map(accepted),
+    };
+    answer.map_err(|error| refused(&error))
 }
 
 /// Moves clients to the target while the source answers
@@ -186,6 +234,8 @@ async fn failback(
 }
 
 /// Shows the newest operation of a flow
+///
+/// While an operation of the opposite flow is unfinished, this route and those below it refer to that one.
 #[utoipa::path(
     get, path = "/v1/flows/{flow}/operation", tag = "failover",
     responses((status = 200, description = "The operation with its steps.", body = Operation))
@@ -194,7 +244,7 @@ async fn get_failover_operation(
     State(operations): State<FailoverOperations>,
     Path(flow): Path<String>,
 ) -> Result<Json<Operation>, Problem> {
-    operations.latest(&flow).map(Json).ok_or_else(|| Problem::not_found("operation of flow", &flow))
+    operations.current(&flow).map(Json).ok_or_else(|| Problem::not_found("operation of flow", &flow))
 }
 
 /// Approves an operation that somebody else asked for
@@ -347,6 +397,9 @@ fn refused(error: &OperationError) -> Problem {
         | OperationError::Unfit { .. }
         | OperationError::NotMoved { .. }
         | OperationError::Isolated(_)
+        | OperationError::Undecided(_)
+        | OperationError::ActiveElsewhere { .. }
+        | OperationError::OnlyCopy { .. }
         | OperationError::NotAwaited
         | OperationError::OwnApproval(_)
         | OperationError::Abort(_) => {

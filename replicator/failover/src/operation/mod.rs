@@ -136,8 +136,8 @@ impl OperationKind {
     pub fn steps(self, options: Options) -> Vec<Step> {
         use Step::{
             AwaitGroups, AwaitGroupsBack, AwaitQuietSource, AwaitQuietTarget, CatchUpBack, Check,
-            CloseSource, CloseTarget, CommitGroups, Compare, CompareBack, CountUnsent, Drain, DrainBack,
-            OpenSource, OpenTarget, PauseFlow, PauseReverse, RunFlow, RunReverse, SendClientsAway,
+            CloseSource, CloseTarget, CommitGroups, Compare, CompareBack, CompareRecords, CountUnsent, Drain,
+            DrainBack, OpenSource, OpenTarget, PauseFlow, PauseReverse, RunFlow, RunReverse, SendClientsAway,
             SettleUnsent, SyncGroups, SyncGroupsBack,
         };
         let mut steps = match self {
@@ -154,6 +154,7 @@ impl OperationKind {
                 Compare,
                 PauseFlow,
                 RunReverse,
+                CompareRecords,
             ],
             Self::Failover => vec![Check, CommitGroups, CloseSource, PauseFlow, OpenTarget],
             Self::Reverse => vec![PauseFlow, CloseSource, CountUnsent, RunReverse],
@@ -175,6 +176,7 @@ impl OperationKind {
                 CompareBack,
                 PauseReverse,
                 RunFlow,
+                CompareRecords,
             ],
         };
         if !options.reverse && self == Self::Promote {

@@ -74,6 +74,9 @@ pub struct Operation {
     /// It has the additional steps of a drill, and a drill's report.
     #[serde(default)]
     pub is_drill: bool,
+    /// `strait move` has chosen it. A cluster that it leaves behind is then brought up to date without another command.
+    #[serde(default)]
+    pub is_move: bool,
     pub requested_by: String,
     pub reason: String,
     pub approved_by: Option<String>,
@@ -137,6 +140,7 @@ impl Operation {
             already_moved: BTreeSet::new(),
             supersedes: None,
             is_drill: false,
+            is_move: false,
             requested_by: String::new(),
             reason: String::new(),
             approved_by: None,

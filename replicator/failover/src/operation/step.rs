@@ -109,6 +109,8 @@ pub enum Step {
     Compare,
     /// The same for the reverse flow.
     CompareBack,
+    /// Compares the last records of both sides. This can take long, so it comes after the copy in the other direction has begun.
+    CompareRecords,
     /// The flow stops, and nobody writes for it any longer.
     PauseFlow,
     /// The flow copies.

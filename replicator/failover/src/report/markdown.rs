@@ -262,6 +262,7 @@ mod tests {
             ..Operation::new("east--west", OperationKind::Failover, Options::default(), 0)
         };
         let group = GroupMove {
+            read_unsent: None,
             group: "<b>billing</b>".to_owned(),
             state: "synced".to_owned(),
             reason: String::new(),

@@ -64,6 +64,9 @@ pub struct GroupMove {
     /// Records that it has not read and will not read; null where that is not known.
     #[serde(default)]
     pub skipped: Option<u64>,
+    /// Records that it had read before a failover and that never reached the target; null where that is not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_unsent: Option<u64>,
     /// By topic and partition of the side that it left: the offset that was translated, next to read.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<String, BTreeMap<i32, i64>>,

@@ -12,6 +12,8 @@ use tokio::time::timeout;
 use super::hooks::Hook;
 use crate::control::{Author, Control, ControlError, Edit, How};
 
+/// A cluster that does not answer within this time counts as lost.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 /// For a connection to a cluster.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 
@@ -52,7 +54,7 @@ impl FailoverContext {
     }
 
     /// The value to store for `paused`. It is null if the configuration file already lets the flow run.
-    pub(super) fn paused_setting(&self, id: &str, paused: bool) -> Value {
+    fn paused_setting(&self, id: &str, paused: bool) -> Value {
         if paused || self.flow_of_file(id).is_some_and(|flow| flow.paused) {
             Value::Bool(paused)
         } else {
@@ -73,6 +75,11 @@ impl FailoverContext {
     /// Whether a cluster is known not to answer.
     pub(super) fn is_away(&self, alias: &str) -> bool {
         self.status.clusters_reached().iter().any(|(known, is_reached)| known == alias && !is_reached)
+    }
+
+    /// Tries a new connection to a cluster that may be lost.
+    pub(super) async fn answers(&self, alias: &str) -> bool {
+        matches!(timeout(ANSWER_LIMIT, self.connect(alias)).await, Ok(Ok(_)))
     }
 
     pub(super) fn bootstrap_of(&self, alias: &str) -> Vec<String> {

@@ -3,8 +3,6 @@
 
 // Records that drills write.
 mod canary;
-// Strait's own certificate.
-mod client_certificate;
 // The ACLs of a cluster.
 mod cluster_acls;
 // What all of it has in common.
@@ -15,6 +13,8 @@ pub mod drills;
 mod hooks;
 // Operations, step by step.
 pub mod operations;
+// Whether Strait may do what an operation does.
+mod own_permissions;
 // The record of the active side.
 mod pair;
 // Readiness of each flow, all the time.

@@ -1,23 +1,31 @@
 //! Reports that the target keeps of a flow. Their ids begin with the time, so that they are in order.
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
-use strait_failover::report::Drill;
+use serde::{Deserialize, Serialize};
+use strait_failover::report::{Drill, DrillResult, Report};
 use tracing::{info, warn};
 
 use super::FailoverContext;
-use crate::control::ControlError;
+use crate::control::{ControlError, Document};
 
 /// Reports of one kind that are kept of each flow.
 const MOST_REPORTS: usize = 20;
-/// Begins the names of operations' reports; the operation's id follows.
-pub(super) const REPORT: &str = "report/";
-/// Begins the names of drills' reports; the drill's id follows.
-pub(super) const DRILL_REPORT: &str = "drill-report/";
+/// The reports of operations, by their ids.
+pub(super) const REPORT: &Document<Report> = &Document::new("report/");
+/// The reports of drills, by their ids.
+pub(super) const DRILL_REPORT: &Document<Drill> = &Document::new("drill-report/");
 /// The result of the last drill, for readiness.
-pub(super) const LAST_DRILL: &str = "drill/last";
+pub(super) const LAST_DRILL: &Document<DrillResult> = &Document::new("drill/last");
 /// A drill that has paused its flow, with its report so far.
-pub(super) const ISOLATION: &str = "drill/isolation";
+pub(super) const ISOLATION: &Document<Isolation> = &Document::new("drill/isolation");
+
+/// What is stored while the flow is paused.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Isolation {
+    pub(super) instance: String,
+    pub(super) until_ms: i64,
+    pub(super) drill: Drill,
+}
 
 impl FailoverContext {
     /// Keeps the report of a drill that has ended.
@@ -35,26 +43,25 @@ impl FailoverContext {
 
     /// Whether a drill has paused the flow.
     pub(super) fn is_isolated(&self, flow: &str) -> bool {
-        !self.control.documents(flow, ISOLATION).is_empty()
+        self.control.has_document(flow, ISOLATION)
     }
 
-    /// Those whose names begin with `kind`, the newest first.
-    pub(super) fn reports<T: DeserializeOwned>(&self, flow: &str, kind: &str) -> Vec<T> {
-        let documents = self.control.documents(flow, kind);
-        documents.values().rev().filter_map(|text| serde_json::from_str(text).ok()).collect()
+    /// The reports of one kind, the newest first.
+    pub(super) fn reports<T: DeserializeOwned>(&self, flow: &str, kind: &Document<T>) -> Vec<T> {
+        self.control.intact_documents(flow, kind).into_values().rev().collect()
     }
 
     /// Keeps another one, and removes the oldest.
-    pub(super) async fn keep_report(
+    pub(super) async fn keep_report<T: Serialize>(
         &self,
         flow: &str,
-        (kind, id): (&str, &str),
-        report: &impl Serialize,
+        (kind, id): (&Document<T>, &str),
+        report: &T,
     ) -> Result<(), ControlError> {
-        self.control.write_document(flow, &format!("{kind}{id}"), report).await?;
-        let names: Vec<String> = self.control.documents(flow, kind).into_keys().collect();
-        for old in names.iter().take(names.len().saturating_sub(MOST_REPORTS)) {
-            self.control.remove_document(flow, old).await?;
+        self.control.write_document(flow, &kind.with_id(id), report).await?;
+        let ids = self.control.document_ids(flow, kind);
+        for old in ids.iter().take(ids.len().saturating_sub(MOST_REPORTS)) {
+            self.control.remove_document(flow, &kind.with_id(old)).await?;
         }
         Ok(())
     }

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use strait_failover::drill::{AfterIsolation, Measurement};
 use strait_failover::readiness::{Check, Level, Readiness};
 use strait_failover::report::Drill;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{Lease, LeaseTerms};
 use strait_replicator_flow::clock::{elapsed_ms, unix_ms};
 use strait_replicator_flow::configuration::Flow;
@@ -17,7 +17,7 @@ use super::step::{Found, add, told};
 use crate::control::{Author, ControlError};
 use crate::failover::canary::FlowCanary;
 use crate::failover::operations::Leg;
-use crate::failover::reports::ISOLATION;
+use crate::failover::reports::{ISOLATION, Isolation};
 
 const PAUSED: &str = "the flow is paused";
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -27,14 +27,6 @@ const DETECTED_WITHIN: Duration = Duration::from_secs(30);
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(60);
 /// A flow has caught up when it is behind by no more.
 const LEVEL: Duration = Duration::from_secs(2);
-
-/// What is stored while the flow is paused.
-#[derive(Serialize, Deserialize)]
-struct Isolation {
-    instance: String,
-    until_ms: i64,
-    drill: Drill,
-}
 
 impl Drills {
     /// Pauses the flow, resumes it, and waits until it has caught up.
@@ -111,7 +103,9 @@ impl Drills {
         let (begun, leg) = (Instant::now(), self.leg(flow).await?);
         loop {
             let (asked, ends) = (Instant::now(), leg.ends_to_copy().await.map_err(told)?);
-            while !leg.behind(&self.context, &ends).await.map_err(told)?.is_empty() {
+            while !leg.behind(&self.context, &ends).await.map_err(told)?.is_empty()
+                || self.is_shown_as_paused(flow)
+            {
                 if begun.elapsed() > limit {
                     let backlog = leg.backlog(&self.context).await.map_err(told)?;
                     return Err(format!("still {backlog} offsets behind after {limit:?}"));
@@ -125,6 +119,13 @@ impl Drills {
         let Some(canary) = canary else { return Ok("the backlog is copied".to_owned()) };
         canary.receive(&canary.send().await.map_err(told)?).await.map_err(told)?;
         Ok("the backlog is copied, and a new canary record has arrived".to_owned())
+    }
+
+    /// The status follows a resumed flow after a moment, and until then a move would be refused.
+    fn is_shown_as_paused(&self, flow: &Flow) -> bool {
+        let mut partitions =
+            self.context.status.flow(&flow.id()).into_iter().flat_map(|status| status.partitions);
+        flow.paused_topics.is_empty() && partitions.any(|partition| partition.state == StateName::Paused)
     }
 
     async fn leg(&self, flow: &Flow) -> Result<Leg, String> {
@@ -154,7 +155,7 @@ impl Drills {
     /// Ends an isolation that no drill looks after any more.
     pub(super) async fn end_abandoned(&self, flow: &str) -> Result<(), ControlError> {
         let Some(Isolation { instance, until_ms, mut drill }) =
-            self.context.control.document(flow, ISOLATION)
+            self.context.control.document(flow, ISOLATION)?
         else {
             return Ok(());
         };

@@ -99,7 +99,7 @@ impl Drills {
 
     /// How the last drill of a flow ended.
     pub fn last(&self, flow: &str) -> Option<DrillResult> {
-        self.context.control.document(flow, LAST_DRILL)
+        self.context.control.intact_document(flow, LAST_DRILL)
     }
 
     /// Reports of a flow's drills, the newest first.

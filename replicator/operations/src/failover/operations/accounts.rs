@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::{Direction, OperationState, Side};
-use strait_failover::report::{Findings, PartitionAccount, Report};
+use strait_failover::report::{Findings, PartitionAccount};
 use strait_replicator_core::rename::is_canary_topic;
 
 use super::export::EXPORTED;
@@ -77,8 +77,7 @@ impl Steps {
         back: &Leg,
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
-        let reports =
-            self.context.reports::<Report>(&self.id, REPORT).into_iter().map(|report| report.operation);
+        let reports = self.context.reports(&self.id, REPORT).into_iter().map(|report| report.operation);
         let mut moves =
             reports.filter(|one| one.state == OperationState::Done && one.kind.leaves() == Side::Source);
         let Some(moved_at_ms) = moves.next().map(|one| one.started_at_ms) else { return Ok(()) };

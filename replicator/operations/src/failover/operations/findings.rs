@@ -3,16 +3,20 @@
 use strait_failover::operation::Operation;
 use strait_failover::report::{Drill, Findings, Report};
 
-use crate::control::ControlError;
+use crate::control::{ControlError, Document};
 use crate::failover::FailoverContext;
 use crate::failover::reports::REPORT;
 
-const FINDINGS: &str = "operation-findings";
+const FINDINGS: &Document<(String, Findings)> = &Document::new("operation-findings");
 
 /// What was found so far by an operation; nothing of an earlier one.
 pub(super) fn kept(context: &FailoverContext, operation: &Operation) -> Findings {
-    let kept: Option<(String, Findings)> = context.control.document(&operation.flow, FINDINGS);
-    kept.filter(|(id, _)| *id == operation.id).map(|(_, findings)| findings).unwrap_or_default()
+    match context.control.document(&operation.flow, FINDINGS) {
+        Ok(kept) => {
+            kept.filter(|(id, _)| *id == operation.id).map(|(_, findings)| findings).unwrap_or_default()
+        }
+        Err(damaged) => Findings { gaps: vec![damaged.to_string()], ..Findings::default() },
+    }
 }
 
 /// Keeps them for whoever continues the operation.
@@ -21,7 +25,7 @@ pub(super) async fn keep(
     operation: &Operation,
     findings: &Findings,
 ) -> Result<(), ControlError> {
-    context.control.write_document(&operation.flow, FINDINGS, &(&operation.id, findings)).await
+    context.control.write_document(&operation.flow, FINDINGS, &(operation.id.clone(), findings.clone())).await
 }
 
 /// Writes the report of an operation that has ended; a drill has its own besides.

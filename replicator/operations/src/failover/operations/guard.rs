@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
-use strait_failover::report::{Findings, Report};
+use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
 use tokio::time::{sleep, timeout};
@@ -15,14 +15,18 @@ use tracing::{info, warn};
 use super::outcome::NotDone;
 use super::steps::Steps;
 use super::{FailoverOperations, is_under_way};
+use crate::control::Document;
 use crate::failover::reports::REPORT;
 
 /// The id of the last operation whose leftovers were dealt with.
-const GUARDED: &str = "operation-guarded";
+const GUARDED: &Document<String> = &Document::new("operation-guarded");
 const INTERVAL: Duration = Duration::from_millis(500);
 const AFTER_FAILURE: Duration = Duration::from_secs(2);
 /// No operation of the flow begins in this process during an attempt.
 const ATTEMPT_LIMIT: Duration = Duration::from_secs(5);
+
+/// For beginning a reverse, which reads the whole state topic.
+const COPY_BACK_LIMIT: Duration = Duration::from_secs(30);
 
 /// What an operation could not do before it ended.
 #[derive(PartialEq)]
@@ -38,7 +42,10 @@ impl FailoverOperations {
         let mut failures: BTreeMap<String, LastFailure> = BTreeMap::new();
         loop {
             let applied = self.context.control.applied_flows();
-            let attempts = applied.flows.iter().map(async |flow| (flow.id(), self.guard_pair(flow).await));
+            let attempts = applied
+                .flows
+                .iter()
+                .map(async |flow| (flow.id(), self.guard_pair(flow).await.and(self.spread_role(flow).await)));
             let mut pause = INTERVAL;
             for (flow, result) in join_all(attempts).await {
                 let Err(error) = result else {
@@ -50,7 +57,7 @@ impl FailoverOperations {
                     warn!(
                         flow,
                         error,
-                        "failed to update the active-cluster record on a cluster that was unreachable earlier, retrying"
+                        "failed to complete a move at a cluster that was unreachable earlier, retrying"
                     );
                 }
             }
@@ -58,25 +65,23 @@ impl FailoverOperations {
         }
     }
 
+    async fn spread_role(&self, flow: &Flow) -> Result<(), NotDone> {
+        for alias in [&flow.source, &flow.target].into_iter().filter(|alias| !self.context.is_away(alias)) {
+            let spread = timeout(ATTEMPT_LIMIT, self.context.control.spread_role(alias, flow)).await;
+            spread.map_err(|error| NotDone::at_cluster(alias, &error))?.map_err(NotDone::not_yet)?;
+        }
+        Ok(())
+    }
+
     async fn guard_pair(&self, flow: &Flow) -> Result<(), NotDone> {
         let record = self.context.active_record(flow).ok().flatten();
         let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0) else {
             return Ok(());
         };
-        if self.context.is_away(&flow.source) {
+        if self.context.is_away(&flow.source) || self.context.is_away(&flow.target) {
             return Ok(());
         }
-        // Another daemon may have created the reverse flow, and a cluster that is no target is read only every few seconds.
-        let has_moved = record.writes == Some(Side::Target) || !record.moved_topics.is_empty();
-        if has_moved && self.context.applied_flow(&flow.reversed().id()).is_none() {
-            drop(
-                timeout(ATTEMPT_LIMIT, self.context.control.read_documents_at(&flow.source, &flow.id()))
-                    .await,
-            );
-        }
-        if self.context.is_away(&flow.target) {
-            return Ok(());
-        }
+
         let too_slow =
             |_| NotDone::not_yet(format!("{} did not answer within {ATTEMPT_LIMIT:?}", flow.source));
         let finished = match self.unguarded(flow, &record) {
@@ -88,13 +93,17 @@ impl FailoverOperations {
             _ => Ok(()),
         };
         let spread = timeout(ATTEMPT_LIMIT, self.context.spread_active_side(flow, &record)).await;
-        finished.and(spread.map_err(too_slow)?.map_err(NotDone::not_yet))
+        let copied_back = timeout(COPY_BACK_LIMIT, Box::pin(self.copy_back(flow))).await;
+        // A source that is still open matters most.
+        finished?;
+        spread.map_err(too_slow)?.map_err(NotDone::not_yet)?;
+        copied_back.map_err(|error| NotDone::at_cluster(&flow.source, &error))?
     }
 
     /// What the last operation that has ended could not do, unless another one is running.
     fn unguarded(&self, flow: &Flow, record: &ActiveRecord) -> Option<Leftover> {
         let mut operation = self.stored(&flow.id()).filter(|operation| !is_under_way(operation))?;
-        let guarded: Option<String> = self.context.control.document(&operation.flow, GUARDED);
+        let guarded = self.context.control.intact_document(&operation.flow, GUARDED);
         // Given up while it opened a side, or while an abort opened that side again.
         let is_aborted = operation.state == OperationState::Aborted;
         let mut given_up = operation.steps.iter().filter(|begun| begun.is_incomplete);
@@ -102,11 +111,11 @@ impl FailoverOperations {
             given_up.any(|begun| begun.step.opens().is_some_and(|(_, opens)| opens != is_aborted));
         if !left_closed && operation.state != OperationState::Done {
             // A `reverse` or `failback` that was aborted, or awaits its approval, leaves the failover's duty as it was.
-            let moved_by = Steps::new(self.context.clone(), &operation).switch_point().operation;
-            if record.writes != Some(Side::Target) || guarded.as_ref() == Some(&moved_by) {
+            let moved_by = Steps::new(self.context.clone(), &operation).switch_point().ok()?.operation;
+            if !record.is_away() || guarded.as_ref() == Some(&moved_by) {
                 return None;
             }
-            let report: Report = self.context.control.document(&flow.id(), &format!("{REPORT}{moved_by}"))?;
+            let report = self.context.control.intact_document(&flow.id(), &REPORT.with_id(moved_by))?;
             operation = report.operation;
         } else if operation.id != record.operation {
             return None;

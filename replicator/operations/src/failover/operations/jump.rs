@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use strait_client::{Cluster, Connection, IsolationLevel, ListOffsetsAt};
+use strait_client::{Cluster, Connection, IsolationLevel};
 use strait_failover::jump::LEAST_JUMP;
-use strait_failover::operation::Side;
+use strait_failover::operation::{Direction, Side};
 use strait_failover::report::Findings;
+use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::copy::{Identity, Round, RoundOutcome};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::configuration::Flow;
@@ -16,11 +17,14 @@ use strait_wire::error_code::ErrorCode;
 use tokio::time::Instant;
 
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, Place, ends_at, named, newest_source_id};
+use super::progress::{
+    Leg, Offsets, Place, ends_at, named, newest_source_id, places_of, selection_of, starts_at,
+};
 use super::source_growth::SourceGrowth;
 use super::steps::Steps;
+use crate::control::Document;
 
-const JUMP: &str = "operation-jump";
+const JUMP: &Document<StoredJump> = &Document::new("operation-jump");
 /// A long jump reports its progress this often, which extends the deadline of its step.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// The markers of one request, for all its partitions together.
@@ -47,25 +51,27 @@ struct Extended {
 }
 
 impl Steps {
-    /// Extends the remote partitions with markers. Returns what was done, or `None` if no topic keeps its offsets.
+    /// Extends the remote partitions with markers. Returns what was done.
     pub(super) async fn jump(
         &self,
         growth: &SourceGrowth,
         findings: &mut Findings,
-    ) -> Result<Option<String>, NotDone> {
+    ) -> Result<String, NotDone> {
         let flow = self.flow()?;
-        if !flow.may_keep_offsets() {
-            return Ok(None);
-        }
         let target = self.cluster(Side::Target).await?;
-        let stored: Option<StoredJump> = self.context.control.document(&self.id, JUMP);
+        let stored = self.context.control.document(&self.id, JUMP)?;
         let goals = match stored.filter(|(id, _)| *id == self.asked.id) {
             Some((_, goals)) => goals,
             None => {
-                let jumping = self.jumping(&flow, &target).await?;
+                let mut jumping = self.jumping(&flow, &target).await?;
                 let likely_ends = growth.likely_ends(&self.context, &flow);
+                let uncopied = self.never_copied_back(&flow, &target, &jumping).await?;
+                if uncopied.iter().any(|one| !likely_ends.contains_key(&one.source)) {
+                    findings.note_gap(format!("Strait does not know how far applications wrote at {}, so new records at {} may get the same offsets", flow.source, flow.target));
+                }
+                jumping.extend(uncopied);
                 let goals = goals(&target, &flow.target, &jumping, &likely_ends, findings).await?;
-                self.store(JUMP, &(&self.asked.id, &goals)).await?;
+                self.store(JUMP, &(self.asked.id.clone(), goals.clone())).await?;
                 goals
             }
         };
@@ -122,10 +128,10 @@ impl Steps {
                 named(&refused)
             ));
         }
-        Ok(Some(format!(
+        Ok(format!(
             "the offsets of {} jumped past the source's likely end offsets",
             counted(goals.len() - refused.len(), "partition")
-        )))
+        ))
     }
 
     /// The remote partitions that jump, each with its source partition and the position that the flow has stored for it.
@@ -157,9 +163,35 @@ impl Steps {
         Ok(jumping.collect())
     }
 
+    /// The partitions of a way back that has no position for them, because its source was lost before it ran.
+    async fn never_copied_back(
+        &self,
+        flow: &Flow,
+        target: &Cluster,
+        copied: &[Jumping],
+    ) -> Result<Vec<Jumping>, NotDone> {
+        if !self.context.control.is_derived(&self.id) {
+            return Ok(Vec::new());
+        }
+        let outbound = self.flow_of(Direction::Back).await?;
+        let (names, returning) = (selection_of(&outbound)?.policy, selection_of(flow)?);
+        let (opened, copied) =
+            (self.opposite_switch_point()?, BTreeSet::from_iter(copied.iter().map(|one| &one.remote)));
+        let places = places_of(target, &self.topics_at(Side::Target).await?).await;
+        let jumping = places.into_iter().filter(|place| !copied.contains(place)).filter_map(|remote| {
+            let topic = names.remote_topic(outbound.name_of_source(), &remote.0);
+            let jumps = returning.selects(&topic).is_selected()
+                && flow.keeps_offsets(&topic)
+                && !self.asked.already_moved.contains(&topic);
+            let position = opened.as_ref().and_then(|point| point.end_of(&topic, remote.1)).unwrap_or(0);
+            jumps.then_some(Jumping { source: (topic, remote.1), remote, position, padded: None })
+        });
+        Ok(jumping.collect())
+    }
+
     /// Reports whether the records that were never copied lie below the offsets at which the target continued.
-    pub(super) fn check_jump(&self, leg: &Leg, findings: &mut Findings) {
-        let (point, mut overlaps, mut fitted) = (self.switch_point(), Offsets::new(), BTreeSet::new());
+    pub(super) fn check_jump(&self, leg: &Leg, point: &SwitchPoint, findings: &mut Findings) {
+        let (mut overlaps, mut fitted) = (Offsets::new(), BTreeSet::new());
         for one in findings.unsent.iter().flatten().filter(|one| leg.flow.keeps_offsets(&one.topic)) {
             let place = (one.topic.clone(), one.partition);
             match point.end_of(&leg.remote_topic(&one.topic), one.partition) {
@@ -227,10 +259,8 @@ async fn delete_fillers(
     }
     let failed = |error| NotDone::at_cluster(alias, &error);
     let places = Vec::from_iter(padded.keys().cloned());
-    let starts = target.list_offsets(&places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await;
     let mut deleted = Vec::new();
-    for (place, start) in starts.map_err(failed)? {
-        let start = start.map_err(|error| NotDone::at_cluster(alias, &error))?.offset;
+    for (place, start) in starts_at(target, alias, &places).await? {
         let Some(((from, to), end)) = padded.get(&place).zip(ends.get(&place)) else { continue };
         // Padding behind records that must stay consists of markers.
         let below = *to.min(end);

@@ -7,11 +7,10 @@ use serde::{Deserialize, Serialize};
 use strait_failover::operation::Operation;
 use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 
-use crate::control::ControlError;
+use crate::control::{ControlError, Document, OPERATION};
 use crate::failover::FailoverContext;
-use crate::failover::pair::OPERATION;
 
-const RUNNER: &str = "operation-runner";
+const RUNNER: &Document<RunnerRecord> = &Document::new("operation-runner");
 const TERMS: LeaseTerms = LeaseTerms::OPERATION;
 /// One that does not run the flow leaves a new operation to those that do for so long.
 const LEFT_TO_OTHERS: Duration = Duration::from_secs(3);
@@ -31,11 +30,11 @@ pub(super) struct Candidates(BTreeMap<String, LeaseWatch<RunnerRecord, Instant>>
 impl Candidates {
     /// Whether this daemon is to carry a flow's operation out.
     pub(super) fn may_run(&mut self, context: &FailoverContext, flow: &str) -> bool {
-        let record: RunnerRecord = context.control.document(flow, RUNNER).unwrap_or_default();
+        let record = context.control.intact_document(flow, RUNNER).unwrap_or_default();
         if record.instance == context.instance {
             return true;
         }
-        let operation: Option<Operation> = context.control.document(flow, OPERATION);
+        let operation = context.control.intact_document(flow, OPERATION);
         // What an earlier operation left says nothing of this one.
         let is_taken = operation.is_some_and(|operation| operation.id == record.operation);
         let read = ReadTime::at(Instant::now());
@@ -59,16 +58,21 @@ pub(super) struct Lease {
 impl Lease {
     /// Says that this daemon carries the operation out from now on.
     pub(super) async fn claim(context: FailoverContext, operation: &Operation) -> Result<Self, ControlError> {
-        let record =
-            RunnerRecord { instance: context.instance.clone(), operation: operation.id.clone(), renewals: 0 };
         let flow = operation.flow.clone();
+        // The count continues, because another daemon would take a record that it has seen long ago for an abandoned one.
+        let renewals = context
+            .control
+            .intact_document(&flow, RUNNER)
+            .map_or(0, |before| before.renewals.wrapping_add(1));
+        let record =
+            RunnerRecord { instance: context.instance.clone(), operation: operation.id.clone(), renewals };
         context.control.write_document(&flow, RUNNER, &record).await?;
         Ok(Self { context, flow, record })
     }
 
     /// Whether the operation is this daemon's, as far as the target can be asked.
     pub(super) fn is_held(&self) -> bool {
-        let record: Option<RunnerRecord> = self.context.control.document(&self.flow, RUNNER);
+        let record = self.context.control.intact_document(&self.flow, RUNNER);
         record.is_none_or(|record| {
             record.instance == self.record.instance && record.operation == self.record.operation
         })

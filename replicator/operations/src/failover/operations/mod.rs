@@ -3,12 +3,18 @@
 
 // What became of the records of each partition.
 mod accounts;
+// ACLs that were changed while clients were away.
+mod acl_changes;
 // Where clients work.
 mod active;
+// The ACLs that operations have created at a cluster.
+mod created_acls;
 // Sending clients away from `strait broker`.
 mod clients_moved;
 // Waiting for the copy, and comparing it.
 mod copying;
+// Topics that were deleted at one side.
+mod deleted_topics;
 // What a drill adds to an operation.
 mod drill;
 // Unsent records copied to topics of their own.
@@ -33,6 +39,10 @@ mod jump;
 mod known_state;
 // The daemon that carries an operation out.
 mod lease;
+// Whether closing a side has kept Strait itself out.
+mod lock_out;
+// One command for all of the operations.
+mod moves;
 // The offset maps of both flows.
 mod offset_map;
 // How an attempt ended.
@@ -51,6 +61,12 @@ mod reader;
 mod repair;
 // Beginning, approving and aborting.
 mod request;
+// Where a flow continues after it has rested.
+mod resumption;
+// What was copied to the source of a resting flow.
+mod returned_ranges;
+// Groups that a failover moves backwards.
+mod rewinds;
 // One operation, step after step.
 mod runner;
 // Stopping and starting flows.
@@ -63,10 +79,16 @@ mod schemas;
 mod source_growth;
 // What the steps work with.
 mod steps;
+// Offsets of groups that no map covers.
+mod unmapped;
 // Writes at the side that clients have left.
 mod stray_writes;
 // Where the reverse flow begins.
 mod switch_point;
+// Where flows continue after a move.
+mod positions;
+// Clients that work outside the pair.
+mod third_cluster;
 // Where a group continues at the other side.
 mod translation;
 // Counting unsent records.
@@ -89,12 +111,13 @@ use tokio::sync::{Notify, OwnedMutexGuard};
 use tracing::warn;
 
 use super::FailoverContext;
-use super::pair::OPERATION;
 use super::readiness::Evaluations;
 use super::reports::REPORT;
 use super::verification::Verifications;
+use crate::control::{Document, OPERATION};
 pub use active::ActiveSide;
 use lease::Candidates;
+pub use moves::AskedMove;
 pub use plan::Plan;
 pub(super) use progress::Leg;
 pub use request::{Asked, OperationError};
@@ -103,7 +126,7 @@ use source_growth::SourceGrowth;
 use stray_writes::StrayWrites;
 
 /// A failover that waits for its approval while another operation is still running.
-const WAITING: &str = "operation-waiting";
+const WAITING: &Document<Operation> = &Document::new("operation-waiting");
 /// Between looks at the operations of other daemons.
 const INTERVAL: Duration = Duration::from_millis(250);
 
@@ -134,15 +157,22 @@ impl FailoverOperations {
 
     /// The newest operation of a flow.
     pub fn latest(&self, flow: &str) -> Option<Operation> {
-        let (stored, waiting) =
-            (self.stored(flow), self.context.control.document::<Operation>(flow, WAITING));
+        let (stored, waiting) = (self.stored(flow), self.context.control.intact_document(flow, WAITING));
         // Of two with the same start the stored one counts: it is the same operation, and has been approved.
         waiting.into_iter().chain(stored).max_by_key(|operation| operation.started_at_ms)
     }
 
+    /// The unfinished operation of a flow's pair, or else the flow's newest one. After `strait move`, people need not know its flow.
+    pub fn current(&self, flow: &str) -> Option<Operation> {
+        self.context
+            .applied_flow(flow)
+            .and_then(|known| self.unfinished(&known))
+            .or_else(|| self.latest(flow))
+    }
+
     /// The operation that runs, or ran last.
     fn stored(&self, flow: &str) -> Option<Operation> {
-        self.context.control.document(flow, OPERATION)
+        self.context.control.intact_document(flow, OPERATION)
     }
 
     /// Whether an operation of a flow or of its reverse flow has not ended.
@@ -208,7 +238,10 @@ impl FailoverOperations {
             self.guard(),
             self.stray_writes.watch(context),
             self.source_growth.watch(self),
-            grants::keep_stored(context)
+            grants::keep_stored(context),
+            rewinds::keep_stored(context),
+            returned_ranges::keep_stored(context),
+            acl_changes::keep_stored(self)
         );
     }
 

@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use crate::control::DamagedDocument;
+
 pub(super) use strait_failover::readiness::counted;
 
 /// A step is done.
@@ -49,6 +51,12 @@ impl NotDone {
 
     pub(super) fn at(self, progress: i64) -> Self {
         Self { progress, ..self }
+    }
+}
+
+impl From<DamagedDocument> for NotDone {
+    fn from(damaged: DamagedDocument) -> Self {
+        Self::lasting(damaged)
     }
 }
 

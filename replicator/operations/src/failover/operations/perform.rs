@@ -10,7 +10,8 @@ use super::outcome::{Done, Tried, unchanged};
 use super::progress::Offsets;
 use super::schemas::with_schemas;
 use super::steps::Steps;
-use super::{FailoverOperations, settle, unsent, writes};
+use super::third_cluster::Surroundings;
+use super::{FailoverOperations, acl_changes, settle, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
 const SHORT_LIMIT: Duration = Duration::from_secs(1);
@@ -28,10 +29,7 @@ impl Steps {
         match step {
             Step::Check => self.check(with, findings),
             Step::CloseSource => self.close(Side::Source, operation, findings).await,
-            Step::CloseTarget => {
-                self.needs_at_source().await?;
-                self.close(Side::Target, operation, findings).await
-            }
+            Step::CloseTarget => self.close(Side::Target, operation, findings).await,
             Step::OpenSource => self.open(Side::Source, with, operation, findings).await,
             Step::OpenTarget => self.open(Side::Target, with, operation, findings).await,
             Step::AwaitQuietSource => self.await_quiet(Forward, operation).await,
@@ -43,7 +41,11 @@ impl Steps {
                 let drained = self.drain_for_clients(Back, findings).await?;
                 Ok(replayed.into_iter().fold(drained, |drained, replayed| replayed.and(drained)))
             }
-            Step::CommitGroups => self.commit_known_groups(findings).await,
+            Step::CommitGroups => {
+                let done = self.commit_known_groups(findings).await?;
+                self.note_undecided(findings)?;
+                Ok(done)
+            }
             Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => unchanged(
                 "the final offsets of the groups were committed before the cluster was opened for writes",
             ),
@@ -51,8 +53,11 @@ impl Steps {
             Step::SyncGroupsBack => self.sync_groups(Back, findings).await,
             Step::AwaitGroups => self.await_groups(Side::Source).await,
             Step::AwaitGroupsBack => self.await_groups(Side::Target).await,
-            Step::Compare => self.compare(Forward, &with.verifications, findings).await,
-            Step::CompareBack => self.compare(Back, &with.verifications, findings).await,
+            Step::Compare => self.compare(Forward, findings).await,
+            Step::CompareBack => self.compare(Back, findings).await,
+            Step::CompareRecords => {
+                self.compare_records(left.outgoing(), &with.verifications, findings).await
+            }
             Step::PauseFlow => self.stop_forward().await,
             Step::PauseReverse => self.pause_reverse(operation).await,
             Step::RunFlow => self.run_flow(operation, findings).await,
@@ -71,6 +76,9 @@ impl Steps {
         let flow = self.configured_flow()?;
         let id = if self.asked.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
         findings.readiness = with.readiness.latest(&id);
+        for doubt in Surroundings::of(with, &flow, self.asked.kind).doubts() {
+            findings.note(doubt);
+        }
         unchanged(match &findings.readiness {
             Some(readiness) if readiness.is_ready => format!("{id} is ready"),
             Some(readiness) => {
@@ -103,15 +111,18 @@ impl Steps {
         let moves_clients = operation.state == OperationState::Running;
         let mut jumped = None;
         if side == Side::Target && moves_clients {
-            // Once the switch point is stored, applications may have written.
-            if operation.kind == OperationKind::Failover && self.switch_point().operation != operation.id {
-                jumped = self.jump(&with.source_growth, findings).await?;
+            if operation.kind == OperationKind::Failover
+                && self.flow()?.may_keep_offsets()
+                && !self.switch_point()?.is_final_for(&operation.id)
+            {
+                self.mark_switch_point(true, findings).await?;
+                jumped = Some(self.jump(&with.source_growth, findings).await?);
             }
-            self.mark_switch_point(findings).await?;
+            self.mark_switch_point(false, findings).await?;
         }
         // A registry that does not answer must not keep producers out, so its error comes last.
         let schemas = self.open_schemas(side, operation).await;
-        let opened = writes::open(self, side, moves_clients, findings).await?;
+        let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;
         let opened =
             jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened));
         self.serve_clients(side).await?;
@@ -119,6 +130,11 @@ impl Steps {
             let accounts =
                 timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;
             findings.partitions = accounts.ok().and_then(Result::ok).unwrap_or_default();
+            if !matches!(timeout(SHORT_LIMIT, self.note_unfinished_refill(findings)).await, Ok(Ok(()))) {
+                findings.note(
+                    "Strait could not check in time whether the target was still being refilled".to_owned(),
+                );
+            }
         }
         with_schemas(opened, schemas)
     }
@@ -140,6 +156,19 @@ impl Steps {
     }
 
     async fn close(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
+        if side == operation.kind.leaves() && operation.kind != OperationKind::Failover {
+            let flow = self.configured_flow()?;
+            let outgoing = if side == Side::Source {
+                Some(flow)
+            } else {
+                self.context.applied_flow(&flow.reversed().id())
+            };
+            if let Some(flow) = outgoing {
+                acl_changes::sync_once_more(&self.context, &flow, findings).await;
+            }
+            acl_changes::note_departure(self, side).await?;
+            self.needs_at_destination().await?;
+        }
         let closed = self.close_cluster(side, operation, findings).await?;
         with_schemas(closed, self.close_schemas(side, operation, findings).await)
     }

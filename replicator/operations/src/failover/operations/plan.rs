@@ -1,20 +1,34 @@
 //! The dry run of an operation.
 
+use std::time::Duration;
+
 use serde::Serialize;
-use strait_failover::operation::{OperationKind, Side, Step};
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side, Step};
 use strait_failover::readiness::Readiness;
+use strait_failover::report::Findings;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_flow::configuration::Flow;
+use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use super::FailoverOperations;
+use super::deleted_topics;
 use super::request::{Asked, OperationError};
+use super::steps::Steps;
+use super::third_cluster::Surroundings;
+use crate::failover::reports::REPORT;
 use crate::failover::way_back::with_moved_topics;
+
+/// How long a dry run waits for the lists of topics.
+const LISTING_LIMIT: Duration = Duration::from_secs(5);
 
 /// What an operation would do.
 #[derive(Clone, Debug, Serialize, ToSchema)]
 pub struct Plan {
     pub kind: OperationKind,
+    /// The flow that the operation belongs to.
+    pub flow: String,
     /// The steps in their order.
     pub steps: Vec<Step>,
     /// The operation can be aborted until this step begins.
@@ -41,10 +55,66 @@ pub struct TopicNames {
     pub target: String,
 }
 
+/// Explains what `--unsent` decides, with the counts of the last reverse.
+fn unsent_choices(Flow { source, target, .. }: &Flow, counted: Option<&Findings>) -> Vec<String> {
+    let Some((found, records)) = counted.and_then(|found| Some((found, found.unsent_records()?))) else {
+        return vec![format!("it is not known how many records exist only at {source}")];
+    };
+    if records == 0 {
+        return Vec::new();
+    }
+    let read = found.groups.iter().filter_map(|moved| {
+        let records = moved.read_unsent.filter(|records| *records > 0)?;
+        Some(format!(
+            "group {} had read {records} of them, and reads these again with `--unsent replay`",
+            moved.group
+        ))
+    });
+    let choices = [
+        format!("{records} records exist only at {source}"),
+        format!(
+            "with `--unsent replay`, they are copied to {target}. A group that has not read them there returns to the first of them, \
+             and so rereads everything that was written to their partitions at {target}"
+        ),
+        format!(
+            "with `--unsent drop` or `export`, a group that has caught up at {target} continues after them and rereads nothing"
+        ),
+    ];
+    choices.into_iter().chain(read).collect()
+}
+
 impl FailoverOperations {
+    pub(super) fn estimated_loss(&self, flow: &str) -> String {
+        // A flow that is held has measured nothing of what its source has accepted since.
+        let readiness = self.readiness.latest(flow).filter(|_| !self.context.control.role(flow).is_held);
+        readiness.map_or_else(|| "not known".to_owned(), |readiness| readiness.loss.describe())
+    }
+
+    /// What a reverse has found, if that was the last operation to finish.
+    pub(super) fn last_count(&self, flow: &str) -> Option<Findings> {
+        let last = self
+            .context
+            .reports(flow, REPORT)
+            .into_iter()
+            .find(|report| report.operation.state == OperationState::Done)?;
+        (last.operation.kind == OperationKind::Reverse).then_some(last.findings)
+    }
+
+    async fn warning_of_deleted_topics(&self, operation: &Operation) -> Option<String> {
+        let steps = Steps::new(self.context.clone(), operation);
+        let warning =
+            async { deleted_topics::warning(&steps.leg(operation.kind.leaves().outgoing()).await?).await };
+        let reason = match timeout(LISTING_LIMIT, Box::pin(warning)).await {
+            Ok(Ok(warning)) => return warning,
+            Ok(Err(error)) => error.reason,
+            Err(_) => format!("the clusters did not answer within {LISTING_LIMIT:?}"),
+        };
+        Some(format!("it is not known whether the move would bring deleted topics back: {reason}"))
+    }
+
     /// Says what an operation would do, and changes nothing.
     pub async fn plan(&self, flow: &str, asked: &Asked) -> Result<Plan, OperationError> {
-        let known = self.flow(flow)?;
+        let (known, _) = self.flow_for(flow, asked).await?;
         asked.check_options()?;
         let copied = self.copied_topics(&known).await?;
         let (operation, refused) = match self.prepare(&known, asked, &copied).await {
@@ -57,8 +127,16 @@ impl FailoverOperations {
             .active_record(&known)
             .ok()
             .flatten()
+            .filter(|record| record.flow() == known.id())
             .map(|record| record.moved_topics)
             .unwrap_or_default();
+        let deleted = match operation
+            .as_ref()
+            .filter(|_| matches!(asked.kind, OperationKind::Promote | OperationKind::Failback))
+        {
+            Some(operation) => self.warning_of_deleted_topics(operation).await,
+            None => None,
+        };
         let scope =
             operation.map_or_else(|| asked.scope(&copied, &moved), |operation| Ok(operation.topics))?;
         let moves =
@@ -72,21 +150,24 @@ impl FailoverOperations {
         } else {
             asked.kind.steps(asked.options)
         };
-        let (readiness, mut warnings) = (self.readiness.latest(flow), Vec::new());
+        let readiness = self.readiness.latest(flow);
+        let mut warnings = Vec::from_iter(Surroundings::of(self, &known, asked.kind).doubts());
+        warnings.extend(deleted);
         if asked.kind == OperationKind::Failover {
-            let loss = readiness
-                .as_ref()
-                .map_or_else(|| "not known".to_owned(), |readiness| readiness.loss.describe());
+            let loss = self.estimated_loss(flow);
             warnings.push(format!(
                 "estimate of what {} has accepted and Strait has not yet copied: {loss}",
                 known.source
             ));
-            if !self.context.is_away(&known.source) {
+            if !self.context.is_away(&known.source) && !asked.is_move {
                 warnings.push(format!(
                     "{} still answers, so `strait flow promote {flow}` would lose nothing",
                     known.source
                 ));
             }
+        }
+        if asked.kind == OperationKind::Failback && self.context.control.role(flow).has_unsent {
+            warnings.extend(unsent_choices(&known, self.last_count(flow).as_ref()));
         }
         if let WayBack::Unfit { reason } = &reverse.way_back {
             warnings.push(format!(
@@ -117,6 +198,7 @@ impl FailoverOperations {
         let split_groups = split.map(|group| group.id).collect();
         Ok(Plan {
             kind: asked.kind,
+            flow: flow.to_owned(),
             can_abort_before: steps.iter().copied().find(|step| step.is_final()),
             steps,
             refused,

@@ -3,24 +3,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
-use strait_replicator_core::copy::{Identity, Position, StateName};
+use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::topic_partition::TopicPartition;
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{HiddenTopicSearch, records_beyond, selected_topics};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
 use strait_replicator_flow::state_topic::StateTopic;
+use strait_replicator_flow::status::LedgerEntry;
 use strait_wire::batch::Record;
+use strait_wire::ids::Uuid;
 use tokio::sync::MappedMutexGuard;
 
 use super::known_state::KnownState;
 use super::outcome::NotDone;
 use crate::failover::{FailoverContext, way_back};
 
-/// Partitions that are read at the same time.
-pub(super) const READ_AT_ONCE: usize = 8;
+/// Partitions that are read at the same time. Each takes several round trips, and the memory of one fetch.
+pub(super) const READ_AT_ONCE: usize = 32;
 
 /// A topic and a partition.
 pub(super) type Place = (String, i32);
@@ -105,6 +109,49 @@ impl Leg {
             state.remove(removed).await.map_err(failed)?;
         }
         if written.is_empty() { Ok(()) } else { state.write(written).await.map_err(failed) }
+    }
+
+    /// Enters ranges into the ledger, each with its first and last offset.
+    pub(super) async fn record_losses(
+        &self,
+        reason: StateName,
+        ranges: Vec<(Place, i64, i64)>,
+    ) -> Result<(), NotDone> {
+        let (flow, source_cluster_id) = (self.flow.id(), self.source_id().await?);
+        let losses = ranges.into_iter().map(|((topic, partition), first, last)| {
+            Loss::new(reason, (first, last)).record(
+                &flow,
+                &source_cluster_id,
+                &TopicPartition { topic, partition },
+                unix_ms(),
+            )
+        });
+        self.write_state(losses.collect(), &[]).await
+    }
+
+    /// The same for losses that nobody has chosen. The status shows and counts them at once, as it does those of a running flow.
+    pub(super) async fn report_losses(
+        &self,
+        context: &FailoverContext,
+        reason: StateName,
+        ranges: Vec<(Place, i64, i64)>,
+    ) -> Result<(), NotDone> {
+        let (id, at_ms) = (self.flow.id(), unix_ms());
+        let status = context.status.flow(&id);
+        let listed = status.iter().flat_map(|status| status.ledger());
+        let listed = BTreeSet::from_iter(
+            listed.map(|one| ((one.topic.clone(), one.partition), one.first_offset, one.last_offset)),
+        );
+        self.record_losses(reason, ranges.clone()).await?;
+        for ((topic, partition), first_offset, last_offset) in
+            ranges.into_iter().filter(|range| !listed.contains(range))
+        {
+            let reason = reason.to_string();
+            context
+                .status
+                .record_loss(&id, LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms });
+        }
+        Ok(())
     }
 
     pub(super) fn selection(&self) -> &FlowSelection {
@@ -280,19 +327,53 @@ impl Leg {
         }
     }
 
+    /// A position in a log that the source has lost says nothing about the records that the source has now.
+    pub(super) async fn check_source_kept_log(&self, ends: &Offsets) -> Result<(), NotDone> {
+        let metadata = self.source.metadata().await;
+        let outdated = self.stored().await?.into_iter().filter_map(|(place, position)| {
+            let (end, ids) =
+                (*ends.get(&place)?, [metadata.topics.get(&place.0)?.id, position.source_topic_id]);
+            let is_recreated = ids[0] != ids[1] && !ids.contains(&Uuid::ZERO);
+            (end > 0 && (is_recreated || position.source_offset > end)).then_some((place, end))
+        });
+        let outdated: Offsets = outdated.collect();
+        if outdated.is_empty() {
+            return Ok(());
+        }
+        Err(NotDone::not_yet(format!(
+            "partitions at {} were truncated or created again, and their offsets may not have been copied: {}; see `strait flow describe {}`",
+            self.flow.source,
+            named(&outdated),
+            self.flow.id()
+        )))
+    }
+
     /// A flow notices that its target has lost records only when it next writes there, so an idle partition looks level.
     pub(super) async fn check_target_kept_copy(&self, context: &FailoverContext) -> Result<(), NotDone> {
         let id = self.flow.id();
-        let mut written = context.status.flow(&id).map(|status| status.partitions).unwrap_or_default();
-        written
-            .retain(|one| one.state != StateName::Paused && is_of_applications(&self.selection, &one.topic));
-        let topics =
-            Vec::from_iter(written.iter().map(|one| one.remote_topic.clone()).collect::<BTreeSet<_>>());
+        let at_source = self.source.metadata().await;
+        // Another daemon may copy some partitions, and only their stored positions are known here.
+        let stored = self.stored().await?.into_iter().filter(|((topic, _), position)| {
+            at_source.topics.get(topic).is_some_and(|topic| topic.id == position.source_topic_id)
+        });
+        let mut written: Offsets = stored
+            .map(|((topic, partition), position)| {
+                ((self.remote_topic(&topic), partition), position.target_offset)
+            })
+            .collect();
+        let is_moving = |topic: &str| {
+            at_source.topics.contains_key(topic)
+                && self.selection.selects(topic).is_selected()
+                && is_of_applications(&self.selection, topic)
+        };
+        let shown = context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
+        let shown = shown.filter(|one| one.state != StateName::Paused && is_moving(&one.topic));
+        written.extend(shown.filter_map(|one| Some(((one.remote_topic, one.partition), one.target_offset?))));
+        let topics = Vec::from_iter(BTreeSet::from_iter(written.keys().map(|(topic, _)| topic.clone())));
         self.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
         let ends = ends_at(&self.target, &self.flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
-        let lost = written.into_iter().filter_map(|one| {
-            let place = (one.remote_topic, one.partition);
-            let offsets = one.target_offset? - ends.get(&place)?;
+        let lost = written.into_iter().filter_map(|(place, copied_until)| {
+            let offsets = copied_until - ends.get(&place).copied().unwrap_or(0);
             (offsets > 0).then_some((place, offsets))
         });
         let lost: Offsets = lost.collect();
@@ -346,15 +427,29 @@ pub(super) async fn ends_at(
     topics: &[String],
     isolation: IsolationLevel,
 ) -> Result<Offsets, NotDone> {
-    let listed =
-        cluster.list_offsets(&places_of(cluster, topics).await, ListOffsetsAt::Latest, isolation).await;
-    let mut ends = Offsets::new();
-    for (place, end) in listed.map_err(|error| NotDone::at_cluster(alias, &error))? {
-        let end =
-            end.map_err(|error| NotDone::not_yet(format!("{}-{} at {alias}: {error}", place.0, place.1)))?;
-        ends.insert(place, end.offset);
+    offsets_at(cluster, alias, &places_of(cluster, topics).await, ListOffsetsAt::Latest, isolation).await
+}
+
+/// Where the logs of partitions start.
+pub(super) async fn starts_at(cluster: &Cluster, alias: &str, places: &[Place]) -> Result<Offsets, NotDone> {
+    offsets_at(cluster, alias, places, ListOffsetsAt::Earliest, IsolationLevel::ReadUncommitted).await
+}
+
+async fn offsets_at(
+    cluster: &Cluster,
+    alias: &str,
+    places: &[Place],
+    at: ListOffsetsAt,
+    isolation: IsolationLevel,
+) -> Result<Offsets, NotDone> {
+    let listed = cluster.list_offsets(places, at, isolation).await;
+    let mut offsets = Offsets::new();
+    for (place, found) in listed.map_err(|error| NotDone::at_cluster(alias, &error))? {
+        let found = found
+            .map_err(|error| NotDone::not_yet(format!("{}-{} at {alias}: {error}", place.0, place.1)))?;
+        offsets.insert(place, found.offset);
     }
-    Ok(ends)
+    Ok(offsets)
 }
 
 /// Passes each record from an offset on to `take`, as long as that returns true.
@@ -364,8 +459,12 @@ pub(super) async fn read_from(
     take: impl FnMut(Record) -> bool,
 ) -> Result<(), NotDone> {
     let leader = reader.leader().await.map_err(NotDone::not_yet)?;
-    let leader = leader
-        .ok_or_else(|| NotDone::not_yet(format!("{}-{} has no leader", reader.topic, reader.partition)))?;
+    let leader = leader.ok_or_else(|| {
+        NotDone::not_yet(format!(
+            "{}-{} has no leader, or its topic was deleted",
+            reader.topic, reader.partition
+        ))
+    })?;
     // Retention may have removed the first records.
     let from = from.max(reader.offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?);
     reader.read(&leader, from, take).await.map_err(NotDone::not_yet)
@@ -406,4 +505,9 @@ pub(super) fn newest_source_id(state: &State, flow: &str) -> Option<String> {
         _ => None,
     });
     sources.max().map(|(_, id)| id.clone())
+}
+
+/// The sequences of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
+pub(super) fn equal_offsets() -> Vec<(String, i32)> {
+    Alignment::default().to_names().map(|name| (name, 1)).collect()
 }

@@ -1,6 +1,7 @@
 //! Begins, approves and aborts operations, or says why that is not possible.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::time::Duration;
 
 use strait_failover::active_side::{ActiveRecord, UnknownSide};
@@ -8,20 +9,22 @@ use strait_failover::operation::{
     AbortError, Operation, OperationKind, OperationState, Options, Side, Superseded,
 };
 use strait_failover::readiness::Check;
+use strait_failover::role::DerivedFlow;
 use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
 
+use super::progress::application_topics;
 use super::steps::Steps;
+use super::third_cluster::{Elsewhere, Surroundings};
 use super::{FailoverOperations, WAITING, findings};
-use crate::control::{Author, ControlError, How};
-use crate::failover::pair::OPERATION;
-use crate::failover::way_back::with_moved_topics;
+use crate::control::{Author, ControlError, Document, How, OPERATION};
+use crate::failover::way_back::{derive, derive_for_role, narrowed, selection_of, with_moved_topics};
 
 /// Asks that a running operation is aborted.
-pub(super) const ABORT: &str = "operation-abort";
+pub(super) const ABORT: &Document<(String, String)> = &Document::new("operation-abort");
 /// How long the target is given to say which topics were copied.
 const TOPICS_LIMIT: Duration = Duration::from_secs(10);
 /// How long the last write of a superseded operation is waited for.
@@ -35,6 +38,8 @@ pub struct Asked {
     /// Patterns of the topics to move, by their names at the source; empty for all.
     pub topics: Vec<String>,
     pub is_drill: bool,
+    /// See [`Operation::is_move`].
+    pub is_move: bool,
     pub author: Author,
 }
 
@@ -72,6 +77,19 @@ pub enum OperationError {
     Target(String),
     #[error("flow {0} has no operation yet; `promote`, `failover`, `reverse` and `failback` start one")]
     None(String),
+    /// A move needs a decision of the user, or has nothing to do.
+    #[error("{0}")]
+    Undecided(String),
+    #[error(
+        "the clients of {topic} have moved to {cluster}, so this operation would open a second cluster for that topic. Move them from \
+         {cluster} instead. Only if {cluster} does not answer can you override this with --force"
+    )]
+    ActiveElsewhere { topic: String, cluster: String },
+    #[error(
+        "{topic} is a copy of a topic at {cluster} whose clients have not moved, so this operation would open a second cluster for that \
+         topic. Move them from {cluster} first, or leave the topic out with --topics; to move only the readers of the copy, add --force"
+    )]
+    OnlyCopy { topic: String, cluster: String },
     #[error("the operation is not waiting for an approval")]
     NotAwaited,
     #[error(
@@ -105,8 +123,41 @@ impl Asked {
         Ok(())
     }
 
+    /// Refuses to move topics whose clients work at a third cluster.
+    fn check_origin(&self, elsewhere: Vec<Elsewhere>) -> Result<(), OperationError> {
+        // Existing scripts fail the readers of an aggregate cluster over, and must not be stopped in an emergency.
+        let may_move_copies = self.options.force || self.is_emergency() && !self.is_move;
+        // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
+        let is_allowed =
+            |one: &Elsewhere| if one.have_left { self.options.force && one.is_lost } else { may_move_copies };
+        match elsewhere.into_iter().find(|one| !is_allowed(one)) {
+            Some(Elsewhere { topic, cluster, have_left: true, .. }) => {
+                Err(OperationError::ActiveElsewhere { topic, cluster })
+            }
+            Some(Elsewhere { topic, cluster, .. }) => Err(OperationError::OnlyCopy { topic, cluster }),
+            None => Ok(()),
+        }
+    }
+
     fn wrong_topics(&self, allowed: impl Into<String>) -> OperationError {
         OperationError::Option { key: "topics", value: self.topics.join(", "), allowed: allowed.into() }
+    }
+
+    /// The topics that were `moved` to a cluster fail over from it together, so patterns that name them all stand for the whole way back.
+    fn for_all_moved(&self, moved: &BTreeSet<String>, copied: &CopiedTopics) -> Result<Self, OperationError> {
+        let filter = self.filter(&self.topics)?;
+        let by_remote_name = BTreeSet::from_iter(
+            copied.iter().filter(|(remote, _)| filter.includes(remote)).map(|(_, topic)| topic),
+        );
+        match moved.iter().find(|topic| !filter.includes(topic) && !by_remote_name.contains(topic)) {
+            Some(topic) => Err(self.wrong_topics(format!("no topics, or patterns that also match {topic}, because all topics that have moved to the lost cluster fail over together"))),
+            None => Ok(Self { topics: Vec::new(), ..self.clone() }),
+        }
+    }
+
+    fn filter(&self, patterns: &[String]) -> Result<TopicFilter, OperationError> {
+        TopicFilter::new(patterns, &[])
+            .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))
     }
 
     /// The topics that the operation moves, given those that have moved before. An empty set stands for the whole flow.
@@ -128,9 +179,7 @@ impl Asked {
         };
         let mut scope = BTreeSet::new();
         for pattern in &self.topics {
-            let filter = TopicFilter::new(std::slice::from_ref(pattern), &[]);
-            let filter = filter
-                .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))?;
+            let filter = self.filter(std::slice::from_ref(pattern))?;
             let matching: Vec<&&String> = candidates.iter().filter(|topic| filter.includes(topic)).collect();
             if matching.is_empty() {
                 let side = self.kind.leaves().as_str();
@@ -147,11 +196,19 @@ impl Asked {
 impl FailoverOperations {
     /// Begins an operation, or stores it until somebody approves it.
     pub async fn request(&self, flow: &str, asked: Asked) -> Result<Operation, OperationError> {
-        let known = self.flow(flow)?;
         asked.check_options()?;
-        self.context.control.read_documents(flow).await?;
+        let (known, derived) = self.flow_for(flow, &asked).await?;
+        self.context.control.read_documents_at(&known.target, flow).await?;
         let copied = self.copied_topics(&known).await?;
         let mut operation = self.prepare(&known, &asked, &copied).await?;
+        if derived.is_some() {
+            let control = &self.context.control;
+            control
+                .change_role(&known.target, &known, |role| (role.is_held, role.derived) = (true, derived))
+                .await?;
+            control.adopt_derived(&known).await?;
+            operation.flow_ran = false;
+        }
         let reverse = self.context.applied_flow(&known.reversed().id());
         if known.operations_need_approval || reverse.is_some_and(|reverse| reverse.operations_need_approval) {
             operation.state = OperationState::AwaitingApproval;
@@ -165,6 +222,7 @@ impl FailoverOperations {
 
     /// Lets an operation begin that somebody else asked for.
     pub async fn approve(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
+        let flow = &self.flow_of_current(flow);
         let (known, author) = (self.flow(flow)?, &how.author.name);
         self.context.control.read_documents(flow).await?;
         let operation = self.latest(flow).ok_or_else(|| OperationError::None(flow.to_owned()))?;
@@ -183,6 +241,7 @@ impl FailoverOperations {
 
     /// Asks whoever carries an operation out to take back what was done.
     pub async fn abort(&self, flow: &str, how: &How) -> Result<Operation, OperationError> {
+        let flow = &self.flow_of_current(flow);
         let (control, author) = (&self.context.control, &how.author);
         self.flow(flow)?;
         control.read_documents(flow).await?;
@@ -196,7 +255,7 @@ impl FailoverOperations {
             reason => format!("by {}: {reason}", author.name),
         };
         if operation.state != OperationState::AwaitingApproval {
-            control.write_document(flow, ABORT, &(&operation.id, because)).await?;
+            control.write_document(flow, ABORT, &(operation.id.clone(), because)).await?;
             return Ok(operation);
         }
         operation.abort(because, unix_ms())?;
@@ -207,8 +266,16 @@ impl FailoverOperations {
         Ok(operation)
     }
 
+    fn flow_of_current(&self, flow: &str) -> String {
+        self.current(flow).map_or_else(|| flow.to_owned(), |operation| operation.flow)
+    }
+
     /// Stores an operation as the running one. If another has not ended, that one is superseded.
-    async fn begin(&self, flow: &Flow, mut operation: Operation) -> Result<Operation, OperationError> {
+    pub(super) async fn begin(
+        &self,
+        flow: &Flow,
+        mut operation: Operation,
+    ) -> Result<Operation, OperationError> {
         let (id, context) = (flow.id(), &self.context);
         let storing = self.lock_stored(&id).await;
         let record = context.active_record(flow).ok().flatten();
@@ -221,7 +288,9 @@ impl FailoverOperations {
             let side_of = |alias: &str| if alias == flow.source { Side::Source } else { Side::Target };
             let (writes, groups) = (record.writes_at().map(side_of), side_of(record.cluster(record.groups)));
             operation.supersedes = Some(Superseded { id: record.operation.clone(), writes, groups });
-            operation.already_moved = record.moved_topics;
+            if record.flow() == id {
+                operation.already_moved = record.moved_topics;
+            }
         }
         context.control.write_document(&id, OPERATION, &operation).await?;
         drop(storing);
@@ -239,7 +308,7 @@ impl FailoverOperations {
                 context.control.write_document(&id, OPERATION, &operation).await?;
             }
         }
-        if !context.control.documents(&id, WAITING).is_empty() {
+        if context.control.has_document(&id, WAITING) {
             context.control.remove_document(&id, WAITING).await?;
         }
         Ok(operation)
@@ -247,6 +316,45 @@ impl FailoverOperations {
 
     pub(super) fn flow(&self, flow: &str) -> Result<Flow, OperationError> {
         self.context.applied_flow(flow).ok_or_else(|| OperationError::NoFlow(flow.to_owned()))
+    }
+
+    /// The flow of an operation. If the active cluster is lost before anything has copied back from it, a failover derives the way
+    /// back itself, and the caller stores that.
+    pub(super) async fn flow_for(
+        &self,
+        id: &str,
+        asked: &Asked,
+    ) -> Result<(Flow, Option<DerivedFlow>), OperationError> {
+        let (context, role) = (&self.context, self.context.control.role(id));
+        let is_missing = context.applied_flow(id).is_none() || role.derived.is_some() && role.is_held;
+        let forward =
+            context.control.applied_flows().flows.iter().find(|flow| flow.reversed().id() == id).cloned();
+        // A move of single topics may have left the way back narrower than the flow that has run since.
+        let is_needed =
+            asked.is_emergency() || asked.kind == OperationKind::Failback && role.derived.is_some();
+        let may_have_moved = |forward: &Flow| context.active_record(forward) != Ok(None);
+        let Some(forward) = forward.filter(|forward| is_missing && is_needed && may_have_moved(forward))
+        else {
+            return Ok((self.flow(id)?, None));
+        };
+        let (moved, forward) = (context.control.role(&forward.id()).moved_topics, with_moved_topics(forward));
+        let forward =
+            if moved.is_empty() || !asked.is_emergency() { forward } else { narrowed(forward, &moved) };
+        let failed = |error: &dyn Display| OperationError::Target(error.to_string());
+        let home = context.connect(&forward.source).await.map_err(|error| failed(&error))?;
+        let metadata = home.refresh(None).await.map_err(|error| failed(&error))?;
+        let selection = selection_of(&forward).map_err(OperationError::Target)?;
+        let names = |topic: String| {
+            let remote = selection.policy.remote_topic(forward.name_of_source(), &topic);
+            (topic, remote)
+        };
+        let copied = application_topics(&selection, &metadata).into_iter().map(names).collect();
+        let derived = derive_for_role(&forward, &copied).map_err(OperationError::Target)?;
+        Ok((derive(&forward, &copied).map_err(OperationError::Target)?, Some(derived)))
+    }
+
+    pub(super) fn was_aborted_on_request(&self, operation: &Operation) -> bool {
+        self.context.control.intact_document(&operation.flow, ABORT).is_some_and(|(id, _)| id == operation.id)
     }
 
     /// The topics that a flow has copied, including those that have moved.
@@ -269,10 +377,20 @@ impl FailoverOperations {
         copied: &CopiedTopics,
     ) -> Result<Operation, OperationError> {
         let id = flow.id();
+        // An operation that cannot be parsed may be running.
+        for id in [&id, &flow.reversed().id()].into_iter().filter(|_| !asked.is_emergency()) {
+            self.context.control.document(id, OPERATION).map_err(ControlError::from)?;
+        }
         let record = match self.context.active_record(flow) {
             // A failover replaces a damaged record, and it needs nothing from the source.
             Err(_) if asked.is_emergency() => None,
             record => record?,
+        };
+        // Unlike the record, the role is known to a daemon that has never reached the lost cluster.
+        let moved_here = self.context.control.role(&flow.reversed().id()).moved_topics;
+        let asked = &match asked.is_emergency() && !asked.topics.is_empty() && !moved_here.is_empty() {
+            true => asked.for_all_moved(&moved_here, copied)?,
+            false => asked.clone(),
         };
         let moved = record
             .iter()
@@ -281,6 +399,14 @@ impl FailoverOperations {
             .collect();
         let topics = asked.scope(copied, &moved)?;
         self.check_turn(flow, asked, record.as_ref())?;
+        if asked.kind != OperationKind::Reverse {
+            let moving = copied.iter().filter(|(topic, _)| topics.is_empty() || topics.contains(*topic));
+            let moving = Vec::from_iter(
+                moving
+                    .map(|(topic, remote)| if asked.kind.leaves() == Side::Source { topic } else { remote }),
+            );
+            asked.check_origin(Surroundings::of(self, flow, asked.kind).elsewhere(moving).await)?;
+        }
         let reverse = self
             .context
             .reverse_of(&with_moved_topics(flow.clone()), copied)
@@ -306,13 +432,19 @@ impl FailoverOperations {
             .into_iter()
             .chain(self.stored(&id).map(|one| one.started_at_ms));
         let now_ms = earlier.map(|at_ms| at_ms + 1).fold(unix_ms(), i64::max);
+        let is_outbound = asked.kind.leaves() == Side::Source;
+        // On the way out, an abort must end the operation's hold even if a user has paused the flow as well.
+        let ran = |flow: &Flow| {
+            if is_outbound { !self.context.control.role(&flow.id()).is_held } else { !flow.paused }
+        };
         Ok(Operation {
             requested_by: asked.author.name.clone(),
             reason: asked.author.reason.clone(),
             is_drill: asked.is_drill,
+            is_move: asked.is_move,
             // The flow does not copy the topics that have moved.
-            flow_ran: !flow.paused && (topics.is_empty() || asked.kind.leaves() == Side::Source),
-            reverse_ran: reverse.existing.is_some_and(|reverse| !reverse.paused),
+            flow_ran: ran(flow) && (topics.is_empty() || is_outbound),
+            reverse_ran: reverse.existing.as_ref().is_some_and(ran),
             already_moved: &moved - &topics,
             topics,
             ..Operation::new(&id, asked.kind, asked.options, now_ms)
@@ -343,10 +475,31 @@ impl FailoverOperations {
         // Topics that were moved here with --topics can fail over to the cluster at which the others have stayed.
         let has_some_topics =
             record.is_some_and(|record| record.flow() != id && !record.moved_topics.is_empty());
+        let control = &self.context.control;
+        let awaits_reverse = control.role(&id).is_held
+            && record.is_some_and(|record| {
+                record.flow() != id
+                    && record.writes == Some(Side::Target)
+                    && control.role(&record.flow()).has_unsent
+            });
         match asked.kind.leaves() {
             Side::Source if has_some_topics && asked.is_emergency() && asked.topics.is_empty() => Ok(()),
             Side::Source if is_at_target => {
                 Err(OperationError::Already { flow: id, cluster: flow.target.clone() })
+            }
+            Side::Source if awaits_reverse && !asked.is_emergency() => {
+                Err(OperationError::Undecided(format!(
+                    "nothing has been copied to {0} since the failover; run `strait move {id} --to {0}`, which first brings it up to date",
+                    flow.target
+                )))
+            }
+            Side::Target if !has_moved && is_at_target && asked.kind == OperationKind::Failback => {
+                Err(OperationError::Undecided(format!(
+                    "clients came to {} by an operation of {reverse}, so {id} has nothing to fail back; run `strait move {id} --to {}`, or for a drill `strait flow run-drill {reverse} switchover`",
+                    flow.target,
+                    flow.source,
+                    reverse = flow.reversed().id()
+                )))
             }
             Side::Target if !has_moved => Err(OperationError::NotMoved { flow: id, kind: asked.kind }),
             Side::Source | Side::Target => Ok(()),

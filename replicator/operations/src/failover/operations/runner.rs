@@ -16,16 +16,15 @@ use super::outcome::{Done, NotDone, Tried};
 use super::request::ABORT;
 use super::steps::Steps;
 use super::{FailoverOperations, findings};
-use crate::control::ControlError;
+use crate::control::{ControlError, OPERATION};
 use crate::failover::FailoverContext;
 use crate::failover::hooks::{self, HookEvent};
-use crate::failover::pair::OPERATION;
 
 /// Between attempts of a step, and between looks for a request to abort.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// An attempt that has begun may finish this long after the deadline.
 const GRACE: Duration = Duration::from_secs(10);
-/// The limit for one attempt of a step that reads every unsent record, and cannot report progress meanwhile.
+/// The limit for one attempt of a step that reads records of every partition, and cannot report progress meanwhile.
 const READING_LIMIT: Duration = Duration::from_secs(30 * 60);
 /// A failover gives up the steps before it opens the target after this long. It leaves a margin above the 8 s in which the
 /// lease of a dead daemon ends.
@@ -232,7 +231,7 @@ impl Runner {
             Step::CommitGroups | Step::PauseFlow if *kind == OperationKind::Failover && !is_drill => {
                 (EMERGENCY_LIMIT, EMERGENCY_LIMIT)
             }
-            Step::CountUnsent | Step::SettleUnsent => (limit, READING_LIMIT),
+            Step::CountUnsent | Step::SettleUnsent | Step::CompareRecords => (limit, READING_LIMIT),
             _ => (limit, limit + Duration::from_millis(options.quiet_ms) + GRACE),
         }
     }
@@ -285,6 +284,6 @@ impl Runner {
 fn abort_asked(context: &FailoverContext, operation: &Operation) -> Option<String> {
     let is_possible = operation.can_abort().is_ok() && operation.aborted_because.is_none();
     let (id, because): (String, String) =
-        context.control.document(&operation.flow, ABORT).filter(|_| is_possible)?;
+        context.control.intact_document(&operation.flow, ABORT).filter(|_| is_possible)?;
     (id == operation.id).then_some(because)
 }

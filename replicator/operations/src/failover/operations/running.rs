@@ -3,21 +3,24 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, json};
-use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
+use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
+use strait_failover::role::Role;
 use strait_failover::way_back::{WayBack, is_moved_pattern, moved_patterns};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::state_record::{Key, Setting, Value};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::state_topic::{Isolation, StateTopic};
+use strait_replicator_flow::status::Subject;
 use tokio::time::Instant;
 
 use super::outcome::{Done, NotDone, Tried, unchanged};
-use super::settle;
+use super::resumption::pass_returned;
 use super::steps::Steps;
+use super::{deleted_topics, settle};
 use crate::control::Edit;
-use crate::failover::way_back::{DERIVED, Reverse, narrowed, with_moved_topics};
+use crate::failover::way_back::{Reverse, derive_for_role, narrowed, with_moved_topics};
 
 /// The states of a flow that copies.
 const COPYING: [StateName; 6] = [
@@ -29,22 +32,41 @@ const COPYING: [StateName; 6] = [
     StateName::BlockedByTransaction,
 ];
 
+/// The states of a partition that waits for a person.
+const STOPPED: [StateName; 5] = [
+    StateName::RetentionGap,
+    StateName::Recreated,
+    StateName::Truncated,
+    StateName::Diverged,
+    StateName::Refused,
+];
+
 impl Steps {
     /// Stops copying the operation's topics from the source.
     pub(super) async fn stop_forward(&self) -> Tried {
         let flow = self.configured_flow()?;
+        let is_failover = self.asked.kind == OperationKind::Failover;
+        if is_failover {
+            self.change_role(&flow, |role| (role.has_unsent, role.unsent_records) = (true, None)).await?;
+        }
         let found = if self.is_partial() {
             let moved = self.all_moved();
-            if !excludes_exactly(&flow, &moved) {
+            if !self.copies_all_but(&flow, &moved) {
                 self.halt(&flow).await?;
-                self.change_forward(&moved, false).await?;
+                self.release(&flow, &moved).await?;
             }
             format!("{} excludes the {} topics that have moved", self.id, moved.len())
         } else {
-            self.halt(&flow).await?;
-            if !excludes_exactly(&flow, &BTreeSet::new()) {
-                self.change_forward(&BTreeSet::new(), true).await?;
+            if is_failover && self.context.control.is_derived(&self.id) {
+                // The lost cluster may never have passed on that it holds the opposite flow.
+                let (control, opposite) = (&self.context.control, flow.reversed());
+                control
+                    .change_role(&flow.target, &opposite, |role| role.is_held = true)
+                    .await
+                    .map_err(NotDone::not_yet)?;
             }
+            self.halt(&flow).await?;
+            self.exclude(&flow, &BTreeSet::new()).await?;
             format!("{} is paused", self.id)
         };
         Ok(Done { found, has_changed: self.asked.flow_ran })
@@ -56,29 +78,47 @@ impl Steps {
         prepare: impl AsyncFnOnce() -> Result<(), NotDone>,
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
-        if flow.paused || !excludes_exactly(&flow, &self.asked.already_moved) {
+        if !self.copies_all_but(&flow, &self.asked.already_moved) || flow.paused {
             self.halt(&flow).await?;
             prepare().await?;
-            self.change_forward(&self.asked.already_moved, false).await?;
+            self.end_pause(&flow).await?;
+            self.release(&flow, &self.asked.already_moved).await?;
         }
         Ok(())
     }
 
-    pub(super) async fn run_flow(&self, operation: &Operation, findings: &Findings) -> Tried {
-        let is_aborting = operation.state == OperationState::Aborting;
-        let prepare = async || {
-            if !is_aborting {
+    pub(super) async fn run_flow(&self, operation: &Operation, findings: &mut Findings) -> Tried {
+        let flow = self.configured_flow()?;
+        if operation.state == OperationState::Aborting {
+            self.restore(&flow, &operation.already_moved).await?;
+        } else {
+            let prepare = async || {
                 self.finish_repair().await?;
                 settle::record_dropped(self, findings).await?;
+                deleted_topics::forget_positions(&self.leg(Direction::Forward).await?).await?;
                 self.position_new_partitions().await?;
-                self.carry_shifts_back().await?;
+                self.position_recreated_topics(findings).await?;
+                pass_returned(self, Direction::Forward, findings).await?;
+                self.note_reopened(Direction::Forward).await?;
+                self.carry_shifts_back().await
+            };
+            self.start_forward(prepare).await?;
+            match self.await_copying(&self.id, Side::Target).await {
+                // With equal offsets, a recreated topic waits for the recopy that the report asks for.
+                Err(stopped)
+                    if self.has_stopped_partition(&self.id) && !self.recreated_topics().await?.is_empty() =>
+                {
+                    findings.note_gap(stopped.reason)
+                }
+                copying => copying?,
             }
-            Ok(())
-        };
-        self.start_forward(prepare).await?;
-        if !is_aborting {
-            self.await_copying(&self.id, Side::Target).await?;
         }
+        let has_settled = operation.kind == OperationKind::Failback;
+        self.change_role(&flow, |role| {
+            role.has_unsent &= !operation.already_moved.is_empty();
+            role.unsent_records.take_if(|_| has_settled);
+        })
+        .await?;
         Ok(Done { found: format!("{} copies", self.id), has_changed: !operation.flow_ran })
     }
 
@@ -100,7 +140,7 @@ impl Steps {
             return unchanged(format!("{id} keeps copying the other topics that have moved"));
         }
         let is_two_way = self.context.flow_of_file(&id).is_some_and(|flow| !flow.paused)
-            && !self.reverse_for(&self.flow()?).await?.is_derived;
+            && ![&id, &self.id].into_iter().any(|id| self.context.control.is_derived(id));
         if is_failback && is_two_way {
             return unchanged(format!("the reverse flow {id} keeps running as configured"));
         }
@@ -112,11 +152,21 @@ impl Steps {
         let flow = with_moved_topics(self.configured_flow()?);
         let id = flow.reversed().id();
         if operation.state == OperationState::Aborting {
-            self.context.set_paused(&id, false, self.author()).await.map_err(NotDone::not_yet)?;
+            if let Some(reverse) = self.context.applied_flow(&id) {
+                self.restore(&reverse, &BTreeSet::new()).await?;
+            }
         } else {
             let flow = if self.is_partial() { narrowed(flow, &self.all_moved()) } else { flow };
             self.start_reverse(&flow, Some(findings)).await?;
-            self.await_copying(&id, Side::Source).await?;
+            match self.await_copying(&id, Side::Source).await {
+                // An abort would stop the copy of all other partitions too.
+                Err(stopped)
+                    if operation.kind == OperationKind::Reverse && self.has_stopped_partition(&id) =>
+                {
+                    findings.note_gap(stopped.reason)
+                }
+                copying => copying?,
+            }
         }
         Ok(Done { found: format!("{id} copies"), has_changed: !operation.reverse_ran })
     }
@@ -132,26 +182,56 @@ impl Steps {
                 "the reverse flow {id} would not replicate records back to the source: {reason}"
             )));
         }
-        let mut settings = reverse.settings_to_store(&self.baseline(&flow.reversed()));
-        settings.extend(existing.as_ref().and_then(|existing| self.exclusion(existing, &BTreeSet::new())));
-        let must_refill = self.pending_repair().is_some_and(|repair| !repair.is_refill_begun);
-        if existing.as_ref().is_some_and(|existing| !existing.paused) && settings.is_empty() && !must_refill {
-            return Ok(());
-        }
+        let (control, none) = (&self.context.control, BTreeSet::new());
+        let derived = match reverse.is_derived {
+            true => Some(derive_for_role(flow, &self.copied_by(flow).await?).map_err(NotDone::lasting)?),
+            false => None,
+        };
+        let role = control.role(&id);
+        let changed = control.flow(&id).map(|desired| desired.changed).unwrap_or_default();
+        let corrections = reverse.corrections(|key| changed.contains_key(key));
+        let must_refill = self.pending_repair()?.is_some_and(|repair| !repair.is_refill_begun);
         if let Some(existing) = existing {
+            let is_current = role.derived == derived
+                && corrections.is_empty()
+                && !must_refill
+                && !(findings.is_some()
+                    && *way_back == WayBack::Inverse
+                    && self.reverse_lacks_positions().await?);
+            if is_current && !existing.paused && self.copies_all_but(existing, &none) {
+                return Ok(());
+            }
             self.halt(existing).await?;
         }
         if let Some(findings) = findings {
+            if existing.is_some() && !must_refill && !self.is_partial() {
+                self.finish_repair_of(&id).await?;
+            }
+            if existing.is_some() && self.pending_repair()?.is_none() {
+                deleted_topics::forget_positions(&self.leg(Direction::Back).await?).await?;
+            }
             self.position_reverse(way_back, findings).await?;
+            if role.has_unsent && !must_refill {
+                settle::skip_outdated_back(self, findings).await?;
+            }
+            let is_emptied = self.pending_repair()?.is_some_and(|repair| repair.is_rebuilt);
+            if (!role.has_unsent || is_emptied) && (existing.is_none() || role.is_held) {
+                self.note_reopened(Direction::Back).await?;
+            }
+            if existing.is_some() {
+                pass_returned(self, Direction::Back, findings).await?;
+            }
         }
-        settings.insert("paused".to_owned(), self.context.paused_setting(&id, false));
-        if existing.is_some() {
-            return self.edit(&id, Edit::Change(settings)).await;
+        if !corrections.is_empty() {
+            self.edit(&id, Edit::Change(corrections)).await?;
         }
-        settings
-            .extend([("source".to_owned(), json!(flow.target)), ("target".to_owned(), json!(flow.source))]);
-        self.edit(&id, Edit::Create(settings)).await?;
-        self.context.control.write_document(&id, DERIVED, &true).await.map_err(NotDone::not_yet)
+        if derived.is_some() {
+            self.change_role(&reverse.flow, |role| (role.is_held, role.derived) = (true, derived)).await?;
+            control.adopt_derived(&reverse.flow).await.map_err(NotDone::not_yet)?;
+        }
+        self.end_pause(&reverse.flow).await?;
+        self.change_role(&reverse.flow, |role| role.has_unsent = false).await?;
+        self.release(&reverse.flow, &none).await
     }
 
     /// The topics that are at the target once this operation has moved its own there.
@@ -159,36 +239,59 @@ impl Steps {
         &self.asked.already_moved | &self.asked.topics
     }
 
-    /// The settings that a flow has where nothing is stored.
-    fn baseline(&self, flow: &Flow) -> Flow {
-        self.context.flow_of_file(&flow.id()).unwrap_or_else(|| Flow::new(&flow.source, &flow.target))
+    pub(super) async fn change_role(
+        &self,
+        flow: &Flow,
+        change: impl FnOnce(&mut Role),
+    ) -> Result<(), NotDone> {
+        self.context.control.change_role(&flow.target, flow, change).await.map_err(NotDone::not_yet)
     }
 
-    async fn change_forward(&self, excluded: &BTreeSet<String>, is_paused: bool) -> Result<(), NotDone> {
-        let flow = self.configured_flow()?;
-        let mut settings =
-            Map::from_iter([("paused".to_owned(), self.context.paused_setting(&self.id, is_paused))]);
-        settings.extend(self.exclusion(&flow, excluded));
-        self.edit(&self.id, Edit::Change(settings)).await
+    /// Whether moves let the flow copy exactly the topics that have not moved.
+    fn copies_all_but(&self, flow: &Flow, moved: &BTreeSet<String>) -> bool {
+        let excluded = flow.topics_exclude.iter().filter(|pattern| is_moved_pattern(pattern));
+        !self.context.control.role(&flow.id()).is_held && excluded.eq(&moved_patterns(moved))
     }
 
-    /// The setting with which a flow leaves out exactly these moved topics; `None` if it already does.
-    fn exclusion(&self, flow: &Flow, moved: &BTreeSet<String>) -> Option<(String, serde_json::Value)> {
-        if excludes_exactly(flow, moved) {
-            return None;
+    async fn release(&self, flow: &Flow, moved: &BTreeSet<String>) -> Result<(), NotDone> {
+        self.exclude(flow, moved).await?;
+        self.change_role(flow, |role| role.is_held = false).await
+    }
+
+    /// Makes a held flow leave out exactly these topics. Version 0.3.0 stored them as a change of `topics_exclude`.
+    async fn exclude(&self, flow: &Flow, moved: &BTreeSet<String>) -> Result<(), NotDone> {
+        self.change_role(flow, |role| role.moved_topics.clone_from(moved)).await?;
+        let Some(stored) = self.change_of(flow, "topics_exclude") else { return Ok(()) };
+        let mut patterns: Vec<String> = serde_json::from_str(&stored.value).unwrap_or_default();
+        if patterns.extract_if(.., |pattern| is_moved_pattern(pattern)).count() == 0 {
+            return Ok(());
         }
-        let patterns = [with_moved_topics(flow.clone()).topics_exclude, moved_patterns(moved)].concat();
-        let differs = patterns != self.baseline(flow).topics_exclude;
-        Some(("topics_exclude".to_owned(), json!(differs.then_some(patterns))))
+        self.edit(&flow.id(), Edit::Change(Map::from_iter([("topics_exclude".to_owned(), json!(patterns))])))
+            .await
     }
 
-    /// Pauses a flow and waits until nobody writes for it. An owner that no longer renews its lease is locked out.
+    /// Takes a hold back. The pause of a user stays, but version 0.3.0 held a flow by pausing it.
+    async fn restore(&self, flow: &Flow, moved: &BTreeSet<String>) -> Result<(), NotDone> {
+        if self.change_of(flow, "paused").is_some_and(|pause| pause.reason == self.author().reason) {
+            self.end_pause(flow).await?;
+        }
+        self.release(flow, moved).await
+    }
+
+    /// The active cluster needs a copy, so a move also resumes a flow that a user or the configuration file has paused.
+    async fn end_pause(&self, flow: &Flow) -> Result<(), NotDone> {
+        self.context.set_paused(&flow.id(), false, self.author()).await.map_err(NotDone::not_yet)
+    }
+
+    fn change_of(&self, flow: &Flow, key: &str) -> Option<Setting> {
+        self.context.control.flow(&flow.id())?.changed.remove(key)
+    }
+
+    /// Holds a flow and waits until nobody writes for it. An owner that no longer renews its lease is locked out.
     async fn halt(&self, flow: &Flow) -> Result<(), NotDone> {
         let id = flow.id();
         let target = self.cluster(if id == self.id { Side::Target } else { Side::Source }).await?;
-        if !flow.paused {
-            self.context.set_paused(&id, true, self.author()).await.map_err(NotDone::not_yet)?;
-        }
+        self.change_role(flow, |role| role.is_held = true).await?;
         let failed = |error| NotDone::at_cluster(&flow.target, &error);
         let (known, looked_at) = (self.state(&flow.target), Instant::now());
         let state = known.read(&target, &flow.target, Isolation::OutsideTransactions).await?;
@@ -209,7 +312,16 @@ impl Steps {
         Ok(())
     }
 
-    /// Waits until a flow copies. A worker whose own shards are empty stays `waiting`, so there the owners of the shards count.
+    /// Whether a flow runs, and is not shown as copying only because a partition waits for a person.
+    fn has_stopped_partition(&self, id: &str) -> bool {
+        self.context.status.flow(id).is_some_and(|status| {
+            STOPPED.contains(&status.state)
+                && status.errors.iter().any(|error| error.subject == Subject::Partition)
+        })
+    }
+
+    /// Waits until a flow copies. A worker whose own shards are empty stays `waiting`, and a daemon can stay `fenced`, so there
+    /// the owners of the shards count.
     async fn await_copying(&self, id: &str, writes_to: Side) -> Result<(), NotDone> {
         let status =
             self.context.status.flow(id).ok_or_else(|| NotDone::not_yet(format!("{id} has not started")))?;
@@ -217,7 +329,9 @@ impl Steps {
             return Ok(());
         }
         let is_shared = !self.context.control.configuration().worker_group.is_empty();
-        if is_shared && status.state == StateName::Waiting && status.errors.is_empty() {
+        if is_shared && status.state == StateName::Waiting && status.errors.is_empty()
+            || status.state == StateName::Fenced
+        {
             let (target, known) = (self.cluster(writes_to).await?, self.state(&status.target));
             let state = known.read(&target, &status.target, Isolation::OutsideTransactions).await?;
             let mut shards = state.all_lease_renewals().filter(|(shard, _)| is_shard_of(shard, id));
@@ -238,8 +352,4 @@ impl Steps {
 
 fn is_shard_of(shard: &str, flow: &str) -> bool {
     shard.parse::<Shard>().is_ok_and(|shard| shard.flow == flow)
-}
-
-fn excludes_exactly(flow: &Flow, moved: &BTreeSet<String>) -> bool {
-    flow.topics_exclude.iter().filter(|pattern| is_moved_pattern(pattern)).eq(&moved_patterns(moved))
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_client::Cluster;
 use strait_failover::jump::Growth;
+use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, Isolation};
 use strait_replicator_flow::flow::ask_source_ends;
@@ -15,10 +16,12 @@ use tracing::debug;
 
 use super::FailoverOperations;
 use super::progress::{Place, application_topics, places_of, selection_of};
+use crate::control::Document;
 use crate::failover::FailoverContext;
 use crate::failover::readiness::Clusters;
+use crate::failover::way_back::derive;
 
-const DOCUMENT: &str = "source-growth";
+const DOCUMENT: &Document<Growths> = &Document::new("source-growth");
 /// Between measurements. It grows by a second for each [`PARTITIONS_PER_SECOND`].
 const INTERVAL: Duration = Duration::from_secs(1);
 const PARTITIONS_PER_SECOND: usize = 2_000;
@@ -57,7 +60,7 @@ impl SourceGrowth {
     /// The highest end that each source partition is assumed to have now. One that was never measured is missing.
     pub(super) fn likely_ends(&self, context: &FailoverContext, flow: &Flow) -> BTreeMap<Place, i64> {
         let (id, now_ms) = (flow.id(), unix_ms());
-        let stored: Growths = context.control.document(&id, DOCUMENT).unwrap_or_default();
+        let stored = context.control.intact_document(&id, DOCUMENT).unwrap_or_default();
         let measured = self.flows().get(&id).cloned().unwrap_or_default().growths;
         let mut ends = BTreeMap::new();
         for (topic, partition, growth) in stored.iter().chain(measured.iter()) {
@@ -73,7 +76,19 @@ impl SourceGrowth {
         let mut interval = INTERVAL;
         for round in (0..SLOW_INTERVALS).cycle() {
             let applied = operations.context.control.applied_flows();
-            let flows = Vec::from_iter(applied.flows.iter().filter(|flow| flow.may_keep_offsets()));
+            let configured = applied.flows.iter().filter(|flow| flow.may_keep_offsets());
+            // After a failover, the active cluster grows long before a reverse flow exists.
+            let lacks_way_back = |flow: &&Flow| {
+                operations.context.applied_flow(&flow.reversed().id()).is_none()
+                    && operations.is_failed_over(flow).is_ok_and(|is_failed_over| is_failed_over)
+            };
+            let ways_back = Vec::from_iter(
+                configured
+                    .clone()
+                    .filter(lacks_way_back)
+                    .filter_map(|flow| derive(flow, &CopiedTopics::new()).ok()),
+            );
+            let flows = Vec::from_iter(configured.chain(&ways_back));
             self.flows().retain(|id, _| flows.iter().any(|flow| flow.id() == *id));
             let refresh = interval * SLOW_INTERVALS;
             let all = flows.iter().map(|flow| self.measure(operations, &clusters, flow, round == 0, refresh));
@@ -101,7 +116,7 @@ impl SourceGrowth {
         let Ok((topics, answers)) = asked else { return 0 };
         let (now_ms, partitions) = (unix_ms(), answers.len());
         let Measured { mut growths, is_interrupted } = self.flows().get(&id).cloned().unwrap_or_default();
-        let stored: Growths = context.control.document(&id, DOCUMENT).unwrap_or_default();
+        let stored = context.control.intact_document(&id, DOCUMENT).unwrap_or_default();
         // A partition that does not answer keeps what an earlier process knew of it.
         let mut to_store = stored.clone();
         let (refresh_ms, mut is_outdated) = (i64::try_from(refresh.as_millis()).unwrap_or(i64::MAX), false);
@@ -117,7 +132,7 @@ impl SourceGrowth {
             }
         }
         self.flows().insert(id.clone(), Measured { growths, is_interrupted: false });
-        if is_outdated && !context.is_away(&flow.target) {
+        if is_outdated && !context.is_away(&flow.target) && context.applied_flow(&id).is_some() {
             store(context, &id, &to_store).await;
         }
         partitions

@@ -17,7 +17,8 @@ use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, application_topics, is_of_applications, selection_of};
 use super::reader::GroupProgress;
-use crate::control::{Author, Edit, How};
+use super::unmapped::UnmappedOffsets;
+use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
 use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
 
@@ -36,6 +37,7 @@ pub(super) struct Steps {
     pub(super) liveness: OwnerLiveness,
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
+    pub(super) unmapped_offsets: UnmappedOffsets,
 }
 
 impl Steps {
@@ -50,12 +52,27 @@ impl Steps {
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),
+            unmapped_offsets: UnmappedOffsets::default(),
         }
+    }
+
+    /// For work between operations that does not depend on the ids of the clusters.
+    pub(super) fn accepting_any_cluster(self) -> Self {
+        Self { identified: [(); 2].map(OnceCell::from), ..self }
     }
 
     /// Whether the operation moves only some topics of the flow.
     pub(super) fn is_partial(&self) -> bool {
         !self.asked.topics.is_empty()
+    }
+
+    /// Whether the groups of a failover's topics were at the target before it began. If only single topics had moved to its source, the
+    /// record of the pair speaks of the other topics.
+    pub(super) fn have_groups_arrived(&self) -> Result<bool, NotDone> {
+        let moved_to_source =
+            self.context.control.role(&self.configured_flow()?.reversed().id()).moved_topics;
+        Ok(moved_to_source.is_empty()
+            && self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target))
     }
 
     /// The flow as it is configured now.
@@ -160,9 +177,9 @@ impl Steps {
         let metadata = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
         let outgoing = selection_of(&self.flow_of(side.outgoing()).await?)?;
         let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
-        if side == Side::Target {
-            topics.extend(self.copied_by(&self.flow()?).await?.into_values());
-        }
+        // The reverse flow creates a topic again that the source has deleted, so that one is closed too.
+        let copied = self.copied_by(&self.flow()?).await?.into_iter();
+        topics.extend(copied.map(|(topic, remote)| if side == Side::Source { topic } else { remote }));
         Ok(topics.into_iter().collect())
     }
 
@@ -172,8 +189,12 @@ impl Steps {
     }
 
     /// Stores a document of the flow at its target.
-    pub(super) async fn store(&self, name: &str, document: &impl serde::Serialize) -> Result<(), NotDone> {
-        self.context.control.write_document(&self.id, name, document).await.map_err(NotDone::not_yet)
+    pub(super) async fn store<T: serde::Serialize>(
+        &self,
+        document: &Document<T>,
+        content: &T,
+    ) -> Result<(), NotDone> {
+        self.context.control.write_document(&self.id, document, content).await.map_err(NotDone::not_yet)
     }
 
     pub(super) fn author(&self) -> Author {

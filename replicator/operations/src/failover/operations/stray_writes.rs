@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
+use strait_failover::operation::{Direction, Operation, OperationKind, Options};
 use strait_replicator_flow::clock::unix_ms;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, error};
 
 use super::outcome::NotDone;
-use super::progress::{Offsets, Place, named};
+use super::progress::{Offsets, Place, named, starts_at};
 use super::steps::Steps;
+use crate::control::OPERATION;
 use crate::failover::FailoverContext;
 
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -22,6 +23,7 @@ const LOOK_LIMIT: Duration = Duration::from_secs(20);
 const MOST_PARTITIONS: usize = 50;
 /// The log repeats the error at most this often.
 const LOG_INTERVAL_MS: i64 = 60_000;
+const NO_PRODUCER_ID: i64 = -1;
 
 /// When a stray write was last seen, by flow, with the time since which the source was supposed to be closed.
 #[derive(Clone, Default)]
@@ -59,7 +61,12 @@ impl StrayWrites {
                 else {
                     continue;
                 };
-                if record.writes != Some(Side::Target) && record.moved_topics.is_empty() {
+                // Until a promote has stopped the flow, the stored positions can be before the last records that the source rightly accepted.
+                let is_promoting = context
+                    .control
+                    .intact_document(&id, OPERATION)
+                    .is_some_and(|last| last.kind == OperationKind::Promote && !last.state.has_ended());
+                if !record.is_away() || is_promoting {
                     continue;
                 }
                 let known = before.remove(&id).filter(|watch| watch.since_ms == record.since_ms);
@@ -123,20 +130,33 @@ impl Watch {
         let ends = leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
         let new: Vec<Place> = ends.keys().filter(|place| !self.seen.contains_key(*place)).cloned().collect();
         if !new.is_empty() {
+            // After a planned move, even a record with an old timestamp is a stray one if it is behind the copy.
+            let is_planned = !self.steps.switch_point()?.is_unplanned;
+            let copied = if is_planned { leg.stored().await? } else { BTreeMap::new() };
+            let starts = starts_at(&leg.source, &leg.flow.source, &new).await?;
             let first = leg
                 .source
                 .list_offsets(&new, ListOffsetsAt::Timestamp(self.since_ms), IsolationLevel::ReadUncommitted)
                 .await;
             for (place, first) in first.map_err(|error| leg.source_failed(&error))? {
                 let (Ok(first), Some(end)) = (first, ends.get(&place)) else { continue };
-                self.seen.insert(place, if first.offset < 0 { *end } else { first.offset });
+                let first = if first.offset < 0 { *end } else { first.offset };
+                let copy_end = copied
+                    .get(&place)
+                    .zip(starts.get(&place))
+                    .map(|(position, start)| position.source_offset.max(*start));
+                self.seen.insert(place, copy_end.map_or(first, |copy_end| copy_end.min(first)));
             }
         }
         let grown =
             ends.into_iter().filter(|(place, end)| self.seen.get(place).is_some_and(|seen| seen < end));
         let (earlier, later): (Vec<_>, Vec<_>) = grown.partition(|(place, _)| *place <= self.cursor);
         // A flow publishes its producer id before it writes, so this is read after the ends.
-        let copies = Arc::new(leg.producers_at_source().await?);
+        let mut copies = leg.producers_at_source().await?;
+        // The copies of such a flow cannot be told from the records of a producer without idempotence.
+        let back = self.steps.context.applied_flow(&leg.flow.reversed().id());
+        copies.extend(back.filter(|back| !back.paused && !back.has_producer_id()).map(|_| NO_PRODUCER_ID));
+        let copies = Arc::new(copies);
         let mut found = Offsets::new();
         for (place, end) in later.into_iter().chain(earlier).take(MOST_PARTITIONS) {
             let (reader, from) = (leg.source_reader(&place).without(copies.clone()), self.seen[&place]);

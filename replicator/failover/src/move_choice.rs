@@ -1,0 +1,89 @@
+//! Chooses the operation that moves clients to a cluster. The rule is the same in both directions.
+
+use crate::active_side::ActiveRecord;
+use crate::operation::{OperationKind, Side};
+
+/// What is known about two clusters when somebody asks for a move from one to the other.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Situation<'a> {
+    /// `None` if clients have never moved, or if that is not known.
+    pub record: Option<&'a ActiveRecord>,
+    /// Clients are known never to have moved, and no flow copies to the destination.
+    pub have_never_left: bool,
+    /// The cluster that clients are to leave answers.
+    pub is_origin_up: bool,
+    pub is_operation_running: bool,
+    /// A flow copies from the destination to the other cluster.
+    pub is_destination_copied: bool,
+    /// Clients are back at the source of the configured flow, and nothing is left to settle from their last stay at its target.
+    pub is_at_rest: bool,
+}
+
+impl Situation<'_> {
+    /// The operation that moves clients to `destination`, or that gives it a copy if they are there. `None` if nothing is left to do.
+    ///
+    /// A failback belongs to the flow that leaves the destination, and the other operations to the flow that leads there.
+    pub fn operation_to(&self, destination: &str) -> Option<OperationKind> {
+        let have_arrived = self.record.map_or(self.have_never_left, |record| {
+            record.writes_at() == Some(destination) && record.moved_topics.is_empty()
+        });
+        if have_arrived && !self.is_operation_running {
+            let lacks_copy =
+                self.record.is_some_and(|record| record.target == destination) && !self.is_destination_copied;
+            return lacks_copy.then_some(OperationKind::Reverse);
+        }
+        let have_left_it = self.record.is_some_and(|record| {
+            record.source == destination
+                && (record.writes != Some(Side::Source) || !record.moved_topics.is_empty())
+        });
+        Some(match (self.is_origin_up, have_left_it && !self.is_at_rest) {
+            (false, _) => OperationKind::Failover,
+            (true, true) => OperationKind::Failback,
+            (true, false) => OperationKind::Promote,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use OperationKind::{Failback, Failover, Promote, Reverse};
+
+    use super::*;
+    use crate::operation::{Operation, Options};
+
+    #[test]
+    fn each_situation_has_its_operation_whichever_flow_moved_clients_last() {
+        for (home, away) in [("east", "west"), ("west", "east")] {
+            let at_home =
+                ActiveRecord::of(&Operation::new("", Promote, Options::default(), 0), (home, away), None);
+            let moved = ActiveRecord { writes: Some(Side::Target), ..at_home.clone() };
+            let split = ActiveRecord { moved_topics: ["orders".to_owned()].into(), ..at_home.clone() };
+            // The record, the destination, and the operation if the other cluster is up and if it is down.
+            for (record, destination, planned, unplanned) in [
+                (None, away, Some(Promote), Some(Failover)),
+                (Some(&at_home), away, Some(Promote), Some(Failover)),
+                (Some(&at_home), home, None, None),
+                (Some(&moved), home, Some(Failback), Some(Failover)),
+                (Some(&moved), away, None, None),
+                (Some(&split), away, Some(Promote), Some(Failover)),
+                (Some(&split), home, Some(Failback), Some(Failover)),
+            ] {
+                let down = Situation { record, is_destination_copied: true, ..Situation::default() };
+                assert_eq!(
+                    Situation { is_origin_up: true, ..down }.operation_to(destination),
+                    planned,
+                    "{record:?}"
+                );
+                assert_eq!(down.operation_to(destination), unplanned, "{record:?}");
+            }
+            let none = Situation::default();
+            assert_eq!(Situation { record: Some(&moved), ..none }.operation_to(away), Some(Reverse));
+            assert_eq!(Situation { have_never_left: true, ..none }.operation_to(home), None);
+            let at_rest = Situation { record: Some(&moved), is_origin_up: true, is_at_rest: true, ..none };
+            assert_eq!(at_rest.operation_to(home), Some(Promote));
+            let interrupted = Situation { record: Some(&at_home), is_operation_running: true, ..none };
+            assert_eq!(interrupted.operation_to(home), Some(Failover));
+        }
+    }
+}

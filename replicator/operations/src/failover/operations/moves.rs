@@ -1,0 +1,188 @@
+//! `strait move`: finds the operation that takes clients to a cluster, and copies back to the other cluster when that one returns.
+
+use std::time::Duration;
+
+use strait_failover::move_choice::Situation;
+use strait_failover::operation::{Operation, OperationKind, OperationState, Options, Unsent};
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
+use tokio::time::{sleep, timeout};
+use tracing::info;
+
+use super::outcome::NotDone;
+use super::steps::Steps;
+use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
+use crate::control::Author;
+use crate::failover::reports::REPORT;
+
+/// How long a move waits for a reverse that Strait has begun automatically.
+const REVERSE_LIMIT: Duration = Duration::from_secs(10);
+/// If such a reverse fails, it is begun again after this time, up to `MOST_ATTEMPTS` times.
+const RETRY_AFTER_MS: i64 = 30_000;
+const MOST_ATTEMPTS: usize = 5;
+
+/// A move that somebody asks for.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct AskedMove {
+    /// The alias of one of the flow's clusters.
+    pub to: String,
+    pub accepts_loss: bool,
+    pub options: Options,
+    pub topics: Vec<String>,
+    pub author: Author,
+}
+
+/// The operation for a move.
+struct Chosen {
+    flow: String,
+    asked: Asked,
+    /// A decision that the user has yet to make.
+    refusal: Option<OperationError>,
+}
+
+impl FailoverOperations {
+    /// Begins a move between the clusters of a flow, or stores it until somebody approves it.
+    pub async fn request_move(&self, flow: &str, asked: AskedMove) -> Result<Operation, OperationError> {
+        match self.choose(flow, asked).await? {
+            Chosen { refusal: Some(refusal), .. } => Err(refusal),
+            Chosen { flow, asked, .. } => self.request(&flow, asked).await,
+        }
+    }
+
+    /// Says what a move would do, and changes nothing.
+    pub async fn plan_move(&self, flow: &str, asked: AskedMove) -> Result<Plan, OperationError> {
+        let Chosen { flow, asked, refusal } = self.choose(flow, asked).await?;
+        let plan = self.plan(&flow, &asked).await?;
+        Ok(Plan { refused: plan.refused.or(refusal.map(|refusal| refusal.to_string())), ..plan })
+    }
+
+    async fn choose(&self, flow: &str, asked: AskedMove) -> Result<Chosen, OperationError> {
+        let AskedMove { to, accepts_loss, options, topics, author } = asked;
+        let named = self.flow(flow)?;
+        let inbound = match &to {
+            _ if to == named.target => named,
+            _ if to == named.source => named.reversed(),
+            _ => {
+                let allowed = format!("{} or {}, the clusters of {flow}", named.source, named.target);
+                return Err(OperationError::Option { key: "to", value: to, allowed });
+            }
+        };
+        let (context, from, outbound) = (&self.context, &inbound.source, inbound.reversed().id());
+        context.control.read_documents_at(&to, flow).await?;
+        let is_origin_up = context.answers(from).await;
+        if is_origin_up {
+            context.control.read_documents_at(from, flow).await?;
+            drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
+        }
+        let (record, mut situation) = (context.active_record(&inbound), Situation::default());
+        situation.record = record.as_ref().ok().and_then(Option::as_ref);
+        situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
+            && context.active_record(&inbound.reversed()) == Ok(None);
+        situation.is_origin_up = is_origin_up;
+        situation.is_operation_running = self.running_of(&inbound).is_some();
+        situation.is_destination_copied = self.is_copied_back(&inbound);
+        let role = context.control.role(&outbound);
+        situation.is_at_rest = role.is_settled_way_back() && self.is_copied_back(&inbound.reversed());
+        let kind = situation.operation_to(&to);
+        let kind = kind.ok_or_else(|| {
+            OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
+        })?;
+        let flow = if kind == OperationKind::Failback { outbound } else { inbound.id() };
+        // Only a reverse looks for records that the source has lost, and a promote would start the reverse flow behind them.
+        let leaving = context.control.role(&inbound.id());
+        let has_unsettled_topics =
+            leaving.has_unsent && !leaving.moved_topics.is_empty() && !situation.is_destination_copied;
+        let refusal = match kind {
+            OperationKind::Failover if !accepts_loss => Some(format!(
+                "{from} does not answer, so the records that it has accepted and Strait has not yet copied would be missing at {to} \
+                 (estimate: {}). To move anyway, add --accept-loss",
+                self.estimated_loss(&flow)
+            )),
+            OperationKind::Promote if has_unsettled_topics => Some(format!(
+                "some topics have failed over to {to} and are not copied back yet; run `strait flow reverse {flow}` first"
+            )),
+            OperationKind::Reverse if !is_origin_up => Some(format!(
+                "clients already work at {to}, and Strait cannot copy back to {from} because it does not answer"
+            )),
+            OperationKind::Failback if options.unsent == Unsent::Ask && topics.is_empty() => {
+                let unsent = role.unsent_records.filter(|records| *records > 0);
+                unsent.map(|records| {
+                    format!("{records} records exist only at {to}; add `--unsent drop`, `export` or `replay`")
+                })
+            }
+            _ => None,
+        };
+        let asked = Asked { kind, options, topics, is_drill: false, is_move: true, author };
+        Ok(Chosen { flow, asked, refusal: refusal.map(OperationError::Undecided) })
+    }
+
+    async fn await_own_reverse(&self, flow: &Flow) {
+        while self
+            .running_of(flow)
+            .is_some_and(|running| running.is_move && running.kind == OperationKind::Reverse)
+        {
+            sleep(INTERVAL).await;
+        }
+    }
+
+    /// Begins a reverse if an unplanned move has left the flow's source behind. Both clusters must be up.
+    pub(super) async fn copy_back(&self, flow: &Flow) -> Result<(), NotDone> {
+        let id = flow.id();
+        let Some(last) = self.stored(&id).filter(|last| self.is_reverse_due(flow, last)) else {
+            return Ok(());
+        };
+        let steps = Steps::new(self.context.clone(), &last);
+        if let Some(cluster_id) = steps.new_source_id().await? {
+            return Err(NotDone::lasting(format!(
+                "{} has returned with the new cluster id {cluster_id}; to fill it, run `strait move {id} --to {}`",
+                flow.source, flow.target
+            )));
+        }
+        let author = Author { name: "strait".to_owned(), reason: format!("{} has returned", flow.source) };
+        let options = Options { force: false, ..last.options };
+        let asked = Asked {
+            kind: OperationKind::Reverse,
+            options,
+            topics: Vec::new(),
+            is_drill: false,
+            is_move: true,
+            author,
+        };
+        let copied = self.copied_topics(flow).await.map_err(NotDone::not_yet)?;
+        self.context.control.read_documents(&id).await.map_err(NotDone::not_yet)?;
+        // Another daemon may have been faster.
+        if self.stored(&id).is_some_and(|stored| stored.id == last.id) {
+            // The approval of the move covers this.
+            let operation = self.prepare(flow, &asked, &copied).await.map_err(NotDone::not_yet)?;
+            self.begin(flow, operation).await.map_err(NotDone::not_yet)?;
+            info!(
+                flow = id,
+                cluster = flow.source,
+                "a cluster has returned after a move, so Strait brings it up to date"
+            );
+        }
+        Ok(())
+    }
+
+    fn is_reverse_due(&self, flow: &Flow, last: &Operation) -> bool {
+        if !last.is_move || !last.options.reverse || self.runs(flow) {
+            return false;
+        }
+        match (last.kind, last.state) {
+            (OperationKind::Failover, OperationState::Done) => true,
+            (OperationKind::Reverse | OperationKind::Failback, OperationState::Aborted) => {
+                let attempts = || {
+                    let ids = self.context.control.document_ids(&last.flow, REPORT).into_iter().rev();
+                    ids.take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count()
+                };
+                let was_stopped = last.kind == OperationKind::Reverse && self.was_aborted_on_request(last);
+                last.ended_at_ms < Some(unix_ms() - RETRY_AFTER_MS)
+                    && !self.is_copied_back(flow)
+                    && !was_stopped
+                    && attempts() < MOST_ATTEMPTS
+            }
+            _ => false,
+        }
+    }
+}

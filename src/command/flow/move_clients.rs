@@ -1,0 +1,176 @@
+//! `strait move`: one command that takes clients to a cluster, in either direction and whether or not the active cluster answers.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::failover::{
+    OperationArguments, TOPIC_COLUMNS, follow, show_plan, summary, tell_result, tell_step, tell_warnings,
+};
+use crate::command::daemon::{DaemonArguments, Request, flow, rows_of};
+use crate::command::kafka::{Output, print_answer};
+use crate::{Cause, Failure, output};
+
+#[derive(clap::Args)]
+pub(crate) struct Arguments {
+    /// A flow between the two clusters, in either direction. You can leave it out if the destination has flows with only one other cluster.
+    #[arg(value_parser = flow)]
+    flow: Option<String>,
+    /// The cluster at which clients are to work.
+    #[arg(long, value_name = "CLUSTER")]
+    to: String,
+    /// Move even if the active cluster does not answer. Records that it has accepted and Strait has not yet copied are then missing.
+    #[arg(long)]
+    accept_loss: bool,
+    /// What to do with records that exist only at the destination, because an earlier move with --accept-loss left them there.
+    #[arg(long, value_parser = ["drop", "export", "replay"])]
+    unsent: Option<String>,
+    /// Move only the clients of the topics that match this pattern, including their consumer groups; can be repeated.
+    #[arg(long, value_name = "PATTERN")]
+    topics: Vec<String>,
+    #[command(flatten)]
+    how: OperationArguments,
+    /// Output format. `wide` also prints each step, and `json` and `yaml` print the report.
+    #[arg(short, long, value_enum, default_value_t = Output::Table)]
+    output: Output,
+    #[command(flatten)]
+    daemon: DaemonArguments,
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { to, how, daemon, output, .. } = arguments;
+    let flow = match &arguments.flow {
+        Some(flow) => flow.clone(),
+        None => only_flow(&daemon.read(&["v1", "flows"])?, to)?,
+    };
+    let mut body = how.options(arguments.unsent.as_deref());
+    (body["to"], body["accept_loss"]) = (json!(to), json!(arguments.accept_loss));
+    if !arguments.topics.is_empty() {
+        body["topics"] = json!(arguments.topics);
+    }
+    let path = ["v1", "flows", &flow, "move"];
+    let post = |is_dry| {
+        how.change.begin(daemon, Request { method: "POST", body: Some(&body), ..Request::get(&path) }, is_dry)
+    };
+    if how.change.is_dry() {
+        return show_plan(*output, &post(true)?);
+    }
+    how.change.confirmed(how.yes, &format!("move clients to {to}"), &|| {
+        let plan = post(true)?;
+        if let Some(refused) = plan["refused"].as_str() {
+            return Err(Failure::known(Cause::Conflict, refused.to_owned()));
+        }
+        tell_warnings(&plan);
+        Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
+    })?;
+    let mut operation = post(false)?;
+    let flow = text(&operation, "flow").to_owned();
+    if !how.no_wait {
+        let topics =
+            Vec::from_iter(operation["topics"].as_array().into_iter().flatten().filter_map(Value::as_str));
+        if !topics.is_empty() {
+            output::tell(&format!("This move covers only these topics: {}.", topics.join(", ")));
+        }
+        let mut instructions = Instructions::default();
+        operation = follow(daemon, &flow, operation, |step| {
+            if *output == Output::Wide || step["is_incomplete"] == true {
+                tell_step(step);
+            }
+            instructions.after(step, to).iter().for_each(|line| output::tell(line));
+        })?;
+    }
+    show_end(arguments, &flow, &operation)
+}
+
+fn show_end(
+    Arguments { daemon, output, .. }: &Arguments,
+    flow: &str,
+    operation: &Value,
+) -> Result<(), Failure> {
+    let show = |answer| if output.is_whole() { print_answer(*output, answer) } else { Ok(()) };
+    if operation["ended_at_ms"].is_null() {
+        output::tell(&format!(
+            "The {}; `strait flow operation {flow}` shows its progress.",
+            summary(operation)
+        ));
+        return show(operation);
+    }
+    let report = daemon.read(&["v1", "flows", flow, "reports", text(operation, "id")])?;
+    show(&report)?;
+    match operation["aborted_because"].as_str() {
+        Some(because) => Err(Failure::known(Cause::Conflict, format!("the move was aborted: {because}"))),
+        None => tell_result(flow, &report),
+    }
+}
+
+fn text<'a>(value: &'a Value, key: &str) -> &'a str {
+    value[key].as_str().unwrap_or_default()
+}
+
+/// A flow between the destination and the one cluster that it is connected with.
+fn only_flow(answer: &Value, to: &str) -> Result<String, Failure> {
+    let flows = answer["flows"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let by_peer = flows.iter().rev().filter_map(|flow| match (text(flow, "source"), text(flow, "target")) {
+        (end, peer) | (peer, end) if end == to => Some((peer, text(flow, "id"))),
+        _ => None,
+    });
+    let allowed = match Vec::from_iter(BTreeMap::from_iter(by_peer).into_values()).as_slice() {
+        [only] => return Ok((*only).to_owned()),
+        [] => format!(
+            "a cluster of one of the flows ({})",
+            Vec::from_iter(flows.iter().map(|flow| text(flow, "id"))).join(", ")
+        ),
+        several => format!("the name of a flow too, because {to} has several: {}", several.join(", ")),
+    };
+    Err(Failure::WrongInput(format!("error: --to {to}: expected {allowed}")))
+}
+
+/// Tells the operator when each kind of client is to move.
+#[derive(Default)]
+struct Instructions {
+    is_open: bool,
+    has_offsets: bool,
+}
+
+impl Instructions {
+    fn after(&mut self, step: &Value, to: &str) -> Vec<String> {
+        let mut lines = Vec::new();
+        match text(step, "step") {
+            "open_target" | "open_source" => {
+                self.is_open = true;
+                lines.push(format!("Move producers to {to} now."));
+            }
+            "commit_groups" | "sync_groups" | "sync_groups_back" => self.has_offsets = true,
+            _ => return lines,
+        }
+        lines.extend((self.is_open && self.has_offsets).then(|| format!("Move consumers to {to} now.")));
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consumers_move_once_the_cluster_is_open_and_has_their_offsets() {
+        for steps in
+            [["commit_groups", "pause_flow", "open_target"], ["open_source", "sync_groups_back", "run_flow"]]
+        {
+            let mut instructions = Instructions::default();
+            let lines = steps.map(|step| instructions.after(&json!({ "step": step }), "west")).concat();
+            assert_eq!(lines, ["Move producers to west now.", "Move consumers to west now."]);
+        }
+    }
+
+    #[test]
+    fn the_flow_can_be_left_out_only_if_the_destination_has_one_peer() {
+        let flows = [("east", "north"), ("east", "west"), ("west", "east")]
+            .map(|(source, target)| json!({ "id": format!("{source}--{target}"), "source": source, "target": target }));
+        let found = |to| only_flow(&json!({ "flows": flows }), to).ok();
+        assert_eq!(
+            [found("west"), found("east"), found("south")],
+            [Some("east--west".to_owned()), None, None]
+        );
+    }
+}
