@@ -80,6 +80,8 @@ pub struct Kafka {
     line: Option<DelayLine>,
     /// It is only a controller, which answers no clients.
     is_controller: bool,
+    /// The size of Java's heap, if it is not the default.
+    heap: Option<&'static str>,
 }
 
 impl Kafka {
@@ -113,6 +115,14 @@ impl Kafka {
             "controller.listener.names=CONTROLLER",
         ])?;
         Ok(broker)
+    }
+
+    /// Restarts the broker with another size of Java's heap, such as `3g`.
+    pub fn with_heap(mut self, heap: &'static str) -> Result<Self> {
+        self.heap = Some(heap);
+        self.kill()?;
+        self.restart()?;
+        Ok(self)
     }
 
     /// Starts a broker of ours whose clock is ahead.
@@ -177,7 +187,17 @@ impl Kafka {
         let name = format!("test-{}-{number}-{}-{}", std::process::id(), release.version, release.mode);
         let (port, side_port) = (ports::free(), ports::free());
         let own = (release == OURS).then(|| OwnBroker::new(port));
-        Self { name, release, port, side_port, secured_port: None, own, line: None, is_controller: false }
+        Self {
+            name,
+            release,
+            port,
+            side_port,
+            secured_port: None,
+            own,
+            line: None,
+            is_controller: false,
+            heap: None,
+        }
     }
 
     pub(crate) fn launch(&self, properties: &[&str]) -> Result<()> {
@@ -349,6 +369,7 @@ impl Kafka {
         command
             .env("VERSION", release.version)
             .env("MODE", release.mode)
+            .envs(self.heap.map(|heap| ("HEAP", heap)))
             .env("SIDE_PORT", self.side_port.to_string());
         command
     }

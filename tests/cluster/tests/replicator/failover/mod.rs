@@ -8,8 +8,13 @@ mod counts;
 mod drills;
 // A copied topic whose ACL is revoked at the source.
 mod hidden_topics;
+// Thousands of partitions, far apart.
+mod large_move;
+mod lock_out;
 // Producers that keep their ids.
 mod moving_producers;
+// `strait move`.
+mod moves;
 // The active side and the history of a pair.
 mod pair;
 // The runbooks, from their own text.
@@ -18,3 +23,4 @@ mod runbooks;
 mod scenarios;
 // A cluster with its application.
 mod site;
+mod third_cluster;

@@ -19,16 +19,21 @@ use super::site::{Authorizer, PARTITIONS, Site};
 const ACTIVE: &str = "/v1/flows/east--west/active";
 const STEPS_OF_A_PROMOTE: u64 = 12;
 
-struct Pair {
-    strait: Strait,
-    east: Site,
-    west: Site,
+pub(super) struct Pair {
+    pub(super) strait: Strait,
+    pub(super) east: Site,
+    pub(super) west: Site,
     world: World,
 }
 
 impl Pair {
     /// A flow with the default names has copied ten orders, and `billing` is at the end of both partitions.
-    fn start(authorizer: Authorizer) -> Result<Self> {
+    pub(super) fn start(authorizer: Authorizer) -> Result<Self> {
+        Self::start_with(authorizer, "")
+    }
+
+    /// The same, with more keys for the flow.
+    pub(super) fn start_with(authorizer: Authorizer, keys: &str) -> Result<Self> {
         let (world, east, west) =
             (World::enter(), Site::start(OURS, authorizer)?, Site::start(OURS, authorizer)?);
         for name in ["orders", "payments"] {
@@ -43,7 +48,7 @@ impl Pair {
         let plan = Plan::one_flow(&east.kafka.open_address(), &west.kafka.open_address(), ".*");
         let mut strait = Strait::start(
             &world.folder().join("daemon"),
-            &plan.with("sync_group_offsets_interval_ms = 500"),
+            &plan.with(&format!("sync_group_offsets_interval_ms = 500\n{keys}")),
         )?;
         strait.wait("the copy and what a failover needs", HANG, |_| {
             let has_needs =
@@ -62,7 +67,7 @@ impl Pair {
         Ok(())
     }
 
-    fn refusal(&self, method: &str, path: &str) -> String {
+    pub(super) fn refusal(&self, method: &str, path: &str) -> String {
         self.strait
             .change(method, path, &json!({}))
             .map_or_else(|error| error.to_string(), |answer| format!("accepted: {answer}"))
@@ -191,6 +196,19 @@ fn a_group_skips_nothing_although_a_replay_has_reordered_the_logs() -> Result<()
 }
 
 #[test]
+fn a_group_does_not_read_records_again_at_the_cluster_where_they_were_written() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    let force = json!({ "force": true });
+    pair.pass(FLOW, "promote", &force)?;
+    pair.west.write("east.orders", "west", 6, false)?;
+    pair.pass(FLOW, "failback", &json!({}))?;
+    groups::commit(&pair.east.kafka, "billing", &[("orders", 0, 7)])?;
+    pair.pass(FLOW, "promote", &force)?;
+    assert_eq!(unread(&pair.west, "east.orders")?, ["west4"]);
+    Ok(())
+}
+
+#[test]
 fn a_group_keeps_its_offsets_when_nothing_was_written_at_the_side_that_it_leaves() -> Result<()> {
     let mut pair = Pair::start(Authorizer::None)?;
     let force = json!({ "force": true });
@@ -232,9 +250,9 @@ fn a_group_keeps_its_offsets_when_nothing_was_written_at_the_side_that_it_leaves
 fn moved_topics_return_when_their_target_is_lost() -> Result<()> {
     let mut pair = Pair::start(Authorizer::None)?;
     pair.pass(FLOW, "promote", &json!({ "topics": ["orders"], "force": true }))?;
-    let refused =
-        pair.strait.change("PATCH", "/v1/flows/east--west", &json!({ "topics_exclude": ["other"] }));
-    assert!(refused.is_err_and(|error| error.to_string().contains("these topics have moved to west")));
+    pair.strait.change("PATCH", "/v1/flows/east--west", &json!({ "topics_exclude": ["other"] }))?;
+    let settings = pair.strait.get("/v1/flows/east--west/config")?.to_string();
+    assert!(settings.contains(r#"["other","(?:(?:orders))"]"#), "the moved topic stays out: {settings}");
 
     pair.strait.kill()?;
     pair.west.write("east.orders", "stranded", 2, false)?;
@@ -361,5 +379,72 @@ fn a_moving_topic_has_no_side_between_closing_and_opening() -> Result<()> {
         pair.strait.wait_answer(&format!("{ACTIVE}?topic=orders"), |active| active["side"].is_null())?;
     assert_eq!(moving["groups_side"], "source");
     assert_eq!(pair.strait.get(&format!("{ACTIVE}?topic=payments"))?["side"], "source");
+    Ok(())
+}
+
+#[test]
+fn a_daemon_that_starts_after_the_loss_rewinds_a_group() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    groups::commit(&pair.east.kafka, "billing", &[("orders", 0, 2), ("orders", 1, 2)])?;
+    wait::until("the stored rewinds", HANG, || {
+        let is_stored =
+            pair.west.read("__strait_state")?.iter().any(|record| record.key.contains("group-rewinds"));
+        Ok(if is_stored { Attempt::Done(()) } else { Attempt::NotYet("not yet".to_owned()) })
+    })?;
+    pair.strait.kill()?;
+    pair.east.kafka.kill()?;
+    // An offset that somebody has set at the target since then stays.
+    groups::commit(&pair.west.kafka, "billing", &[("east.orders", 1, 3)])?;
+    pair.strait.restart()?;
+    pair.strait.wait_up()?;
+    pair.pass(FLOW, "failover", &json!({}))?;
+    let offsets = groups::committed(&pair.west.kafka, "billing", &[("east.orders", 0), ("east.orders", 1)])?;
+    assert_eq!(Vec::from_iter(offsets.into_values()), [2, 3]);
+    Ok(())
+}
+
+#[test]
+fn applications_may_write_after_each_move_between_two_configured_flows() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::Strict)?;
+    let back = json!({ "source": "west", "target": "east", "topics": ["east[.](orders|payments)"], "rename": "regex", "rename_pattern": "east[.](.+)", "rename_replacement": "${1}" });
+    pair.strait.change("POST", "/v1/flows", &back)?;
+    let forced = json!({ "force": true });
+    pair.pass(FLOW, "promote", &forced)?;
+    pair.pass("west--east", "promote", &forced)?;
+    pair.east.write("orders", "b", 2, false)?;
+    pair.pass("west--east", "failback", &forced)?;
+    assert_eq!(pair.west.write("east.orders", "c", 2, false)?.len(), 2);
+    Ok(())
+}
+
+#[test]
+fn an_aborted_promote_of_the_way_back_leaves_the_clients_failed_over() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    pair.pass(FLOW, "promote", &json!({ "force": true }))?;
+    pair.strait.begin_operation("west--east", "promote", &json!({ "force": true, "quiet_ms": 600_000 }))?;
+    pair.strait.wait_answer(ACTIVE, |active| active["side"].is_null())?;
+    pair.strait.change("POST", "/v1/flows/west--east/operation/abort", &json!({}))?;
+    pair.strait.wait_answer("/v1/flows/west--east/operation", |operation| operation["state"] == "aborted")?;
+    assert!(pair.refusal("POST", "/v1/flows/east--west/topics/orders/recopy").contains("are failed over"));
+    pair.pass(FLOW, "failback", &json!({}))
+}
+
+#[test]
+fn a_failover_does_not_rewind_a_group_over_its_last_stay_at_the_target() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    pair.pass(FLOW, "promote", &json!({ "force": true }))?;
+    pair.west.write("east.orders", "west", 6, false)?;
+    groups::commit(&pair.west.kafka, "billing", &[("east.orders", 0, 6), ("east.orders", 1, 8)])?;
+    pair.pass(FLOW, "failback", &json!({}))?;
+    groups::commit(&pair.east.kafka, "billing", &[("orders", 0, 7)])?;
+    wait::until("the group is synced", HANG, || {
+        let unread = unread(&pair.west, "east.orders")?;
+        Ok(if unread == ["west4"] { Attempt::Done(()) } else { Attempt::NotYet(format!("{unread:?}")) })
+    })?;
+    pair.east.kafka.kill()?;
+    pair.pass(FLOW, "failover", &json!({}))?;
+    let committed =
+        groups::committed(&pair.west.kafka, "billing", &[("east.orders", 0), ("east.orders", 1)])?;
+    assert_eq!(Vec::from_iter(committed.into_values()), [7, 8]);
     Ok(())
 }

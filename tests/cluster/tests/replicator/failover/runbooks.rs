@@ -69,9 +69,12 @@ fn documented_acls(topic: &str) -> Result<Vec<Acl>> {
 }
 
 /// Runs the commands of a runbook. Each must succeed, and print the lines that the runbook shows after it.
-fn follow(strait: &Strait, heading: &str) -> Result<()> {
+/// The runbooks move clients to west, and `to` takes the place of that cluster.
+fn follow(strait: &Strait, heading: &str, to: &str) -> Result<()> {
     let (mut printed, mut commands) = (String::new(), 0);
     let text = section("docs/runbooks/failover.md", heading)?;
+    let from = if to == "west" { "east" } else { "west" };
+    let text = Vec::from_iter(text.split("west").map(|part| part.replace("east", from))).join(to);
     for line in text.split("```").skip(1).step_by(2).flat_map(|block| block.lines().skip(1)).map(str::trim) {
         let Some(command) = line.strip_prefix("$ strait ") else {
             ensure!(
@@ -81,9 +84,7 @@ fn follow(strait: &Strait, heading: &str) -> Result<()> {
             );
             continue;
         };
-        let confirms = ["promote", "failover", "reverse", "failback"]
-            .iter()
-            .any(|verb| command.starts_with(&format!("flow {verb}")));
+        let confirms = command.starts_with("move");
         let script = format!(
             "\"$0\" {command} --address {}{}",
             strait.address(),
@@ -100,8 +101,8 @@ fn follow(strait: &Strait, heading: &str) -> Result<()> {
             );
             Ok(text)
         };
-        // The runbooks say to repeat readiness until it passes.
-        printed = if command.contains("readiness") {
+        // The runbooks say to repeat these until they pass.
+        printed = if command.contains("readiness") || command.contains("--check") {
             wait::until(command, HANG, || run().map(Attempt::Done))?
         } else {
             run()?
@@ -147,26 +148,26 @@ fn follow_all(rename: &str, remote: &str) -> Result<()> {
     strait.wait_up()?;
     await_copy(&west, remote, &written)?;
 
-    follow(&strait, "Planned move")?;
+    follow(&strait, "Planned move", "west")?;
     written.extend(west.write(remote, "b", 4, false)?);
-    follow(&strait, "Moving back")?;
+    follow(&strait, "Planned move", "east")?;
     let expected = "writes_closed east\nwrites_opened west\ngroups_moved west\nwrites_closed west\nwrites_opened east\ngroups_moved east\n";
     assert_eq!(fs::read_to_string(&events)?, expected);
     ensure!(east.values("orders")? == written);
 
     east.kafka.kill()?;
-    follow(&strait, "The source is lost")?;
+    follow(&strait, "A cluster is lost", "west")?;
     written.extend(west.write(remote, "c", 4, false)?);
     east.kafka.restart()?;
-    follow(&strait, "The source is back")?;
+    follow(&strait, "The lost cluster is back", "west")?;
     ensure!(east.values("orders")? == written);
 
-    follow(&strait, "Planned move")?;
+    follow(&strait, "Planned move", "west")?;
     west.kafka.kill()?;
-    follow(&strait, "The target is lost")?;
+    follow(&strait, "A cluster is lost", "east")?;
     written.extend(east.write("orders", "d", 4, false)?);
     west.kafka.restart()?;
-    follow(&strait, "The target is back")?;
+    follow(&strait, "The lost cluster is back", "east")?;
     await_copy(&west, remote, &written)
 }
 
