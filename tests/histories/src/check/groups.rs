@@ -1,5 +1,7 @@
 //! No group skips a record that is not named as lost, or loses its place when it moves.
 
+use std::collections::BTreeSet;
+
 use super::{Circumstance, Facts, Failure, Fate, LogId, RecordId, Symptom, readable_names};
 use crate::history::{Group, Site, Topic};
 
@@ -92,8 +94,11 @@ fn skipped(facts: &Facts) -> Option<Failure> {
                 && !is_superseded(*id)
         };
         divided(facts, group, topic, facts.topics[&topic].consumers_at).into_iter().find_map(
-            |(log, behind, _)| {
-                let skipped: Vec<RecordId> = behind.into_iter().filter(is_skipped).collect();
+            |(log, behind, ahead)| {
+                // After a reset, the log can have a record twice, and the group still gets the second copy.
+                let ahead = BTreeSet::from_iter(ahead);
+                let skipped =
+                    Vec::from_iter(behind.into_iter().filter(|id| !ahead.contains(id) && is_skipped(id)));
                 let first = facts.describe(*skipped.first()?);
                 Some(Failure::new(
                     Symptom::GroupSkipped,
