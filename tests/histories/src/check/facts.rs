@@ -239,8 +239,12 @@ pub(crate) struct Facts {
 
     pub(crate) status: Status,
     pub(crate) named: BTreeSet<Named>,
+    /// The logs from which records were deleted before Strait had had time to look at them.
+    pub(super) hastily_deleted: BTreeSet<LogId>,
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
     pub(crate) may_repeat_at: BTreeSet<Site>,
+    /// For how many seconds each cluster has appended batches and then answered with an error.
+    pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
@@ -301,6 +305,7 @@ impl Facts {
                 .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
                 .map(|flow| flow.pair.target)
                 .collect(),
+            unacknowledged_seconds: BTreeMap::new(),
             rebuilt: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,

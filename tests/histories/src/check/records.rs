@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
-use crate::history::{Flow, Naming, Site, Topic};
+use crate::history::{Delivery, Flow, Naming, Site, Topic};
 
 /// More copies of a record than crashes and aborted transactions can explain.
 const MOST_COPIES: usize = 12;
+/// A write that keeps failing is retried at this interval.
+const RETRY_SECONDS: u64 = 5;
 
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     let named = facts.named_records();
@@ -233,6 +235,21 @@ fn returned_topic(facts: &Facts) -> Option<Failure> {
     })
 }
 
+/// A flow without a producer id cannot tell that a refused batch was appended, so each retry adds a copy. The next flow passes them on.
+fn blind_retries(facts: &Facts, log: &LogId) -> usize {
+    let flows = &facts.setup.flows;
+    let feeds_log = |site| {
+        site == log.site || flows.iter().any(|next| (next.pair.source, next.pair.target) == (site, log.site))
+    };
+    let blind = flows.iter().filter(|flow| {
+        flow.delivery == Delivery::AtLeastOnce
+            && flow.naming != Naming::Identity
+            && feeds_log(flow.pair.target)
+    });
+    let seconds: u64 = blind.filter_map(|flow| facts.unacknowledged_seconds.get(&flow.pair.target)).sum();
+    (seconds / RETRY_SECONDS) as usize
+}
+
 pub(super) fn endless_repeats(facts: &Facts) -> Option<Failure> {
     facts.logs.iter().filter(|(id, _)| !may_have_copies(facts, id)).find_map(|(id, log)| {
         let mut copies = vec![0; facts.records.len()];
@@ -241,7 +258,8 @@ pub(super) fn endless_repeats(facts: &Facts) -> Option<Failure> {
             .chain(&log.uncommitted)
             .filter_map(|entry| entry.record)
             .for_each(|record| copies[record] += 1);
-        let (record, count) = copies.into_iter().enumerate().find(|(_, count)| *count > MOST_COPIES)?;
+        let most = MOST_COPIES + blind_retries(facts, id);
+        let (record, count) = copies.into_iter().enumerate().find(|(_, count)| *count > most)?;
         let kind = if log.uncommitted.len() > log.entries.len() { "mostly aborted copies" } else { "copies" };
         Some(Failure::new(
             Symptom::EndlessRepeats,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use strait_client::TopicPartition;
+use strait_wire::api_key::ApiKey;
 use strum::VariantArray;
 
 use super::applications::allow_transactions;
@@ -29,6 +30,10 @@ pub(super) async fn inject(stage: &mut Stage, fault: &Fault) -> Result<()> {
             lines.refuse(site, refusal);
             stage.note(Circumstance::Refusal);
             stage.facts().troubled_topics.extend(refusal.topic);
+            if refusal.takes_effect && refusal.api_key == ApiKey::PRODUCE.0 {
+                *stage.facts().unacknowledged_seconds.entry(site).or_default() +=
+                    refusal.seconds.unwrap_or(0);
+            }
             // The next look finds out whether this disturbs all topics.
             return Ok(());
         }
