@@ -301,6 +301,7 @@ impl Facts {
             acls: BTreeMap::new(),
             status: Status::default(),
             named: BTreeSet::new(),
+            hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()
                 .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
                 .map(|flow| flow.pair.target)
@@ -353,8 +354,11 @@ impl Facts {
     /// The records that a cluster has of this topic are about to be deleted.
     pub(crate) fn note_deletion(&mut self, site: Site, topic: Topic) {
         let logs = self.logs.iter().filter(|(id, _)| id.site == site && id.is_of(topic));
-        for record in logs.flat_map(|(_, log)| log.records()) {
-            self.records[record].deleted_at.insert(site);
+        for (id, log) in logs {
+            log.records().for_each(|record| _ = self.records[record].deleted_at.insert(site));
+            if !log.records().all(|record| self.calm.has_synced(self.records[record].at)) {
+                self.hastily_deleted.insert(id.clone());
+            }
         }
     }
 

@@ -15,6 +15,8 @@ pub(crate) enum Symptom {
     MissingRecord,
     /// Retention removed a record before it was copied, and Strait has not named it as lost.
     UnnamedLoss,
+    /// A ledger names records as lost that were written at the flow's own target, and that Strait had long since copied from there.
+    FalseLoss,
     DoubledRecord,
     ReorderedRecord,
     AbortedRecordCopied,

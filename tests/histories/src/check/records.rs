@@ -23,7 +23,8 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
         ];
         failures.extend(found.into_iter().flatten());
     }
-    failures.extend(vanished(facts, &named).into_iter().chain(returned_topic(facts)));
+    failures
+        .extend(vanished(facts, &named).into_iter().chain(returned_topic(facts)).chain(false_loss(facts)));
     failures
 }
 
@@ -102,6 +103,31 @@ fn vanished(facts: &Facts, named: &BTreeSet<RecordId>) -> Option<Failure> {
         Symptom::UnnamedLoss,
         format!("{} was never copied, and no ledger or report names it", facts.describe(id)),
     ))
+}
+
+/// A flow that rests during a move loses nothing when its source deletes the copies of the target's own records.
+fn false_loss(facts: &Facts) -> Option<Failure> {
+    use Circumstance::{Damage, DeletedTopic, StrayWrite, TwoWay};
+    // After these, Strait may be unable to tell who had written the deleted offsets.
+    let is_known = ![Damage, DeletedTopic, StrayWrite, TwoWay].into_iter().any(|one| facts.has(one));
+    let mut gaps = facts.named.iter().filter(|named| {
+        let has_rested = facts.moved.contains(&named.flow) || facts.moved.contains(&named.flow.reversed());
+        is_known
+            && has_rested
+            && named.reason.as_deref() == Some("retention_gap")
+            && !facts.hastily_deleted.contains(&named.log)
+    });
+    gaps.find_map(|named| {
+        let mut listed = facts.ever_at(&named.log, named.first_offset..=named.last_offset);
+        let returned = listed.find(|id| {
+            facts.records[*id].log.site == named.flow.target
+                && facts.records[*id].deleted_at.contains(&named.log.site)
+        })?;
+        Some(Failure::new(
+            Symptom::FalseLoss,
+            format!("{} names {} as lost", named.flow, facts.describe(returned)),
+        ))
+    })
 }
 
 /// With equal offsets, Strait fills the holes of a compacted topic with copies of the next record.

@@ -295,3 +295,15 @@ fn a_verification_agrees_with_the_logs() {
         [Some(Symptom::VerificationMissed), Some(Symptom::VerificationFalseAlarm)]
     );
 }
+
+#[test]
+fn a_deleted_copy_of_a_record_of_the_target_is_no_loss() {
+    let mut facts = healthy(Topic::Orders);
+    facts.moved.insert(FLOW);
+    facts.records[2].log.site = West;
+    facts.records[2].deleted_at.insert(East);
+    name_as_lost(&mut facts, 1);
+    assert_eq!(symptoms(&facts), []);
+    name_as_lost(&mut facts, 2);
+    assert_eq!(symptoms(&facts), [Symptom::FalseLoss]);
+}
