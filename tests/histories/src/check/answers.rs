@@ -27,6 +27,7 @@ pub(crate) struct FlowError {
 pub(crate) struct Inactive {
     pub(crate) is_failed_over: bool,
     pub(crate) next_step: String,
+    pub(crate) lacks_copy: bool,
 }
 
 impl FlowStatus {
@@ -45,10 +46,13 @@ impl FlowStatus {
 
     /// The operation that the status asks for, unless that is only the way home.
     pub(crate) fn next_operation(&self) -> Option<(Operation, Pair)> {
-        let command = self.inactive.as_ref()?.next_step.split('`').nth(1)?;
-        let (operation, flow) = command.strip_prefix("strait flow ")?.split_once(' ')?;
-        Some((operation.parse().ok()?, Pair::parse(flow)?))
-            .filter(|(operation, _)| *operation != Operation::Failback)
+        // If only some topics have moved, the flow is active and names the step in its error.
+        let advice =
+            self.inactive.as_ref().map(|inactive| &inactive.next_step).or(self.last_error.as_ref())?;
+        let (command, pair) = (advice.split('`').nth(1)?, self.pair());
+        let reverses =
+            [format!("strait flow reverse {pair}"), format!("strait move {pair} --to {}", self.target)];
+        reverses.iter().any(|reverse| reverse == command).then_some((Operation::Reverse, pair))
     }
 }
 

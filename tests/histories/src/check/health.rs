@@ -26,6 +26,9 @@ fn attention(facts: &Facts) -> Option<String> {
                 flow.last_error.as_deref().unwrap_or("no error is named")
             ));
         }
+        if flow.inactive.as_ref().is_some_and(|inactive| inactive.lacks_copy) {
+            return Some(format!("{pair} has failed over, and nothing copies back"));
+        }
         if flow.is_failed_over()
             && facts.status.active.get(&pair).is_some_and(|active| active.split_brain_at_ms.is_some())
         {

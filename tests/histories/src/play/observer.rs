@@ -93,6 +93,9 @@ impl Observer {
         for rest in &daemons {
             ask_daemon(rest, facts).await?;
         }
+        if let Some(rest) = daemons.first().filter(|_| self.running.is_none()) {
+            self.look_at_reverses(rest, facts).await?;
+        }
         let facts = &mut *facts.borrow_mut();
         for pair in &self.not_begun {
             let behind = facts.setup.sites_behind(*pair);
@@ -108,6 +111,23 @@ impl Observer {
                 && facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0))
         });
         Ok(failures)
+    }
+
+    /// After `strait move`, Strait runs the reverse itself.
+    async fn look_at_reverses(&mut self, rest: &Rest, facts: &RefCell<Facts>) -> Result<()> {
+        for flow in self.awaiting_reverse.clone() {
+            let report: Option<Report> = rest.get(&format!("flows/{flow}/reports/latest"), "").await?;
+            if let Some(report) = report.filter(|report| {
+                report.operation.kind == Operation::Reverse && report.operation.state == "done"
+            }) {
+                facts
+                    .borrow_mut()
+                    .named
+                    .extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+                self.awaiting_reverse.retain(|other| *other != flow);
+            }
+        }
+        Ok(())
     }
 
     /// Follows the running operation, if there is one.
@@ -138,6 +158,13 @@ impl Observer {
             self.awaiting_reverse.retain(|other| ![flow, flow.reversed()].contains(other));
             self.awaiting_reverse.extend((running.asked.operation == Operation::Failover).then_some(flow));
         }
+        // A failback has counted the stray records, so the next stay begins without any.
+        facts.strayed.retain(|strayed| {
+            !is_done
+                || running.asked.operation != Operation::Failback
+                || running.asked.only.is_some()
+                || *strayed != flow
+        });
         let failure = running.third_cluster.filter(|_| is_done).map(|site| {
             Failure::new(
                 Symptom::TwoSidesActive,
@@ -262,7 +289,9 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
 pub(super) async fn evaluate_readiness(world: &World, facts: &RefCell<Facts>) -> Result<()> {
     for rest in Rest::of_running_daemons(world) {
         let flows = facts.borrow().status.flows.clone();
-        for (_, flow) in flows.iter().filter(|(daemon, flow)| *daemon == rest.daemon && !flow.is_resting()) {
+        let mistyped = facts.borrow().mistyped.clone();
+        let is_judged = |flow: &FlowStatus| !flow.is_resting() || mistyped.contains(&flow.pair());
+        for (_, flow) in flows.iter().filter(|(daemon, flow)| *daemon == rest.daemon && is_judged(flow)) {
             if let Ok(answer) =
                 rest.post(&format!("flows/{}/readiness:evaluate", flow.pair()), Value::Null).await
                 && answer.get("checks").is_some()
