@@ -6,7 +6,7 @@ use ureq::http::Method;
 
 use super::applications::Applications;
 use super::operations::run_move;
-use super::remedies::{Remedies, follow_plan};
+use super::remedies::{Remedies, advised_move, follow_plan};
 use super::rest::{Answer, Rest};
 use super::stage::Stage;
 use super::topic_commands::change_topic;
@@ -43,14 +43,14 @@ impl Operator {
             }
             Command::FollowPlan => return follow_plan(stage).await,
             Command::Edit { flow, edit, in_file } => self.edit(stage, flow, edit, in_file).await,
-            _ => self.change(stage, command).await,
+            _ => drop(self.change(stage, command).await),
         }
         stage.facts().disturb();
         Ok(())
     }
 
     /// Runs a command that is a single call.
-    async fn change(&mut self, stage: &mut Stage, command: &Command) {
+    async fn change(&mut self, stage: &mut Stage, command: &Command) -> Answer {
         let none = Value::Null;
         let (answer, undo) = match *command {
             Command::Abort(flow) => (stage.post(&format!("flows/{flow}/operation/abort"), none).await, None),
@@ -134,6 +134,7 @@ impl Operator {
         self.undos.retain(|pending| pending != command || answer.is_err());
         self.undos.extend(undo.filter(|_| !was_refused));
         stage.is_held_by_operator = !self.undos.is_empty();
+        answer
     }
 
     fn keys_of(&self, flow: Pair) -> Option<&Value> {
@@ -141,12 +142,22 @@ impl Operator {
     }
 
     /// Undoes the operator's own pauses, limits and removals, and reloads the file everywhere.
-    pub(super) async fn undo_changes(&mut self, stage: &mut Stage) -> Result<()> {
+    pub(super) async fn undo_changes(
+        &mut self,
+        stage: &mut Stage,
+        applications: &mut Applications,
+    ) -> Result<()> {
         let mut undos = self.undos.clone();
         undos.sort_by_key(|undo| !matches!(undo, Command::Create(_)));
         for undo in undos {
             stage.tell(&undo);
-            self.change(stage, &undo).await;
+            let refusal = self.change(stage, &undo).await.err();
+            if let Some(asked) = refusal.as_deref().and_then(advised_move) {
+                stage.tell(asked);
+                run_move(stage, applications, asked).await?;
+                stage.tell(&undo);
+                drop(self.change(stage, &undo).await);
+            }
         }
         self.undos.clear();
         stage.is_held_by_operator = false;

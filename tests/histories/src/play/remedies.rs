@@ -16,7 +16,7 @@ use super::operations::run_move;
 use super::stage::Stage;
 use super::topic_commands::change_topic;
 use crate::check::{Circumstance, Failure, FlowStatus, Symptom, check_stop, is_second_path};
-use crate::history::{Command, Disk, Move, Operation, Pair, Process, Signal, Topic, TopicCommand};
+use crate::history::{Command, Disk, Move, Operation, Pair, Process, Signal, Topic, TopicCommand, Unsent};
 
 /// The states in which a partition waits for a person.
 const STOPPED: [&str; 6] = ["retention_gap", "recreated", "truncated", "diverged", "refused", "shifted"];
@@ -26,10 +26,25 @@ fn quoted_command<'a>(text: &'a str, start: &str) -> Option<Vec<&'a str>> {
     text.split('`').find_map(|part| part.strip_prefix(start)).map(|rest| rest.split(' ').collect())
 }
 
+/// The move back that a refusal names.
+pub(super) fn advised_move(problem: &str) -> Option<Move> {
+    let flow = Pair::parse(quoted_command(problem, "strait move ")?.first()?)?;
+    Some(Move {
+        unsent: Some(Unsent::Export),
+        names_cluster: true,
+        force: true,
+        ..Move::plain(Operation::Failback, flow)
+    })
+}
+
 /// Tries each remedy at most twice, the second time with more force.
 #[derive(Default)]
 pub(super) struct Remedies {
     attempts: BTreeMap<String, u32>,
+    /// A recopy was refused with the advice to fail back first.
+    needs_failback: bool,
+    /// The move that the refusal of a recopy has named.
+    advised_move: Option<Move>,
 }
 
 impl Remedies {
@@ -52,6 +67,7 @@ impl Remedies {
             || self.follow_advice(stage).await
             || self.add_partitions(stage).await?
             || self.run_operation(stage, applications).await?
+            || self.fail_back(stage, applications).await?
             || self.restart_partition(stage).await?;
         if has_tried {
             stage.facts().disturb();
@@ -188,6 +204,21 @@ impl Remedies {
         run_move(stage, applications, asked).await.map(|()| true)
     }
 
+    async fn fail_back(&mut self, stage: &mut Stage, applications: &mut Applications) -> Result<bool> {
+        let away = stage
+            .facts()
+            .status
+            .flows
+            .iter()
+            .find_map(|(_, flow)| flow.is_failed_over().then(|| flow.pair()));
+        let failback = away
+            .filter(|_| std::mem::take(&mut self.needs_failback))
+            .map(|flow| Move { unsent: Some(Unsent::Export), ..Move::plain(Operation::Failback, flow) });
+        let Some(asked) = failback.or_else(|| self.advised_move.take()) else { return Ok(false) };
+        stage.tell(asked);
+        run_move(stage, applications, asked).await.map(|()| true)
+    }
+
     /// Accepts the loss at which a partition has stopped, or copies its topic again.
     async fn restart_partition(&mut self, stage: &mut Stage) -> Result<bool> {
         let partitions = stage.facts().status.partitions.clone();
@@ -218,12 +249,21 @@ impl Remedies {
                     let reset = advises_reset.then_some(TopicCommand::ResetToEarliest);
                     for command in [TopicCommand::Recopy].into_iter().chain(reset) {
                         stage.tell(Command::Topic { flow, topic, command });
-                        if change_topic(stage, flow, topic, command).await.0.is_ok() {
-                            break;
-                        }
+                        let Err(problem) = change_topic(stage, flow, topic, command).await.0 else { break };
+                        self.needs_failback |= problem.contains("fail back first");
+                        self.advised_move = advised_move(&problem);
                     }
                 }
                 (_, "shifted") => continue,
+                // No application reads such a topic, for example the heartbeats, so a reset excuses nothing.
+                (None, _) if partition.detail.contains("`--to-earliest` to copy all records") => {
+                    stage.tell(format_args!("$ strait flow topic reset {flow} {name} --to-earliest"));
+                    drop(
+                        stage
+                            .post(&format!("flows/{flow}/topics/{name}/reset"), json!({ "to": "earliest" }))
+                            .await,
+                    );
+                }
                 _ => update(stage, &flow.to_string(), &[(&format!("on_{state}"), "continue")]).await,
             }
             return Ok(true);

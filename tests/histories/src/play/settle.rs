@@ -47,7 +47,7 @@ pub(super) async fn settle(
         stage.pause(NOTICE).await?;
         stage.look().await?;
     }
-    operator.undo_changes(stage).await?;
+    operator.undo_changes(stage, applications).await?;
     probe(stage, applications).await?;
     let (mut remedies, mut changed_at) = (Remedies::default(), stage.now());
     let mut has_written_again = false;
