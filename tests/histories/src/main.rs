@@ -20,9 +20,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Parser;
+use tempfile::TempDir;
 
 use crate::check::{Failure, Symptom};
-use crate::history::{CatchUp, History, Setup, Site};
+use crate::history::{Authorizer, CatchUp, Fault, History, Setup, Site, Step};
 use crate::play::Outcome;
 use crate::world::Addresses;
 
@@ -77,6 +78,9 @@ enum Command {
         /// The first of the 40 loopback ports to use.
         #[arg(long, value_name = "PORT", default_value_t = 27_000, value_parser = clap::value_parser!(u16).range(1_024..=i64::from(u16::MAX - Addresses::PORTS)))]
         port: u16,
+        /// Let the daemons log in with a client certificate. The history must have an authorizer, and no request may be refused by a line.
+        #[arg(long)]
+        certificates: bool,
         /// Also print the log of the daemons.
         #[arg(long)]
         log: bool,
@@ -150,7 +154,11 @@ fn execute(command: Command) -> Result<bool> {
         Command::Shrink { history, symptom, containing, save } => {
             shrink(load(&history)?, symptom, &containing, save).map(|()| true)
         }
-        Command::Replay { history, strait, port, log } => replay(&load(&history)?, strait, port, log),
+        Command::Replay { history, strait, port, certificates, log } => {
+            let mut history = load(&history)?;
+            let _keys = certificates.then(|| add_certificates(&mut history)).transpose()?;
+            replay(&history, strait, port, log)
+        }
         Command::Child => {
             let outcome = run::simulate(serde_json::from_reader(std::io::stdin())?, false)?;
             println!("{}", serde_json::to_string(&outcome)?);
@@ -235,6 +243,27 @@ fn shrink(history: History, symptom: Option<Symptom>, containing: &str, save: Op
             .with_context(|| format!("failed to write {}", file.display()))?;
     }
     Ok(())
+}
+
+/// The keys exist for as long as the returned folder does.
+fn add_certificates(history: &mut History) -> Result<TempDir> {
+    ensure!(
+        history.setup.authorizer != Authorizer::None,
+        "--certificates needs a history with an authorizer"
+    );
+    let has_refusal = history
+        .prelude
+        .iter()
+        .chain(&history.steps)
+        .any(|step| matches!(step, Step::Fault(Fault::Refuse(..))));
+    ensure!(
+        !has_refusal && history.setup.missing_calls.is_none(),
+        "--certificates cannot play this history, because an encrypted line cannot refuse requests"
+    );
+    let folder = tempfile::tempdir()?;
+    world::certificates::create(folder.path())?;
+    history.setup.certificates = Some(folder.path().to_owned());
+    Ok(folder)
 }
 
 fn replay(history: &History, strait: PathBuf, port: u16, shows_logs: bool) -> Result<bool> {

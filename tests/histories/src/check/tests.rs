@@ -30,6 +30,7 @@ fn healthy(topic: Topic) -> Facts {
     let flows = vec![Flow { naming: Naming::Identity, ..Flow::with_defaults(FLOW) }];
     let (authorizer, missing_calls) = (Authorizer::Standard, None);
     let mut facts = Facts::new(&Setup {
+        certificates: None,
         flows,
         daemons: 1,
         are_workers: false,

@@ -78,6 +78,9 @@ struct Drawer {
 impl History {
     pub(crate) fn draw(seed: u64) -> Self {
         let mut drawer = Drawer::new(Rng::with_seed(seed));
+        if seed >= runbooks::FIRST_SEED {
+            return runbooks::draw(seed, drawer.random, drawer.setup);
+        }
         let weigh = |&(percent, weight, kind): &(u32, u32, Kind)| {
             // Some kinds dominate a seed, so that they also follow each other.
             drawer.chance(percent).then(|| (weight * drawer.pick(&[1, 1, 3]), kind))
@@ -110,10 +113,6 @@ fn weighted<T: Copy>(random: &mut Rng, choices: &[(u32, T)]) -> T {
         }
     }
     unreachable!("the point is below the sum of the weights")
-}
-
-fn pick<T: Copy>(random: &mut Rng, choices: &[T]) -> T {
-    choices[random.usize(..choices.len())]
 }
 
 /// A subset that is not empty.
@@ -163,6 +162,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
     );
     let missing = (pick(random, &[East, West]), pick(random, &[Calls::Acls, Calls::Transactions]));
     Setup {
+        certificates: None,
         catch_up: CatchUp::Never,
         flows,
         daemons: weighted(random, &[(15, 1), (4, 2), (1, 3)]),
@@ -313,7 +313,7 @@ impl Drawer {
     fn draw_move(&mut self, operation: Operation, flow: Pair) -> Move {
         let only = (self.moves_some_topics && operation != Operation::Reverse && self.chance(70))
             .then(|| self.topic());
-        Move {
+        let mut drawn = Move {
             operation,
             flow,
             only,
@@ -321,7 +321,10 @@ impl Drawer {
             force: self.chance(25),
             is_drill: operation != Operation::Reverse && only.is_none() && self.chance(6),
             waits: self.chance(88),
-        }
+            names_cluster: false,
+        };
+        drawn.names_cluster = !drawn.is_drill && self.chance(50);
+        drawn
     }
 
     fn start_move(&mut self, operation: Operation, flow: Pair) {

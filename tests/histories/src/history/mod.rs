@@ -1,6 +1,7 @@
 //! A history: a setup and the steps that follow it. It is plain data, which can be stored, shrunk and played in any world.
 
 mod draw;
+mod runbooks;
 mod setup;
 mod shrink;
 mod step;
@@ -34,4 +35,8 @@ impl History {
         self.steps.retain(|step| !matches!(step, Step::Operator(Command::Move(_))));
         self
     }
+}
+
+fn pick<T: Copy>(random: &mut fastrand::Rng, choices: &[T]) -> T {
+    choices[random.usize(..choices.len())]
 }

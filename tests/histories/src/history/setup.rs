@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -246,6 +247,9 @@ pub(crate) struct Setup {
     pub(crate) missing_calls: Option<(Site, Calls)>,
     #[serde(default)]
     pub(crate) catch_up: CatchUp,
+    /// Set in a replay whose daemons log in with a client certificate: the folder of the keys.
+    #[serde(skip)]
+    pub(crate) certificates: Option<PathBuf>,
 }
 
 /// When the flows get time to catch up. Shrinking chooses the most that keeps the failure, because people and real processes are too

@@ -98,13 +98,29 @@ pub(crate) struct Move {
     pub(crate) unsent: Option<Unsent>,
     pub(crate) force: bool,
     pub(crate) is_drill: bool,
+    /// The operator runs `strait move` to the same cluster, and leaves the choice of the operation to Strait.
+    #[serde(default)]
+    pub(crate) names_cluster: bool,
     /// Whether the next step begins only when the operation has ended.
     pub(crate) waits: bool,
 }
 
 impl Move {
+    pub(crate) fn destination(self) -> Site {
+        if self.operation == Operation::Failback { self.flow.source } else { self.flow.target }
+    }
+
     pub(crate) fn plain(operation: Operation, flow: Pair) -> Self {
-        Self { operation, flow, only: None, unsent: None, force: false, is_drill: false, waits: true }
+        Self {
+            operation,
+            flow,
+            only: None,
+            unsent: None,
+            force: false,
+            is_drill: false,
+            names_cluster: false,
+            waits: true,
+        }
     }
 }
 

@@ -82,6 +82,10 @@ impl Display for Step {
 impl Display for Move {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match (self.is_drill, self.operation) {
+            (_, operation) if self.names_cluster => {
+                let accepts_loss = if operation == Operation::Failover { " --accept-loss" } else { "" };
+                write!(f, "$ strait move {} --to {}{accepts_loss}", self.flow, self.destination())?;
+            }
             (false, operation) => write!(f, "$ strait flow {operation} {}", self.flow)?,
             (true, Operation::Promote) => write!(f, "$ strait flow run-drill {} switchover", self.flow)?,
             (true, operation) => write!(f, "$ strait flow run-drill {} {operation}", self.flow)?,

@@ -15,6 +15,7 @@ use crate::check::{Circumstance, acl, check_start_of_read, readable_names, writt
 use crate::history::{
     Action, Authorizer, Group, Operation, Pair, Records, Site, Topic, TopicConfig, User, Write,
 };
+use crate::world::daemon_principal;
 
 const READ_AND_WRITE: &[i8] = &[acl::READ, acl::WRITE];
 
@@ -269,7 +270,13 @@ impl Place {
         let mut acls = Vec::from_iter(operations.iter().map(|operation| allow(user, &self.name, *operation)));
         if stage.facts().setup.authorizer == Authorizer::OpenByDefault && self.site != Site::East {
             // Whoever gives a topic its first ACL must think of its other users.
-            acls.insert(0, Acl { principal: "User:strait".to_owned(), ..allow(user, &self.name, acl::ALL) });
+            acls.insert(
+                0,
+                Acl {
+                    principal: daemon_principal(&stage.facts().setup),
+                    ..allow(user, &self.name, acl::ALL)
+                },
+            );
         }
         self.admin.create_acls(&acls).await?.into_iter().collect::<Result<(), _>>()?;
         self.note_right(stage, user, operations);

@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use serde_json::{Value, json};
-use ureq::http::Method;
 
 use super::applications::Applications;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom};
-use crate::history::{Authorizer, Command, Move, Operation};
+use crate::history::{Authorizer, Move, Operation, Pair, Unsent};
 
 /// Twice the time that an operation needs if each of its steps runs into its timeout.
 const OPERATION_LIMIT: Duration = Duration::from_secs(1_800);
@@ -19,30 +18,47 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
         stage.tell_result("(not possible now)");
         return Ok(());
     }
+    let asked = match asked.names_cluster {
+        true => match chosen_by_strait(stage, asked).await {
+            Some(chosen) => chosen,
+            None => return Ok(()),
+        },
+        false => asked,
+    };
     // "If it prints `you must stop the producers yourself` ..."
     if asked.operation != Operation::Failover && stage.facts().setup.authorizer != Authorizer::Standard {
         applications.finish_writing().await?;
         stage.look().await?;
     }
-    let flow = asked.flow;
-    let is_missing = stage.facts().status.of(flow).next().is_none()
-        && stage.facts().status.of(flow.reversed()).any(|other| other.is_failed_over());
-    if !is_missing || asked.operation != Operation::Failover {
-        return operate(stage, applications, asked).await;
-    }
-    stage.tell(format_args!(
-        "$ strait flow create {flow} paused=true   # first, as the runbook for a lost target says"
-    ));
-    drop(stage.post("flows", json!({ "source": flow.source, "target": flow.target, "paused": true })).await);
-    operate(stage, applications, Move { waits: true, ..asked }).await?;
-    stage.tell(Command::Delete(flow));
-    drop(stage.call(Method::DELETE, &format!("flows/{flow}"), Value::Null).await);
-    Ok(())
+    operate(stage, applications, asked).await
+}
+
+/// The route of `strait move` and its own fields. It takes either flow of a pair, and only the configured one always exists.
+fn move_request(stage: &Stage, asked: Move, mut body: Value) -> (String, Value) {
+    let flow =
+        if stage.facts().setup.flow(asked.flow).is_some() { asked.flow } else { asked.flow.reversed() };
+    (body["to"], body["accept_loss"]) =
+        (json!(asked.destination()), json!(asked.operation == Operation::Failover));
+    (format!("flows/{flow}/move"), body)
+}
+
+/// The operation that a dry run names, unless that is a failover which the operator has not accepted.
+async fn chosen_by_strait(stage: &mut Stage, asked: Move) -> Option<Move> {
+    let (route, body) = move_request(stage, asked, json!({}));
+    let chosen = as_answered(asked, &stage.post(&format!("{route}?dry_run=true"), body).await.ok()?)?;
+    stage.tell_result(format_args!("This is a {} of {}.", chosen.operation, chosen.flow));
+    (chosen.operation != Operation::Failover || asked.operation == Operation::Failover).then_some(chosen)
+}
+
+fn as_answered(asked: Move, answer: &Value) -> Option<Move> {
+    let (operation, flow) = (answer["kind"].as_str()?.parse().ok()?, Pair::parse(answer["flow"].as_str()?)?);
+    let unsent = (operation == Operation::Failback).then(|| asked.unsent.unwrap_or(Unsent::Export));
+    Some(Move { operation, flow, unsent, ..asked })
 }
 
 /// Starts an operation, and checks its report if nothing else happens meanwhile.
 async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) -> Result<()> {
-    let Move { operation, flow, only, unsent, force, is_drill, waits } = asked;
+    let Move { operation, flow, only, unsent, force, is_drill, waits, names_cluster } = asked;
     let is_alone =
         waits && !is_drill && !applications.are_at_work() && stage.observer.running_move().is_none();
     let before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
@@ -59,11 +75,16 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
         true => {
             stage.post(&format!("flows/{flow}/drills"), json!({ "mode": mode, "options": options })).await
         }
+        false if names_cluster => {
+            let (route, body) = move_request(stage, asked, options);
+            stage.post(&route, body).await
+        }
         false => stage.post(&format!("flows/{flow}/{operation}"), options).await,
     };
     match answer {
         Ok(started) => {
             let id = started["id"].as_str().unwrap_or_default().to_owned();
+            let asked = as_answered(asked, &started).unwrap_or(asked);
             stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
         }
         Err(problem) => return stage.fail(before.and_then(|before| before.check_refusal(&problem))),

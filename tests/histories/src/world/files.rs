@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 use strait_replicator::config::Configuration;
 use strum::VariantArray;
 
+use super::certificates;
 use crate::history::{Authorizer, Setup, Site};
 
 /// `message.max.bytes` of every cluster but east.
@@ -30,6 +31,11 @@ impl Addresses {
 
     pub(crate) fn broker(self, site: Site) -> String {
         format!("127.0.0.1:{}", self.broker_port(site))
+    }
+
+    /// The listener that the daemons use.
+    pub(super) fn broker_for_daemons(self, setup: &Setup, site: Site) -> String {
+        if setup.certificates.is_some() { self.address(34 + site as usize) } else { self.broker(site) }
     }
 
     pub(crate) fn http(self, daemon: usize) -> String {
@@ -62,14 +68,19 @@ pub(super) fn broker_properties(
     }
     let is_open = setup.authorizer == Authorizer::OpenByDefault && site != Site::East;
     let users = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="admin" user_admin="admin" user_strait="strait" user_app="app";"#;
-    let listener = format!("SASL://{}", addresses.broker(site));
+    let mut listener = format!("SASL://{}", addresses.broker(site));
+    let strait = format!(";{}", daemon_principal(setup));
+    if let Some(folder) = &setup.certificates {
+        listener = format!("{listener},SSL://{}", addresses.broker_for_daemons(setup, site));
+        properties.extend(certificates::broker_properties(folder));
+    }
     // Apache Kafka's controller listener has no logins.
-    let super_users = format!("User:admin;User:ANONYMOUS{}", if is_open { "" } else { ";User:strait" });
+    let super_users = format!("User:admin;User:ANONYMOUS{}", if is_open { "" } else { &strait });
     properties.extend([
         ("listeners", listener.clone()),
         ("advertised.listeners", listener),
         ("inter.broker.listener.name", "SASL".to_owned()),
-        ("listener.security.protocol.map", "SASL:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT".to_owned()),
+        ("listener.security.protocol.map", "SASL:SASL_PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT".to_owned()),
         ("sasl.enabled.mechanisms", "PLAIN".to_owned()),
         ("sasl.mechanism.inter.broker.protocol", "PLAIN".to_owned()),
         ("listener.name.sasl.plain.sasl.jaas.config", users.to_owned()),
@@ -87,10 +98,12 @@ pub(super) fn daemon_file(
     flows: &[Value],
 ) -> Result<String> {
     let cluster = |site: Site| {
-        let broker = addresses.broker(site);
+        let broker = addresses.broker_for_daemons(setup, site);
         let mut cluster =
             json!({ "bootstrap": [&broker], "address_map": { &broker: addresses.line(daemon, site) } });
-        if setup.authorizer != Authorizer::None {
+        if let Some(folder) = &setup.certificates {
+            cluster["tls"] = certificates::daemon_table(folder);
+        } else if setup.authorizer != Authorizer::None {
             cluster["sasl"] = json!({ "mechanism": "PLAIN", "username": "strait", "password": "strait" });
         }
         (site.to_string(), cluster)
@@ -110,6 +123,11 @@ pub(super) fn parse_daemon_file(text: &str) -> Result<Configuration, String> {
         None => Ok(configuration),
         Some(problem) => Err(format!("{} = {} is not allowed", problem.key, problem.value)),
     }
+}
+
+/// The name under which the brokers know the daemons.
+pub(crate) fn daemon_principal(setup: &Setup) -> String {
+    format!("User:{}", if setup.certificates.is_some() { certificates::SUBJECT } else { "strait" })
 }
 
 #[cfg(test)]

@@ -37,6 +37,8 @@ pub(crate) struct Lines {
     changed: Notify,
     refusals: BTreeMap<Site, Refusals>,
     traffic: RefCell<Traffic>,
+    /// The bytes are then only delayed and held, because the frames cannot be read.
+    are_encrypted: bool,
 }
 
 impl Lines {
@@ -47,6 +49,7 @@ impl Lines {
             changed: Notify::new(),
             refusals: setup.sites().into_iter().map(|site| (site, Refusals::new(missing_at(site)))).collect(),
             traffic: RefCell::new(Traffic::new()),
+            are_encrypted: setup.certificates.is_some(),
         });
         for (daemon, site) in
             (0..setup.daemons).flat_map(|daemon| setup.sites().into_iter().map(move |site| (daemon, site)))
@@ -54,12 +57,13 @@ impl Lines {
             lines.conditions.borrow_mut().insert((daemon, site), Condition::default());
             let (listener, lines) =
                 (TcpListener::bind(addresses.line(daemon, site)).await?, Rc::clone(&lines));
+            let broker = addresses.broker_for_daemons(setup, site);
             spawn_local(async move {
                 while let Ok((client, _)) = listener.accept().await {
                     let (lines, opened_at) = (Rc::clone(&lines), Instant::now());
                     let connection =
                         Connection { lines, daemon, site, opened_at, patches: RefCell::default() };
-                    spawn_local(connection.relay(client, addresses.broker(site)));
+                    spawn_local(connection.relay(client, broker.clone()));
                 }
             });
         }
@@ -184,6 +188,9 @@ impl Connection {
             received.reserve(4_096);
             let is_open = from.read_buf(&mut received).await.is_ok_and(|count| count > 0);
             self.travel(at_least).await;
+            if self.lines.are_encrypted {
+                to.write_all(&received.split()).await?;
+            }
             while let Some(length) =
                 received.first_chunk().map(|length| 4 + u32::from_be_bytes(*length) as usize)
                 && received.len() >= length

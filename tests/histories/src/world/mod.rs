@@ -1,5 +1,6 @@
 //! The brokers, daemons and lines of a history, whether they are simulated or real.
 
+pub(crate) mod certificates;
 mod files;
 mod lines;
 mod real;
@@ -15,7 +16,7 @@ use anyhow::{Context, Result, bail};
 use strait_client::{ClientConfig, Cluster, SaslConfig, Secret, SecretSource};
 use tokio::time::{Instant, sleep};
 
-pub(crate) use files::{Addresses, LARGEST_BATCH_BYTES};
+pub(crate) use files::{Addresses, LARGEST_BATCH_BYTES, daemon_principal};
 pub(crate) use lines::Lines;
 pub(crate) use real::Real;
 pub(crate) use simulated::Simulated;

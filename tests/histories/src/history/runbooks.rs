@@ -1,0 +1,121 @@
+//! Draws a history in which an operator follows one runbook after another, and lets the flows catch up in between.
+//!
+//! Other histories seldom complete three moves, so they miss what an earlier repair or a long stay leaves behind.
+
+use fastrand::Rng;
+
+use super::*;
+
+/// The seeds from this one on are drawn here.
+pub(super) const FIRST_SEED: u64 = 1_000_000;
+const CATCH_UP: Step = Step::Wait { seconds: 22 };
+
+struct Operator {
+    random: Rng,
+    /// From the active cluster to the other one.
+    flow: Pair,
+    has_moved: bool,
+    choices: &'static [Unsent],
+    steps: Vec<Step>,
+}
+
+/// Keeps only the first flow of the setup.
+pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
+    setup.flows.truncate(1);
+    let (flow, runbooks) = (&setup.flows[0], random.usize(3..=5));
+    let choices: &[Unsent] =
+        if flow.keeps_offsets() { &[Unsent::Drop] } else { &[Unsent::Drop, Unsent::Replay] };
+    let mut operator = Operator {
+        random,
+        flow: flow.pair,
+        has_moved: false,
+        choices,
+        steps: vec![Step::Wait { seconds: 3 }],
+    };
+    for _ in 0..runbooks {
+        operator.let_applications_work();
+        operator.steps.push(CATCH_UP);
+        match operator.random.u8(..8) {
+            0..3 => operator.move_as_planned(),
+            3..6 => operator.lose_active_cluster(),
+            6 => operator.rebuild_standby(),
+            _ => operator.faults([Site::East, Site::West].map(|site| Fault::Expire(site, Topic::Events))),
+        }
+    }
+    History { seed, setup, prelude: Vec::new(), steps: operator.steps }
+}
+
+impl Operator {
+    fn let_applications_work(&mut self) {
+        for topic in [Topic::Events, Topic::Orders, Topic::Prices] {
+            let records =
+                pick(&mut self.random, &[Records::Plain, Records::Plain, Records::Committed, Records::Old]);
+            let write = Write {
+                topic,
+                count: pick(&mut self.random, &[1, 6, 20]),
+                records,
+                over_seconds: 0,
+                at: None,
+            };
+            let read = Action::Read {
+                group: Group::Archive,
+                topic,
+                count: pick(&mut self.random, &[2, 10_000]),
+                stays_seconds: 0,
+            };
+            self.steps.extend(
+                [Action::Write(write), read]
+                    .into_iter()
+                    .filter(|_| self.random.bool())
+                    .map(Step::Application),
+            );
+        }
+    }
+
+    fn faults(&mut self, faults: impl IntoIterator<Item = Fault>) {
+        self.steps.extend(faults.into_iter().map(Step::Fault));
+    }
+
+    fn run_move(&mut self, operation: Operation, flow: Pair) {
+        let unsent = (operation == Operation::Failback).then(|| pick(&mut self.random, self.choices));
+        self.steps.push(Step::Operator(Command::Move(Move {
+            unsent,
+            names_cluster: true,
+            ..Move::plain(operation, flow)
+        })));
+        self.has_moved = true;
+    }
+
+    fn move_as_planned(&mut self) {
+        match self.has_moved {
+            true => self.run_move(Operation::Failback, self.flow.reversed()),
+            false => self.run_move(Operation::Promote, self.flow),
+        }
+        self.flow = self.flow.reversed();
+    }
+
+    fn lose_active_cluster(&mut self) {
+        let (site, disk) = (
+            self.flow.source,
+            pick(&mut self.random, &[Disk::Whole, Disk::Whole, Disk::Empty, Disk::Rebuilt]),
+        );
+        if self.random.bool() {
+            self.faults([Fault::Cut { site, daemon: None }]);
+            self.let_applications_work();
+        }
+        self.faults([Fault::Stop(Process::Broker(site), Signal::Kill), Fault::Mend(site)]);
+        self.run_move(Operation::Failover, self.flow);
+        self.let_applications_work();
+        self.steps.extend([Step::Fault(Fault::Start(Process::Broker(site), disk)), CATCH_UP]);
+        if disk == Disk::Rebuilt {
+            self.run_move(Operation::Reverse, self.flow);
+        }
+        self.flow = self.flow.reversed();
+    }
+
+    fn rebuild_standby(&mut self) {
+        let standby = Process::Broker(self.flow.target);
+        self.faults([Fault::Stop(standby, Signal::Kill), Fault::Start(standby, Disk::Rebuilt)]);
+        self.steps.extend([Step::Wait { seconds: 7 }, Step::Operator(Command::Restart(self.flow))]);
+    }
+}
