@@ -26,6 +26,8 @@ pub struct RequestLimit {
     guessed: Option<(usize, u64)>,
     /// The smallest request that was followed by a closing since one of that size was answered, and how many were.
     closings: Option<(usize, u32)>,
+    /// When the last of them was counted.
+    closed_at_ms: Option<u64>,
     /// The size that suits the broker's quota.
     paced: Option<usize>,
     throttled_until_ms: Option<u64>,
@@ -49,9 +51,10 @@ impl RequestLimit {
         self.throttled_until_ms.is_some_and(|until_ms| now_ms < until_ms + QUOTA_MS)
     }
 
-    /// Whether the broker should be asked for its limit when it is connected again.
-    pub fn should_ask(&self) -> bool {
-        self.closings.is_some() || self.reported.is_some()
+    /// Whether the broker should be asked for its limit before another connection is opened. It may have restarted with a new limit if
+    /// that is its first connection.
+    pub fn should_ask(&self, is_first: bool) -> bool {
+        self.closings.is_some() || is_first && self.reported.is_some()
     }
 
     /// Returns whether the reported limit explains why the last connection was closed.
@@ -77,12 +80,16 @@ impl RequestLimit {
         }
     }
 
-    /// The connection was closed while a request of `bytes` was the largest in flight. Returns a new guess, if any.
-    pub fn on_closed(&mut self, bytes: usize, now_ms: u64) -> Option<usize> {
+    /// A connection was closed that had had requests in flight since `sent_ms`, the largest one of `bytes`. Returns a new guess, if any.
+    pub fn on_closed(&mut self, bytes: usize, sent_ms: u64, now_ms: u64) -> Option<usize> {
         // Only a single record makes a request exceed the limit, and a lower limit would not change that.
-        if bytes <= 2 * LEAST_BYTES || bytes > self.bytes(now_ms) {
+        let is_reducible = bytes > 2 * LEAST_BYTES && bytes <= self.bytes(now_ms);
+        // A distant broker has several connections, and one event closes them all.
+        let is_counted = self.closings.is_some() && Some(sent_ms) <= self.closed_at_ms;
+        if !is_reducible || is_counted {
             return None;
         }
+        self.closed_at_ms = Some(now_ms);
         let (smallest, count) =
             self.closings.map_or((bytes, 1), |(before, count)| (before.min(bytes), count + 1));
         self.closings = Some((smallest, count)).filter(|_| count < CLOSINGS);
@@ -102,23 +109,23 @@ mod tests {
     fn the_guess_falls_until_a_broker_that_reports_nothing_accepts_the_requests() {
         for accepted in [1_046_528, 300_000, 40_000] {
             let mut limit = RequestLimit::default();
-            for _ in 0..20 {
+            for ms in 0..20 {
                 match limit.bytes(0).min(FULL) {
-                    bytes if bytes > accepted => drop(limit.on_closed(bytes, 0)),
+                    bytes if bytes > accepted => drop(limit.on_closed(bytes, ms, ms)),
                     bytes => limit.on_response(bytes, 0, 0),
                 }
                 limit.on_response(100, 0, 0);
             }
             assert!((accepted / 2..=accepted).contains(&limit.bytes(0)), "{limit:?} for {accepted}");
-            assert_eq!(limit.bytes(GUESS_MS), usize::MAX);
+            assert_eq!(limit.bytes(GUESS_MS + 20), usize::MAX);
         }
     }
 
     #[test]
     fn a_broken_network_does_not_lower_the_limit() {
         let mut limit = RequestLimit::default();
-        for _ in 0..10 {
-            assert_eq!([limit.on_closed(FULL, 0), limit.on_closed(FULL, 0)], [None, None]);
+        for ms in (0..20).step_by(2) {
+            assert_eq!([ms, ms + 1].map(|ms| limit.on_closed(FULL, ms, ms)), [None, None]);
             limit.on_response(FULL, 0, 0);
         }
         assert_eq!(limit.bytes(0), usize::MAX);
@@ -128,9 +135,9 @@ mod tests {
     fn a_reported_limit_applies_at_once() {
         for (reported, is_cause) in [(1_046_528, true), (100 << 20, false)] {
             let mut limit = RequestLimit::default();
-            assert!(!limit.should_ask());
-            limit.on_closed(FULL, 0);
-            assert!(limit.should_ask());
+            assert!(!limit.should_ask(true));
+            limit.on_closed(FULL, 0, 0);
+            assert!(limit.should_ask(false));
             assert_eq!((limit.on_reported(reported), limit.bytes(0)), (is_cause, reported));
         }
     }
@@ -148,5 +155,15 @@ mod tests {
         }
         assert!(limit.is_throttled(now_ms) && !limit.is_throttled(now_ms + QUOTA_MS));
         assert_eq!(limit.bytes(now_ms + QUOTA_MS), usize::MAX);
+    }
+
+    #[test]
+    fn connections_that_are_closed_together_count_once() {
+        let mut limit = RequestLimit::default();
+        for now_ms in 10..20 {
+            assert_eq!(limit.on_closed(FULL, 5, now_ms), None);
+        }
+        assert!(limit.should_ask(false) && limit.on_reported(100_000));
+        assert_eq!((limit.should_ask(false), limit.should_ask(true)), (false, true));
     }
 }

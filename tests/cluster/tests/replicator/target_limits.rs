@@ -20,16 +20,25 @@ const PRODUCE: [u8; 2] = [0, 0];
 
 /// Stands before the target and shows the size of each produce request to a function, which may hold it up. If that
 /// returns false, the connection is closed.
-struct Front(TcpListener);
+struct Front {
+    listener: TcpListener,
+    /// Every request is held up for this long.
+    latency: Duration,
+}
 
 type OnProduce = Arc<dyn Fn(usize) -> bool + Send + Sync>;
 
 impl Front {
     fn bridge(on_produce: OnProduce) -> (Bridge, String) {
-        let front = Self(TcpListener::bind("127.0.0.1:0").expect("a port"));
-        let address = front.0.local_addr().expect("an address").to_string();
+        Self::bridge_with(Duration::ZERO, &[], on_produce)
+    }
+
+    fn bridge_with(latency: Duration, properties: &[&str], on_produce: OnProduce) -> (Bridge, String) {
+        let front = Self { listener: TcpListener::bind("127.0.0.1:0").expect("a port"), latency };
+        let address = front.listener.local_addr().expect("an address").to_string();
         let advertised = format!("advertised.listeners=PLAINTEXT://{address}");
-        let bridge = Bridge::enter_ours(&[], &[&advertised, "listeners=PLAINTEXT://127.0.0.1:{port}"]);
+        let listeners = [advertised.as_str(), "listeners=PLAINTEXT://127.0.0.1:{port}"];
+        let bridge = Bridge::enter_ours(&[], &[&listeners, properties].concat());
         let target = bridge.west.open_address();
         thread::spawn(move || front.serve(&target, &on_produce));
         (bridge, address)
@@ -37,20 +46,26 @@ impl Front {
 
     fn serve(&self, target: &str, on_produce: &OnProduce) -> io::Result<()> {
         loop {
-            let (client, broker) = (self.0.accept()?.0, TcpStream::connect(target)?);
+            let (client, broker) = (self.listener.accept()?.0, TcpStream::connect(target)?);
             client.set_nodelay(true).and(broker.set_nodelay(true))?;
             let (mut from, mut to, on_produce) =
                 (broker.try_clone()?, client.try_clone()?, on_produce.clone());
-            thread::spawn(move || io::copy(&mut from, &mut to));
+            let latency = self.latency;
+            thread::spawn(move || io::copy(&mut from, &mut to).and(to.shutdown(Shutdown::Both)));
             thread::spawn(move || {
-                let forwarded = forward(&client, &broker, &on_produce);
+                let forwarded = forward(&client, &broker, latency, &on_produce);
                 forwarded.and(client.shutdown(Shutdown::Both)).and(broker.shutdown(Shutdown::Both))
             });
         }
     }
 }
 
-fn forward(mut client: &TcpStream, mut broker: &TcpStream, on_produce: &OnProduce) -> io::Result<()> {
+fn forward(
+    mut client: &TcpStream,
+    mut broker: &TcpStream,
+    latency: Duration,
+    on_produce: &OnProduce,
+) -> io::Result<()> {
     loop {
         let mut length = [0; 4];
         client.read_exact(&mut length)?;
@@ -59,6 +74,7 @@ fn forward(mut client: &TcpStream, mut broker: &TcpStream, on_produce: &OnProduc
         if request.starts_with(&PRODUCE) && !on_produce(request.len()) {
             return Ok(());
         }
+        thread::sleep(latency);
         broker.write_all(&[&length, request.as_slice()].concat())?;
     }
 }
@@ -100,6 +116,20 @@ fn requests_stay_within_the_limit_that_the_target_reports() {
         .expect("sent");
     writer.flush().expect("acknowledged");
     strait.wait_state(FLOW, "refused", LIMIT).expect("a record that no request can carry");
+}
+
+#[test]
+fn a_distant_target_is_asked_for_its_limit_too() {
+    let (bridge, front) = Front::bridge_with(
+        Duration::from_millis(10),
+        &["socket.request.max.bytes=100000"],
+        Arc::new(|_| true),
+    );
+    fill(&bridge, "orders", "none", 10_000);
+    let mut strait = bridge.start("orders", &Plan::one_flow(&bridge.east.address(), &front, "orders"));
+    bridge.assert_copied(&mut strait, "orders");
+    let log = strait.log();
+    assert!(log.contains("high network latency") && log.contains("`socket.request.max.bytes`"), "{log}");
 }
 
 #[test]

@@ -22,18 +22,19 @@ const REQUEST_LIMIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl CopyTask {
     pub(super) fn connect(&mut self, now_ms: u64) {
-        let sources = self.sources.iter_mut().map(|(id, (broker, _))| (Side::Source, id, broker, false));
+        let sources = self.sources.iter_mut().map(|(id, (broker, _))| (Side::Source, id, broker, None));
         let targets = self
             .targets
             .iter_mut()
-            .map(|(id, (broker, side))| (Side::Target, id, broker, side.request_limit.should_ask()));
-        for (side, id, broker, asks_limit) in sources.chain(targets) {
+            .map(|(id, (broker, side))| (Side::Target, id, broker, Some(&side.request_limit)));
+        for (side, id, broker, limit) in sources.chain(targets) {
+            let should_ask = |is_first| limit.is_some_and(|limit| limit.should_ask(is_first));
             let cluster = match side {
                 Side::Source => &self.context.source,
                 Side::Target => &self.context.target,
             };
             if broker.start_connecting(now_ms) {
-                let cluster = cluster.clone();
+                let (cluster, asks_limit) = (cluster.clone(), should_ask(true));
                 self.events.push(Box::pin(async move {
                     let request_limit = if asks_limit { request_limit(&cluster, id).await } else { None };
                     Event::Connected(side, id, open(&cluster, id, request_limit).await)
@@ -42,8 +43,15 @@ impl CopyTask {
             let Some(first) = &broker.connection else { continue };
             for _ in 0..broker.pool.start_opening(self.budget.extra_connections()) {
                 let (cluster, address) = (cluster.clone(), first.address().to_owned());
+                let asks_limit = should_ask(false);
                 self.events.push(Box::pin(async move {
-                    Event::ExtraConnected(side, id, Connection::open(cluster.config(), &address).await)
+                    let request_limit = if asks_limit { request_limit(&cluster, id).await } else { None };
+                    Event::ExtraConnected(
+                        side,
+                        id,
+                        Connection::open(cluster.config(), &address).await,
+                        request_limit,
+                    )
                 }));
             }
         }
@@ -56,9 +64,8 @@ impl CopyTask {
         }
     }
 
-    pub(super) fn on_connected(&mut self, side: Side, id: i32, result: Result<Connected, ClientError>) {
-        let now_ms = self.now_ms();
-        if let Ok(Connected { request_limit: Some(bytes), .. }) = result
+    fn on_request_limit(&mut self, id: i32, reported: Option<usize>) {
+        if let Some(bytes) = reported
             && self.targets.get(id).1.request_limit.on_reported(bytes)
         {
             warn!(
@@ -66,6 +73,11 @@ impl CopyTask {
                 "a produce request exceeded the target's `{REQUEST_LIMIT}`; Strait keeps further requests below that limit"
             );
         }
+    }
+
+    pub(super) fn on_connected(&mut self, side: Side, id: i32, result: Result<Connected, ClientError>) {
+        let now_ms = self.now_ms();
+        self.on_request_limit(id, result.as_ref().ok().and_then(|connected| connected.request_limit));
         if result.is_ok() && side == Side::Target && self.broker(side, id).is_away() {
             self.on_target_returned(id);
         }
@@ -87,7 +99,9 @@ impl CopyTask {
         side: Side,
         id: i32,
         result: Result<Connection, ConnectionError>,
+        request_limit: Option<usize>,
     ) {
+        self.on_request_limit(id, request_limit);
         let now_ms = self.now_ms();
         let pool = &mut self.broker(side, id).pool;
         match result {

@@ -196,7 +196,8 @@ struct Taken {
 
 enum Event {
     Connected(Side, i32, Result<Connected, ClientError>),
-    ExtraConnected(Side, i32, Result<Connection, ConnectionError>),
+    /// With the broker's request limit, if it was asked for that.
+    ExtraConnected(Side, i32, Result<Connection, ConnectionError>, Option<usize>),
     Fetched(SessionFetch, Result<FetchResponse, ConnectionError>),
     RangesFetched(RangeFetch, Result<FetchResponse, ConnectionError>),
     /// With broker and pipeline.
@@ -484,7 +485,9 @@ impl CopyTask {
     fn on_event(&mut self, event: Event) {
         match event {
             Event::Connected(side, id, result) => self.on_connected(side, id, result),
-            Event::ExtraConnected(side, id, result) => self.on_extra_connected(side, id, result),
+            Event::ExtraConnected(side, id, result, limit) => {
+                self.on_extra_connected(side, id, result, limit)
+            }
             Event::Fetched(fetch, result) => self.on_fetched(fetch, result),
             Event::RangesFetched(fetch, result) => self.on_ranges_fetched(fetch, result),
             Event::Produced(id, pipeline, result) => self.on_produced(id, pipeline, result),

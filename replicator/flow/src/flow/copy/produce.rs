@@ -279,7 +279,9 @@ impl CopyTask {
         let largest =
             failed.in_flight.iter().map(|request| REQUEST_OVERHEAD + request.bytes).max().unwrap_or(0);
         let is_closed = matches!(error, ConnectionError::Closed { .. });
-        let guess = is_closed.then(|| side.request_limit.on_closed(largest, now_ms)).flatten();
+        let waited = failed.in_flight.front().map(|request| request.sent_at.elapsed()).unwrap_or_default();
+        let sent_ms = now_ms.saturating_sub(u64::try_from(waited.as_millis()).unwrap_or(u64::MAX));
+        let guess = is_closed.then(|| side.request_limit.on_closed(largest, sent_ms, now_ms)).flatten();
         self.count_target_error(error);
         match guess {
             Some(guess) => self.report(format_args!(
