@@ -234,7 +234,7 @@ impl Steps {
         );
         late.retain(|reader| !arrived.contains(&reader.id));
         // Nobody waits for them to read to the end.
-        let mut found = Findings::default();
+        let mut found = Findings { unsent: findings.unsent.clone(), ..Findings::default() };
         self.move_groups(side, late, false, &mut found).await?;
         for id in
             ids.iter().filter(|id| !found.groups.iter().any(|moved| moved.group == **id && is_synced(moved)))
@@ -422,13 +422,16 @@ impl Round {
 
     /// The moves, with the records that each group reads again.
     async fn counted(mut self, translation: &Translation) -> Result<Vec<GroupMove>, NotDone> {
+        // A count covers every group that had offsets at the source, so the others have read nothing there.
+        let is_known =
+            self.last_unsent.is_empty() || self.moves.iter().any(|moved| moved.read_unsent.is_some());
         for (index, moved) in self.moves.iter_mut().enumerate() {
-            let read_unsent = moved.read_unsent.unwrap_or(0);
+            let read_unsent = moved.read_unsent.or(is_known.then_some(0));
             moved.replayed = match translation.leaves_unsent_out {
                 _ if !is_synced(moved) => None,
-                false => Some(read_unsent),
+                false => read_unsent,
                 // Dropped records stay in the source's log, and `read_unsent` does not say in which partitions the group had read them.
-                true => (read_unsent == 0 || !self.before_unsent.contains(&index)).then_some(0),
+                true => (read_unsent == Some(0) || !self.before_unsent.contains(&index)).then_some(0),
             };
         }
         let mut counts: Vec<(&Place, &Repeats, Option<u64>)> = Vec::new();

@@ -92,9 +92,8 @@ pub(super) async fn keep_access(
             return Ok(first);
         }
         // Applications must not wait for a test.
-        Err(error) => {
-            findings.note(format!("Strait could not test whether it keeps its access at {alias}: {error}"))
-        }
+        Err(error) => findings
+            .note_gap(format!("Strait could not test whether it keeps its access at {alias}: {error}")),
     }
     Ok(FirstAcls::default())
 }

@@ -6,7 +6,7 @@ use strait_failover::operation::{Direction, Operation, OperationKind, OperationS
 use strait_failover::report::Findings;
 use tokio::time::timeout;
 
-use super::outcome::{Done, Tried, unchanged};
+use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Offsets;
 use super::schemas::with_schemas;
 use super::steps::Steps;
@@ -15,6 +15,8 @@ use super::{FailoverOperations, acl_changes, settle, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
 const SHORT_LIMIT: Duration = Duration::from_secs(1);
+/// The same for a check without which the failover is incomplete.
+const CHECK_LIMIT: Duration = Duration::from_secs(5);
 
 impl Steps {
     pub(super) async fn perform(
@@ -130,10 +132,11 @@ impl Steps {
             let accounts =
                 timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;
             findings.partitions = accounts.ok().and_then(Result::ok).unwrap_or_default();
-            if !matches!(timeout(SHORT_LIMIT, self.note_unfinished_refill(findings)).await, Ok(Ok(()))) {
-                findings.note(
-                    "Strait could not check in time whether the target was still being refilled".to_owned(),
-                );
+            let checked = timeout(CHECK_LIMIT, self.note_unfinished_refill(findings)).await;
+            if let Err(error) = checked.map_err(NotDone::not_yet).flatten() {
+                findings.note_gap(format!(
+                    "Strait could not check whether the target was still being refilled: {error}"
+                ));
             }
         }
         with_schemas(opened, schemas)
