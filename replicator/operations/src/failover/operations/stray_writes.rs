@@ -1,6 +1,6 @@
 //! Notices a split brain: applications that write at the source although clients have moved to the target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -62,15 +62,18 @@ impl StrayWrites {
                     continue;
                 };
                 // Until a promote has stopped the flow, the stored positions can be before the last records that the source rightly accepted.
-                let is_promoting = context
-                    .control
-                    .intact_document(&id, OPERATION)
-                    .is_some_and(|last| last.kind == OperationKind::Promote && !last.state.has_ended());
-                if !record.is_away() || is_promoting {
-                    continue;
-                }
-                let known = before.remove(&id).filter(|watch| watch.since_ms == record.since_ms);
-                let mut watch = known.unwrap_or_else(|| Watch::new(context, &record));
+                let last = context.control.intact_document(&id, OPERATION);
+                let topics = match last
+                    .filter(|last| last.kind == OperationKind::Promote && !last.state.has_ended())
+                {
+                    Some(promote) if !promote.already_moved.is_empty() => promote.already_moved,
+                    None if record.is_away() => record.moved_topics.clone(),
+                    _ => continue,
+                };
+                let known = before
+                    .remove(&id)
+                    .filter(|watch| watch.since_ms == record.since_ms && watch.steps.asked.topics == topics);
+                let mut watch = known.unwrap_or_else(|| Watch::new(context, &record, topics));
                 match timeout(LOOK_LIMIT, Box::pin(watch.look())).await {
                     Ok(Ok(found)) => self.note(&mut watch, &record, &found),
                     // The next look connects again.
@@ -109,12 +112,11 @@ impl StrayWrites {
 }
 
 impl Watch {
-    fn new(context: &FailoverContext, record: &ActiveRecord) -> Self {
+    /// No `topics` stand for the whole flow.
+    fn new(context: &FailoverContext, record: &ActiveRecord, topics: BTreeSet<String>) -> Self {
         // It only reads, so it also accepts a rebuilt source that applications have already written to.
-        let options = Options { force: true, ..Options::default() };
-        let reverse = Operation::new(&record.flow(), OperationKind::Reverse, options, 0);
-        let steps =
-            Steps::new(context.clone(), &Operation { topics: record.moved_topics.clone(), ..reverse });
+        let reverse = Operation::new(&record.flow(), OperationKind::Reverse, Options::default(), 0);
+        let steps = Steps::new(context.clone(), &Operation { topics, ..reverse }).accepting_any_cluster();
         Self {
             since_ms: record.since_ms,
             steps,
