@@ -34,5 +34,7 @@ pub mod reverse_start;
 pub mod switch_point;
 // Offsets that a resting flow need not read.
 pub mod returned_range;
+// Whether that flow may continue behind them.
+pub mod unsent_range;
 // Whether both sides hold the same records.
 pub mod verification;

@@ -213,4 +213,28 @@ mod tests {
             assert_eq!(position.to_stored(&origins(), 0), stored);
         }
     }
+
+    #[test]
+    fn a_position_passes_returned_records_unless_it_has_unfinished_work() {
+        let stored = |change: fn(&mut Position)| {
+            let mut position = Position::beginning_at(Uuid::ZERO, 10);
+            change(&mut position);
+            StoredPosition { target_offset: 10, ..position.to_stored(&origins(), 1) }
+        };
+        let passed = |position: &StoredPosition, target_end| {
+            position.passing_to(30, target_end).map(|at| (at.source_offset, at.target_offset))
+        };
+        let anonymous = StoredPosition { sequences: Vec::new(), ..stored(|_| {}) };
+        assert_eq!(passed(&anonymous, 40), Some((30, 40)));
+        assert_eq!(
+            passed(&StoredPosition { sequences: vec![("east".to_owned(), 10)], ..anonymous }, 40),
+            Some((30, 10))
+        );
+        let aligned = stored(|position| position.alignment = Some(Alignment::default()));
+        assert_eq!([40, 29].map(|end| passed(&aligned, end)), [Some((30, 30)), None]);
+        assert_eq!(
+            passed(&stored(|position| position.emptied = Some(EmptiedTarget::RefillUntil(11))), 40),
+            None
+        );
+    }
 }

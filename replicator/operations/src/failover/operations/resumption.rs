@@ -1,11 +1,11 @@
 //! Lets a flow that has rested continue behind the records that were copied to its source meanwhile.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
+use strait_failover::unsent_range::UnsentRange;
 use strait_replicator_core::copy::{PartitionLedger, StateName, StoredLoss};
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -44,7 +44,8 @@ pub(super) async fn pass_returned(
             position.source_offset < returned.end && refills.get(&name) <= Some(&position.source_offset);
         let passed = position.passing_to(returned.end, copied.source_offset).filter(|_| may_pass)?;
         let (log_start, ledger) = (*starts.get(&place)?, ledgers.remove(&name).unwrap_or_default());
-        Some((Resting { place, position, log_start, returned_from: returned.start, ledger }, passed))
+        let unsent = UnsentRange::new(position.source_offset..returned.start, log_start, ledger);
+        Some((Resting { place, position, unsent }, passed))
     }));
     let checked = stream::iter(partitions).map(|(resting, passed)| async move {
         Ok::<_, NotDone>(resting.is_settled(leg).await?.then_some((resting, passed)))
@@ -52,8 +53,9 @@ pub(super) async fn pass_returned(
     let checked: Vec<_> = checked.buffered(READ_AT_ONCE).try_collect().await?;
     let (mut records, mut losses) = (Vec::new(), Vec::new());
     for (resting, passed) in checked.into_iter().flatten() {
-        losses
-            .extend(resting.unreported_loss().map(|lost| (resting.place.clone(), lost.start, lost.end - 1)));
+        losses.extend(
+            resting.unsent.unreported_loss().map(|lost| (resting.place.clone(), lost.start, lost.end - 1)),
+        );
         let (flow, source_cluster_id, (topic, partition)) =
             (flow.clone(), source_cluster_id.clone(), resting.place);
         records.push((
@@ -74,48 +76,27 @@ pub(super) async fn pass_returned(
     leg.write_state(records, &[]).await
 }
 
-/// A partition of the flow. The offsets between its position and its returned range are those that a failover has left unsent.
+/// A partition of the flow.
 struct Resting {
     place: Place,
     position: StoredPosition,
-    log_start: i64,
-    returned_from: i64,
-    ledger: PartitionLedger,
+    unsent: UnsentRange,
 }
 
 impl Resting {
     /// Whether every record before the returned range was copied, dropped on purpose, or deleted.
     async fn is_settled(&self, leg: &Leg) -> Result<bool, NotDone> {
-        let next = self.position.source_offset;
-        if next >= self.returned_from {
+        if self.unsent.is_empty() {
             return Ok(true);
         }
-        let must_stop = self.log_start > next && leg.flow.stops_at_retention_gap(&self.place.0);
+        let must_stop = self.unsent.has_expired() && leg.flow.stops_at_retention_gap(&self.place.0);
         // Only the flow can count off the records that a killed daemon has copied beyond the position.
         if must_stop || leg.copied_beyond(&self.place, &self.position).await? > 0 {
             return Ok(false);
         }
-        if self.log_start >= self.returned_from {
-            return Ok(true);
-        }
-        let record = first_at(&leg.source_reader(&self.place), next.max(self.log_start))
-            .await
-            .map_err(NotDone::not_yet)?;
-        Ok(record.is_some_and(|record| {
-            self.ledger
-                .refused()
-                .any(|(first, last)| first <= record.offset && last + 1 >= self.returned_from)
-        }))
-    }
-
-    /// The deleted offsets before the returned range, from the first one on that the ledger lacks.
-    fn unreported_loss(&self) -> Option<Range<i64>> {
-        let first = self.ledger.losses().fold(self.position.source_offset, |next, loss| {
-            let is_listed = [StateName::RetentionGap, StateName::Refused].contains(&loss.reason)
-                && (loss.first_offset..=loss.last_offset).contains(&next);
-            if is_listed { loss.last_offset + 1 } else { next }
-        });
-        Some(first..self.log_start.min(self.returned_from)).filter(|lost| !lost.is_empty())
+        let Some(first) = self.unsent.first_kept() else { return Ok(true) };
+        let record = first_at(&leg.source_reader(&self.place), first).await.map_err(NotDone::not_yet)?;
+        Ok(record.is_some_and(|record| self.unsent.is_dropped_from(record.offset)))
     }
 }
 
