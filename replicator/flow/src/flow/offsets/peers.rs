@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{Cluster, Metadata};
-use strait_replicator_core::copy::{StateName, feeds_of};
+use strait_replicator_core::copy::{StateName, StoredLoss, feeds_of};
 use strait_replicator_core::group::{TargetRecords, Translated};
 use strait_replicator_core::offset_map::{Bound, Located, OffsetMap, StoredChunk, Translation};
 use strait_replicator_core::ownership::living_owner;
@@ -172,27 +172,19 @@ impl PeerOffsets {
     fn losses(&self, state: &State) -> BTreeMap<TopicPartition, Vec<(i64, i64)>> {
         let mut lost: BTreeMap<TopicPartition, Vec<(i64, i64, i64)>> = BTreeMap::new();
         let mut recreated_at: BTreeMap<TopicPartition, i64> = BTreeMap::new();
-        for (key, value) in state.iter() {
-            let (
-                Key::Loss { flow, source_cluster_id, topic, partition, first_offset },
-                Value::Loss { reason, last_offset, at_ms },
-            ) = (key, value)
-            else {
-                continue;
-            };
-            if *flow != self.shard.flow || *source_cluster_id != self.source_cluster_id {
-                continue;
-            }
+        let of_flow = state.iter().filter(|(key, _)| key.flow() == self.shard.flow);
+        for StoredLoss { name, reason, range, at_ms } in
+            of_flow.filter_map(|record| StoredLoss::of(record, &self.source_cluster_id))
+        {
             if reason == MISSED_TOMBSTONES {
                 // Every record that the source still has in such a range was copied.
                 continue;
             }
-            let name = TopicPartition { topic: topic.clone(), partition: *partition };
             if reason == StateName::Recreated.as_str() {
-                let newest = recreated_at.entry(name.clone()).or_insert(*at_ms);
-                *newest = (*newest).max(*at_ms);
+                let newest = recreated_at.entry(name.clone()).or_insert(at_ms);
+                *newest = (*newest).max(at_ms);
             }
-            lost.entry(name).or_default().push((*first_offset, *last_offset, *at_ms));
+            lost.entry(name).or_default().push((range.0, range.1, at_ms));
         }
         let of_topic = lost.into_iter().map(|(name, lost)| {
             let since_ms = recreated_at.get(&name).copied().unwrap_or(i64::MIN);

@@ -356,13 +356,7 @@ impl Search<'_> {
         if lost_from == 0 {
             return Ok(Some(0));
         }
-        let (reader, mut last_kept) = (self.leg.source_reader(place).committed(), None);
-        read_from(&reader, lost_from - PROBED_OFFSETS, |record| {
-            last_kept = Some(record.offset).filter(|offset| *offset < lost_from).or(last_kept);
-            record.offset < lost_from
-        })
-        .await?;
-        let Some(offset) = last_kept else { return Ok(None) };
+        let Some(Record { offset, .. }) = self.last_kept(place, lost_from).await? else { return Ok(None) };
         let Some(at) = self.forward.translate_one(ToTarget, place, offset).await?.exact() else {
             return Ok(None);
         };
@@ -377,24 +371,10 @@ impl Search<'_> {
         lost_from: i64,
         from: i64,
     ) -> Result<Option<i64>, NotDone> {
-        let mut kept = None;
-        read_from(&self.leg.source_reader(place).committed(), lost_from - PROBED_OFFSETS, |record| {
-            let is_kept = record.offset < lost_from;
-            if is_kept {
-                kept = Some(record);
-            }
-            is_kept
-        })
-        .await?;
+        let kept = self.last_kept(place, lost_from).await?;
         // A producer may have sent a dropped record to the target again.
-        let is_dropped = |offset| {
-            self.ledger
-                .get(place)
-                .into_iter()
-                .flatten()
-                .any(|(first, last)| (*first..=*last).contains(&offset))
-        };
-        let Some(kept) = kept.filter(|kept| !is_dropped(kept.offset) && kept.timestamp >= 0) else {
+        let Some(kept) = kept.filter(|kept| !self.is_left_out(place, kept.offset) && kept.timestamp >= 0)
+        else {
             return Ok(None);
         };
         let (target, mut found) = (self.leg.target_reader(place).committed(), None);
@@ -447,9 +427,7 @@ impl Search<'_> {
         };
         if copied != record.offset {
             // Unless the ledger explains it, the offset held a marker or an aborted record when the flow passed it.
-            let mut left_out = self.ledger.get(place).into_iter().flatten();
-            let is_explained = left_out.any(|(first, last)| (*first..=*last).contains(&record.offset));
-            return Ok((!is_explained).then_some(true));
+            return Ok((!self.is_left_out(place, record.offset)).then_some(true));
         }
         // The target may have lost records too.
         let target_end = self.leg.target_reader(place).uncommitted_end().await.map_err(NotDone::not_yet)?;
@@ -494,6 +472,23 @@ impl Search<'_> {
         let (_, refill_from) =
             pass(&self.leg.target_reader(place).committed(), position.target_offset, kept).await?;
         Ok(Some(Damage { lost_from, refill_from }))
+    }
+
+    async fn last_kept(&self, place: &Place, lost_from: i64) -> Result<Option<Record>, NotDone> {
+        let mut kept = None;
+        read_from(&self.leg.source_reader(place).committed(), lost_from - PROBED_OFFSETS, |record| {
+            let is_kept = record.offset < lost_from;
+            if is_kept {
+                kept = Some(record);
+            }
+            is_kept
+        })
+        .await?;
+        Ok(kept)
+    }
+
+    fn is_left_out(&self, place: &Place, offset: i64) -> bool {
+        self.ledger.get(place).into_iter().flatten().any(|(first, last)| (*first..=*last).contains(&offset))
     }
 
     async fn target_start(&self, place: &Place) -> Result<i64, NotDone> {
