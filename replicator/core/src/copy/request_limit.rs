@@ -108,16 +108,20 @@ mod tests {
     #[test]
     fn the_guess_falls_until_a_broker_that_reports_nothing_accepts_the_requests() {
         for accepted in [1_046_528, 300_000, 40_000] {
-            let mut limit = RequestLimit::default();
+            let (mut limit, mut guessed_at_ms) = (RequestLimit::default(), 0);
             for ms in 0..20 {
                 match limit.bytes(0).min(FULL) {
-                    bytes if bytes > accepted => drop(limit.on_closed(bytes, ms, ms)),
+                    bytes if bytes > accepted => {
+                        if limit.on_closed(bytes, ms, ms).is_some() {
+                            guessed_at_ms = ms;
+                        }
+                    }
                     bytes => limit.on_response(bytes, 0, 0),
                 }
                 limit.on_response(100, 0, 0);
             }
             assert!((accepted / 2..=accepted).contains(&limit.bytes(0)), "{limit:?} for {accepted}");
-            assert_eq!(limit.bytes(GUESS_MS + 20), usize::MAX);
+            assert_eq!(limit.bytes(guessed_at_ms + GUESS_MS), usize::MAX);
         }
     }
 
@@ -137,7 +141,7 @@ mod tests {
             let mut limit = RequestLimit::default();
             assert!(!limit.should_ask(true));
             limit.on_closed(FULL, 0, 0);
-            assert!(limit.should_ask(false));
+            assert!(limit.should_ask(true) && limit.should_ask(false));
             assert_eq!((limit.on_reported(reported), limit.bytes(0)), (is_cause, reported));
         }
     }
