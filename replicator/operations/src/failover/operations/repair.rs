@@ -335,7 +335,11 @@ impl Search<'_> {
         let copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
         let returned =
             self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?;
-        let behind_copy = self.behind_last_kept(place, lost_from).await?;
+        let kept = if lost_from == 0 { None } else { self.last_kept(place, lost_from).await? };
+        let behind_copy = match &kept {
+            Some(kept) => self.behind_last_kept(place, kept.offset).await?,
+            None => (lost_from == 0).then_some(0),
+        };
         let mut refill_from = [copied, returned.exact(), behind_copy].into_iter().flatten().min().ok_or_else(|| {
             NotDone::lasting(format!(
                 "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
@@ -344,19 +348,14 @@ impl Search<'_> {
             ))
         })?;
         if behind_copy.is_none() && returned.exact() != Some(refill_from) {
-            refill_from =
-                self.behind_last_returned(place, lost_from, refill_from).await?.unwrap_or(refill_from);
+            refill_from = self.behind_last_returned(place, kept, refill_from).await?.unwrap_or(refill_from);
         }
         Ok(Some(Damage { lost_from, refill_from: refill_from.max(self.target_start(place).await?) }))
     }
 
     /// The target offset behind the copy of the last record that the source has kept, if the flow has copied that record. The source has
     /// nothing that the target got later. Unlike the map of the reverse flow, this survives a restore of the source.
-    async fn behind_last_kept(&self, place: &Place, lost_from: i64) -> Result<Option<i64>, NotDone> {
-        if lost_from == 0 {
-            return Ok(Some(0));
-        }
-        let Some(Record { offset, .. }) = self.last_kept(place, lost_from).await? else { return Ok(None) };
+    async fn behind_last_kept(&self, place: &Place, offset: i64) -> Result<Option<i64>, NotDone> {
         let Some(at) = self.forward.translate_one(ToTarget, place, offset).await?.exact() else {
             return Ok(None);
         };
@@ -368,10 +367,9 @@ impl Search<'_> {
     async fn behind_last_returned(
         &self,
         place: &Place,
-        lost_from: i64,
+        kept: Option<Record>,
         from: i64,
     ) -> Result<Option<i64>, NotDone> {
-        let kept = self.last_kept(place, lost_from).await?;
         // A producer may have sent a dropped record to the target again.
         let Some(kept) = kept.filter(|kept| !self.is_left_out(place, kept.offset) && kept.timestamp >= 0)
         else {
