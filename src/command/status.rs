@@ -79,16 +79,16 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
         let until_ms = flow["paused_until_ms"].as_u64();
         attention.extend(problem_of(flow, ready));
         let state = shown_state(flow);
-        if !active["split_brain_at_ms"].is_null() && state == "failed_over" {
+        if !active["split_brain_at_ms"].is_null() && (state == "failed_over" || active["moved_by"] == id) {
             let source = word(flow, "source");
             attention
                 .push(format!("Split brain: applications have written at {source} since {id} failed over."));
         }
         let moved = list(&active["moved_topics"]).count();
-        if moved > 0 && active["side"] == "source" {
-            let target = word(flow, "target");
+        if moved > 0 && active["moved_by"] == id && !active["side"].is_null() {
+            let cluster = word(flow, if active["side"] == "source" { "target" } else { "source" });
             notes.push(format!(
-                "Topics of {id} whose clients work at {target}: {moved}. See `strait flow active {id}`."
+                "Topics of {id} whose clients work at {cluster}: {moved}. See `strait flow active {id}`."
             ));
         }
         if flow["inactive"]["lacks_copy"] == true {

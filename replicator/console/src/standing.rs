@@ -89,7 +89,7 @@ pub(crate) fn banners(flow: &Flow<'_>, now_ms: i64) -> Markup {
     let clients = &flow.clients;
     let id = html! { a href=(link(flow.id, Section::Failover)) { (name(flow.id)) } };
     html! {
-        @if let (Some(at_ms), "failed_over") = (clients.split_brain_at_ms, flow.state) {
+        @if let Some(at_ms) = clients.split_brain_at_ms {
             p class="banner danger" {
                 strong { "Split brain." } " Applications wrote at " (flow.source) " at " (time(at_ms, now_ms)) ", although "
                 (id) " has failed over. These records are not copied."
@@ -103,8 +103,9 @@ pub(crate) fn banners(flow: &Flow<'_>, now_ms: i64) -> Markup {
                 "Next step: " (prose(&clients.next_step)) "."
             }
         } @else if !clients.moved_topics.is_empty() {
+            @let other = if clients.at.as_deref() == Some(flow.target) { flow.source } else { flow.target };
             p class="banner" {
-                "Clients of these topics of " (id) " work at " strong { (flow.target) } ": " (name(&clients.moved_topics.join(", "))) "."
+                "Clients of these topics of " (id) " work at " strong { (other) } ": " (name(&clients.moved_topics.join(", "))) "."
             }
         }
     }

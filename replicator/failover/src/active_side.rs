@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::operation::{Operation, OperationState, Side};
+use crate::operation::{Operation, OperationState, Side, Superseded};
+use crate::topic_set::TopicSet;
 
 /// The record of the active side. Unknown fields are ignored, so that a later version can add some.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +28,9 @@ pub struct ActiveRecord {
     /// Topics that have moved to the target while the others are still at the source, by their names at the source.
     #[serde(default)]
     pub moved_topics: BTreeSet<String>,
+    /// Topics that have returned to the source while the others are still at the target.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub returned_topics: BTreeSet<String>,
     /// While an operation runs: the record of the opposite flow that it has replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replaced: Option<Box<Self>>,
@@ -59,19 +63,18 @@ pub enum UnknownSide {
 impl ActiveRecord {
     /// The record that describes an operation of the flow from `source` to `target`, and that replaces `before`.
     pub fn of(operation: &Operation, (source, target): (&str, &str), before: Option<&Self>) -> Self {
-        let open = [Side::Source, Side::Target].into_iter().find(|side| operation.is_open(*side));
+        let open = operation.open_side();
         let has_moved = match operation.kind.leaves() {
             Side::Source => open == Some(Side::Target),
             Side::Target => open != Some(Side::Source),
         };
-        let mut moved_topics = operation.already_moved.clone();
-        let (writes, groups) = if operation.topics.is_empty() {
-            moved_topics.retain(|_| !has_moved);
-            (open, operation.groups_side())
-        } else {
-            moved_topics.extend(operation.topics.iter().filter(|_| has_moved).cloned());
-            (Some(Side::Source), Side::Source)
+        let at_target = if has_moved { operation.all_at_target() } else { operation.others_at_target() };
+        let (writes, groups) = match at_target.is_open_ended() {
+            _ if operation.moving().is_open_ended() => (open, operation.groups_side()),
+            true => (Some(Side::Target), Side::Target),
+            false => (Some(Side::Source), Side::Source),
         };
+        let (moved_topics, returned_topics) = at_target.into_moved_and_returned();
         let changed = operation.steps.iter().rev().find(|begun| begun.step.opens().is_some());
         let replaced = before.and_then(|before| match before.source == source {
             true => before.replaced.clone().filter(|_| before.operation == operation.id),
@@ -89,6 +92,7 @@ impl ActiveRecord {
             groups,
             since_ms: changed.map_or(0, |begun| begun.started_at_ms),
             moved_topics,
+            returned_topics,
             replaced: replaced.clone().filter(|_| !operation.state.has_ended()),
         };
         // After a clean abort, the earlier move stands, and may still need its reverse or failback.
@@ -115,8 +119,39 @@ impl ActiveRecord {
         }
     }
 
-    fn places(&self) -> (Option<&str>, &BTreeSet<String>) {
-        (self.writes_at(), &self.moved_topics)
+    fn places(&self) -> (Option<&str>, BTreeSet<String>) {
+        (self.writes_at(), self.single_topics())
+    }
+
+    /// The topics that are not at the same side as the others.
+    pub fn single_topics(&self) -> BTreeSet<String> {
+        &self.moved_topics | &self.returned_topics
+    }
+
+    pub fn is_split(&self) -> bool {
+        !self.moved_topics.is_empty() || !self.returned_topics.is_empty()
+    }
+
+    /// Whether the producers of every topic work at this cluster.
+    pub fn has_all_at(&self, cluster: &str) -> bool {
+        self.writes_at() == Some(cluster) && !self.is_split()
+    }
+
+    /// The topics whose clients have moved to the target and have not returned.
+    pub fn at_target(&self) -> TopicSet {
+        match self.writes == Some(Side::Target) || !self.returned_topics.is_empty() {
+            true => TopicSet::all_but(self.returned_topics.clone()),
+            false => TopicSet::only(self.moved_topics.clone()),
+        }
+    }
+
+    /// Where the producers and the consumers of a topic work.
+    pub fn sides_of(&self, topic: &str) -> (Option<Side>, Side) {
+        match (self.moved_topics.contains(topic), self.returned_topics.contains(topic)) {
+            (true, _) => (Some(Side::Target), Side::Target),
+            (_, true) => (Some(Side::Source), Side::Source),
+            _ => (self.writes, self.groups),
+        }
     }
 
     /// Whether both records say the same, whatever their generations.
@@ -144,6 +179,21 @@ impl ActiveRecord {
     /// Whether the clients of any topic work at the target.
     pub fn is_away(&self) -> bool {
         self.writes == Some(Side::Target) || !self.moved_topics.is_empty()
+    }
+
+    /// Lets a failover begin where this record has left the clients.
+    pub fn hand_over(&self, failover: &mut Operation) {
+        let is_own = self.flow() == failover.flow;
+        let side = |side: Side| if is_own { side } else { side.other() };
+        let (writes, groups) = match self.returned_topics.first().filter(|_| is_own) {
+            Some(topic) => self.sides_of(topic),
+            None => (self.writes.map(side), side(self.groups)),
+        };
+        failover.supersedes = Some(Superseded { id: self.operation.clone(), writes, groups });
+        if is_own {
+            let copied = std::mem::take(&mut failover.already_moved);
+            failover.begin_with(&self.at_target(), &copied);
+        }
     }
 
     /// Whether a later operation has taken the place of this one.

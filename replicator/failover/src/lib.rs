@@ -12,6 +12,8 @@ pub mod third_cluster;
 pub mod move_choice;
 // What moves have made of a flow.
 pub mod role;
+// The topics that move, or that have moved.
+pub mod topic_set;
 // Where a group continues at the other side.
 pub mod landing;
 // The same for an offset that no offset map covers.

@@ -25,9 +25,7 @@ impl Situation<'_> {
     ///
     /// A failback belongs to the flow that leaves the destination, and the other operations to the flow that leads there.
     pub fn operation_to(&self, destination: &str) -> Option<OperationKind> {
-        let have_arrived = self.record.map_or(self.have_never_left, |record| {
-            record.writes_at() == Some(destination) && record.moved_topics.is_empty()
-        });
+        let have_arrived = self.record.map_or(self.have_never_left, |record| record.has_all_at(destination));
         if have_arrived && !self.is_operation_running {
             let lacks_copy =
                 self.record.is_some_and(|record| record.target == destination) && !self.is_destination_copied;

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::operation::OperationKind;
-use crate::way_back::{is_moved_pattern, moved_patterns};
+use crate::topic_set::TopicSet;
+use crate::way_back::is_moved_pattern;
 
 /// The default is the role of a flow whose clients have never moved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +20,10 @@ pub struct Role {
     /// The flow copies nothing, because clients work at its target or are being moved.
     pub is_held: bool,
     /// The flow leaves these topics out, because their clients work at its target.
-    pub moved_topics: BTreeSet<String>,
+    moved_topics: BTreeSet<String>,
+    /// The flow copies only these topics, because the clients of all others work at its target.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    returned_topics: BTreeSet<String>,
     /// A failover has stopped the flow, so its source may hold records that are older than those at its target.
     pub has_unsent: bool,
     /// How many these are, once they were counted. They wait for a decision.
@@ -66,11 +70,22 @@ impl Role {
         self.derived.is_some() && (!self.has_unsent || self.unsent_records == Some(0))
     }
 
+    /// The topics at the flow's target, if others are at its source.
+    pub fn split(&self) -> Option<TopicSet> {
+        let sets =
+            [TopicSet::only(self.moved_topics.clone()), TopicSet::all_but(self.returned_topics.clone())];
+        sets.into_iter().find(|set| !set.names().is_empty())
+    }
+
+    pub fn set_split(&mut self, at_target: &TopicSet) {
+        (self.moved_topics, self.returned_topics) = at_target.clone().into_moved_and_returned();
+    }
+
     /// Adds the moved topics to the flow's `topics_exclude`.
     pub fn exclude_moved(&self, patterns: &mut Vec<String>) {
-        if !self.moved_topics.is_empty() {
+        if let Some(at_target) = self.split() {
             patterns.retain(|pattern| !is_moved_pattern(pattern));
-            patterns.extend(moved_patterns(&self.moved_topics));
+            patterns.extend(at_target.exclusions());
         }
     }
 }

@@ -34,11 +34,7 @@ impl<'a> Link<'a> {
     ) -> Self {
         let last_move = record.map(|record| {
             let name = if record.source == cluster { at_cluster } else { at_origin };
-            let active = if record.moved_topics.contains(name) {
-                Some(record.target.as_str())
-            } else {
-                record.writes_at()
-            };
+            let active = record.sides_of(name).0.map(|side| record.cluster(side));
             (active.is_some_and(|active| active != cluster), record.since_ms)
         });
         Self { cluster, kind, last_move }

@@ -140,9 +140,16 @@ pub fn moved_patterns<'a>(topics: impl IntoIterator<Item = &'a String>) -> Vec<S
     names.chunks(NAMES_PER_PATTERN).map(|names| format!("(?:(?:{}))", names.join("|"))).collect()
 }
 
-/// Whether a pattern is one of [`moved_patterns`].
+/// The pattern with which an operation excludes every topic except those that have returned.
+pub(crate) fn pattern_of_all_but<'a>(topics: impl IntoIterator<Item = &'a String>) -> String {
+    let names = Vec::from_iter(topics.into_iter().map(|topic| literal(topic)));
+    format!("(?!(?:(?:{}))$).*", names.join("|"))
+}
+
+/// Whether a pattern is one with which an operation excludes moved topics.
 pub fn is_moved_pattern(pattern: &str) -> bool {
-    let names = pattern.strip_prefix("(?:(?:").and_then(|rest| rest.strip_suffix("))"));
+    let list = pattern.strip_prefix("(?!").and_then(|rest| rest.strip_suffix("$).*")).unwrap_or(pattern);
+    let names = list.strip_prefix("(?:(?:").and_then(|rest| rest.strip_suffix("))"));
     names.is_some_and(|names| !names.contains(['(', '[', '*', '+', '?']))
 }
 

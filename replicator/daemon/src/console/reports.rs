@@ -16,9 +16,10 @@ pub(super) fn clients(failover: &Failover, flow: &FlowStatus) -> view::Clients {
     clients.next_step = flow.inactive.as_ref().map(|inactive| inactive.next_step.clone()).unwrap_or_default();
     if let Ok(active) = failover.operations.active(&flow.id, None) {
         clients.at = Some(active.cluster.unwrap_or_else(|| "neither side".to_owned()));
-        (clients.since_ms, clients.split_brain_at_ms) = (active.since_ms, active.split_brain_at_ms);
-        // For the reverse flow of the moved topics, the side of the other topics is the target.
-        if active.side == Some("source") {
+        clients.since_ms = active.since_ms;
+        // Only one flow of the pair shows these.
+        if active.moved_by.as_ref() == Some(&flow.id) {
+            clients.split_brain_at_ms = active.split_brain_at_ms;
             clients.moved_topics = active.moved_topics.into_iter().collect();
         }
     }

@@ -7,6 +7,7 @@ use strum::IntoStaticStr;
 use utoipa::ToSchema;
 
 use super::{OperationKind, Options, Side, Step};
+use crate::topic_set::TopicSet;
 
 /// The state of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr, ToSchema)]
@@ -68,6 +69,9 @@ pub struct Operation {
     /// Other topics that were at the target before.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub already_moved: BTreeSet<String>,
+    /// Set if the whole flow had moved, and only a part of it moves now: the topics that had returned to the source before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub already_returned: Option<BTreeSet<String>>,
     /// The unfinished operation whose place this failover took.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub supersedes: Option<Superseded>,
@@ -138,6 +142,7 @@ impl Operation {
             options,
             topics: BTreeSet::new(),
             already_moved: BTreeSet::new(),
+            already_returned: None,
             supersedes: None,
             is_drill: false,
             is_move: false,
@@ -153,6 +158,55 @@ impl Operation {
             flow_ran: true,
             reverse_ran: false,
         }
+    }
+
+    /// Notes which topics are at the target when the operation begins. `copied` has those that the flow has copied.
+    pub fn begin_with<'a>(&mut self, at_target: &TopicSet, copied: impl IntoIterator<Item = &'a String>) {
+        let is_whole = *at_target == TopicSet::ALL && self.topics.is_empty();
+        self.already_returned = (at_target.is_open_ended() && !is_whole).then(|| at_target.names().clone());
+        self.already_moved = match self.already_returned {
+            Some(_) => {
+                let staying = self.others_at_target();
+                copied.into_iter().filter(|topic| staying.contains(topic)).cloned().collect()
+            }
+            None => at_target.names() - &self.topics,
+        };
+    }
+
+    /// The topics whose clients it moves.
+    pub fn moving(&self) -> TopicSet {
+        match (&self.already_returned, self.kind.leaves()) {
+            _ if !self.topics.is_empty() => TopicSet::only(self.topics.clone()),
+            (Some(returned), Side::Source) => TopicSet::only(returned.clone()),
+            (Some(returned), Side::Target) => TopicSet::all_but(returned.clone()),
+            (None, _) => TopicSet::all_but(self.already_moved.clone()),
+        }
+    }
+
+    /// The topics that are at the target both before and after it.
+    pub fn others_at_target(&self) -> TopicSet {
+        match &self.already_returned {
+            Some(returned) => TopicSet::all_but(returned.clone()).without(&self.moving()),
+            None => TopicSet::only(self.already_moved.clone()),
+        }
+    }
+
+    /// The topics that are at the target while its own are there.
+    pub fn all_at_target(&self) -> TopicSet {
+        self.others_at_target().with(&self.moving())
+    }
+
+    /// Where the producers and the consumers of a topic are to work now.
+    pub fn sides_of(&self, topic: &str) -> (Option<Side>, Side) {
+        if self.moving().contains(topic) {
+            return (self.open_side(), self.groups_side());
+        }
+        let side = if self.others_at_target().contains(topic) { Side::Target } else { Side::Source };
+        (Some(side), side)
+    }
+
+    pub(crate) fn open_side(&self) -> Option<Side> {
+        [Side::Source, Side::Target].into_iter().find(|side| self.is_open(*side))
     }
 
     /// What is to be done next.

@@ -204,8 +204,7 @@ impl Control {
         // A way back that rests has returned everything that was written at the target.
         let (reverse, mut flows) = (flow.reversed().id(), self.applied_flows().flows.clone());
         let way_back = self.role(&reverse);
-        let moved = self.role(&flow.id()).moved_topics;
-        let serves_other_topics = !moved.is_empty() && !moved.contains(topic);
+        let serves_other_topics = self.role(&flow.id()).split().is_some_and(|moved| !moved.contains(topic));
         let is_at_rest = (way_back.is_held || serves_other_topics) && way_back.is_settled_way_back();
         flows.retain(|other| !is_at_rest || other.id() != reverse);
         if self.flow(&reverse).is_some() && !is_at_rest && partition.remote_topic == topic {

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value};
 use strait_failover::role::DerivedFlow;
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::{
     CopiedTopics, ForwardNames, InverseNames, WayBack, is_moved_pattern, literal,
 };
@@ -203,9 +204,12 @@ pub(super) fn with_moved_topics(mut flow: Flow) -> Flow {
 }
 
 /// The flow as if it selected only these topics.
-pub(super) fn narrowed<'a>(mut flow: Flow, topics: impl IntoIterator<Item = &'a String>) -> Flow {
-    flow.topics = topics.into_iter().map(|topic| literal(topic)).collect();
-    flow.topics_exclude.clear();
+pub(super) fn narrowed(flow: Flow, topics: &TopicSet) -> Flow {
+    let (mut flow, names) = (with_moved_topics(flow), topics.names().iter().map(|topic| literal(topic)));
+    match topics.is_open_ended() {
+        true => flow.topics_exclude.extend(names),
+        false => (flow.topics, flow.topics_exclude) = (names.collect(), Vec::new()),
+    }
     flow
 }
 

@@ -2,12 +2,18 @@
 //!
 //! Other histories seldom complete three moves, so they miss what an earlier repair or a long stay leaves behind.
 
+use std::collections::BTreeSet;
+
 use fastrand::Rng;
+use strum::VariantArray;
 
 use super::*;
 
 /// The seeds from this one on are drawn here.
 pub(super) const FIRST_SEED: u64 = 1_000_000;
+/// From this seed on, single topics move too.
+const FIRST_SEED_WITH_SINGLE_TOPICS: u64 = 2_000_000;
+const MOST_STEPS: usize = 60;
 const CATCH_UP: Step = Step::Wait { seconds: 22 };
 
 struct Operator {
@@ -15,6 +21,8 @@ struct Operator {
     /// From the active cluster to the other one.
     flow: Pair,
     has_moved: bool,
+    /// The topics whose clients work at the other cluster.
+    elsewhere: BTreeSet<Topic>,
     choices: &'static [Unsent],
     steps: Vec<Step>,
 }
@@ -29,16 +37,23 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
         random,
         flow: flow.pair,
         has_moved: false,
+        elsewhere: BTreeSet::new(),
         choices,
         steps: vec![Step::Wait { seconds: 3 }],
     };
     for _ in 0..runbooks {
         operator.let_applications_work();
         operator.steps.push(CATCH_UP);
+        while seed >= FIRST_SEED_WITH_SINGLE_TOPICS
+            && operator.steps.len() < MOST_STEPS
+            && operator.random.bool()
+        {
+            operator.move_single_topic();
+        }
         match operator.random.u8(..8) {
             0..3 => operator.move_as_planned(),
             3..6 => operator.lose_active_cluster(),
-            6 => operator.rebuild_standby(),
+            6 if operator.elsewhere.is_empty() => operator.rebuild_standby(),
             _ => operator.faults([Site::East, Site::West].map(|site| Fault::Expire(site, Topic::Events))),
         }
     }
@@ -84,6 +99,32 @@ impl Operator {
             ..Move::plain(operation, flow)
         })));
         self.has_moved = true;
+        self.elsewhere.clear();
+    }
+
+    fn move_single_topic(&mut self) {
+        let topic = pick(&mut self.random, &[Topic::Events, Topic::Orders, Topic::Prices]);
+        let flow = match self.elsewhere.insert(topic) {
+            true => self.flow.reversed(),
+            false => {
+                self.elsewhere.remove(&topic);
+                self.flow
+            }
+        };
+        let unsent = Some(pick(&mut self.random, self.choices));
+        self.steps.push(Step::Operator(Command::Move(Move {
+            only: Some(topic),
+            unsent,
+            names_cluster: true,
+            ..Move::plain(Operation::Failback, flow)
+        })));
+        self.let_applications_work();
+        self.steps.push(CATCH_UP);
+        // The next runbook may just as well begin at the other cluster.
+        if !self.elsewhere.is_empty() && self.random.u8(..4) == 0 {
+            self.flow = self.flow.reversed();
+            self.elsewhere = &BTreeSet::from_iter(Topic::VARIANTS.iter().copied()) - &self.elsewhere;
+        }
     }
 
     fn move_as_planned(&mut self) {

@@ -57,11 +57,12 @@ impl Steps {
     async fn topics_named_as_copies(&self, back: &Leg) -> Result<Vec<String>, NotDone> {
         let (flow, metadata) = (self.configured_flow()?, back.source.metadata().await);
         let (policy, alias) = (selection_of(&flow)?.policy, flow.name_of_source());
+        let moving = self.asked.moving();
         let is_named_as_copy = |topic: &&String| {
             policy.topic_source(topic) == Some(alias)
-                && policy
-                    .upstream_topic(topic)
-                    .is_some_and(|original| original != *topic && !is_canary_topic(original))
+                && policy.upstream_topic(topic).is_some_and(|original| {
+                    original != *topic && !is_canary_topic(original) && moving.contains(original)
+                })
                 && !policy.is_internal_topic(topic)
                 && !policy.is_heartbeats_topic(topic)
                 && **topic != flow.dead_letter_topic()
@@ -85,9 +86,7 @@ impl Steps {
         let names =
             self.copied_by(&self.flow()?).await?.into_iter().flat_map(|(topic, remote)| [topic, remote]);
         let mut topics = BTreeSet::from_iter(names);
-        if !self.is_partial() {
-            topics.extend(self.topics_named_as_copies(back).await?);
-        }
+        topics.extend(self.topics_named_as_copies(back).await?);
         let topics: Vec<String> = topics.difference(&returning).cloned().collect();
         let places = places_of(&back.source, &topics).await;
         if places.is_empty() {

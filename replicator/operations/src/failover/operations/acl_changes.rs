@@ -177,7 +177,7 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
         && record
             .iter()
             .flatten()
-            .any(|record| record.writes_at() == Some(&flow.source) || !record.moved_topics.is_empty());
+            .any(|record| record.writes_at() == Some(&flow.source) || record.is_split());
     // The daemon that runs the flow does it, with the flow's connections.
     let Some(handle) = context.flows.get(&id).filter(|_| is_active) else { return Ok(()) };
     let found = read_changes(control, &Leg::new(flow.clone(), handle.source, handle.target)?).await?;

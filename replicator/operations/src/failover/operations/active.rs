@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::Inactive;
 use utoipa::ToSchema;
@@ -31,6 +32,8 @@ pub struct ActiveSide {
     pub generation: i64,
     /// Topics whose clients work at the other side, because they were moved with `--topics`.
     pub moved_topics: BTreeSet<String>,
+    /// The flow whose operation has last moved clients; null if they have never moved. `moved_topics` has the names at its source.
+    pub moved_by: Option<String>,
     /// When this daemon last saw an application write at the side that clients have left; null if it has not.
     pub split_brain_at_ms: Option<i64>,
 }
@@ -40,9 +43,7 @@ impl FailoverOperations {
     pub fn active(&self, flow: &str, topic: Option<&str>) -> Result<ActiveSide, OperationError> {
         let known = self.flow(flow)?;
         let record = self.context.active_record(&known)?;
-        let moving = self
-            .running_of(&known)
-            .filter(|operation| topic.is_some_and(|topic| operation.topics.contains(topic)));
+        let name = topic.zip(record.as_ref()).and_then(|(topic, record)| name_in(record, &known, topic));
         let home = topic
             .filter(|_| record.is_some())
             .and_then(|topic| self.home_of_uncopied(&known, topic))
@@ -50,17 +51,17 @@ impl FailoverOperations {
         let (writes, groups) = match &record {
             None => (Some(known.source.as_str()), known.source.as_str()),
             Some(_) if let Some(home) = &home => (Some(home.as_str()), home.as_str()),
-            // The record has only where topics are between operations, while producers and consumers move at different steps.
-            Some(record)
-                if let Some(operation) = moving.filter(|operation| operation.flow == record.flow()) =>
-            {
-                let open = [Side::Source, Side::Target].into_iter().find(|side| operation.is_open(*side));
-                (open.map(|side| record.cluster(side)), record.cluster(operation.groups_side()))
+            Some(record) => {
+                let (writes, groups) = match (&name, self.running_of(&known)) {
+                    // The record has only where topics are between operations, while producers and consumers move at different steps.
+                    (Some(name), Some(operation)) if operation.id == record.operation => {
+                        operation.sides_of(name)
+                    }
+                    (Some(name), _) => record.sides_of(name),
+                    (None, _) => (record.writes, record.groups),
+                };
+                (writes.map(|side| record.cluster(side)), record.cluster(groups))
             }
-            Some(record) if topic.is_some_and(|topic| record.moved_topics.contains(topic)) => {
-                (Some(record.target.as_str()), record.target.as_str())
-            }
-            Some(record) => (record.writes_at(), record.cluster(record.groups)),
         };
         let side_of = |alias: &str| if alias == known.source { Side::Source } else { Side::Target }.as_str();
         Ok(ActiveSide {
@@ -71,7 +72,8 @@ impl FailoverOperations {
             since_ms: record.as_ref().map_or(0, |record| record.since_ms),
             generation: record.as_ref().map_or(0, |record| record.generation),
             split_brain_at_ms: record.as_ref().and_then(|record| self.stray_writes.last_seen_ms(record)),
-            moved_topics: record.clone().map(|record| record.moved_topics).unwrap_or_default(),
+            moved_topics: record.as_ref().map(ActiveRecord::single_topics).unwrap_or_default(),
+            moved_by: record.as_ref().map(ActiveRecord::flow),
         })
     }
 
@@ -104,7 +106,9 @@ impl FailoverOperations {
             return Ok(());
         };
         control.read_documents_at(&flow.target, id).await?;
-        match self.home_of_uncopied(&flow, topic).filter(|_| control.role(id).is_held).transpose()? {
+        let role = control.role(id);
+        let has_moved = role.is_held || role.split().is_some_and(|moved| moved.contains(topic));
+        match self.home_of_uncopied(&flow, topic).filter(|_| has_moved).transpose()? {
             Some(home) => Err(ControlError::Conflict(format!(
                 "flow {id} cannot copy {topic} while its other topics are active at {}. Leave the clients of {topic} at {home}, and add \
                  the topic after `strait move {id} --to {home}`",
@@ -130,9 +134,7 @@ impl FailoverOperations {
         self.context.control.read_documents_at(&flow.target, &id).await?;
         let has_stayed =
             self.context.active_record(flow).ok().flatten().zip(topic).is_some_and(|(record, topic)| {
-                record.flow() == id
-                    && record.writes == Some(Side::Source)
-                    && !record.moved_topics.contains(topic)
+                record.flow() == id && record.sides_of(topic).0 == Some(Side::Source)
             });
         if has_stayed && !self.runs(flow) || !self.is_failed_over(flow)? {
             return Ok(());
@@ -147,7 +149,7 @@ impl FailoverOperations {
         // After single topics have moved, the reverse flow selects only those, and a failover does not widen it.
         let has_outgrown_it = |last: Operation| {
             last.kind == OperationKind::Failover
-                && !last.already_moved.is_empty()
+                && last.others_at_target() != TopicSet::NONE
                 && self
                     .context
                     .active_record(flow)
@@ -178,11 +180,12 @@ impl FailoverOperations {
             self.running_of(flow).zip(record.as_ref()).is_some_and(|(operation, record)| {
                 record.writes_at() != Some(&flow.source)
                     || operation.kind == OperationKind::Failback && operation.flow == flow.id()
+                    || operation.already_returned.is_some()
             });
         let holds_groups =
             is_moving_groups || inactive.as_ref().is_some_and(|inactive| inactive.is_failed_over);
         let (id, Flow { source, target, .. }) = (flow.id(), flow);
-        let is_split = record.is_some_and(|record| record.flow() == id && !record.moved_topics.is_empty());
+        let is_split = record.is_some_and(|record| record.flow() == id && record.is_split());
         let problem = (is_split && self.lacks_copy(flow)).then(|| format!(
 "new records of topics that have moved to {target} have no copy; when {source} answers, run `strait flow reverse {id}` unless \
                  that operation has already begun"));
@@ -201,7 +204,9 @@ impl FailoverOperations {
     fn inactive(&self, flow: &Flow, record: &ActiveRecord) -> Option<Inactive> {
         let (id, is_failed_over) = (record.flow(), record.flow() == flow.id());
         // In a two-way pair the other flow keeps running.
-        if record.writes_at() != Some(&flow.target) || !is_failed_over && !flow.paused {
+        if record.writes_at() != Some(&flow.target)
+            || if is_failed_over { record.is_split() } else { !flow.paused }
+        {
             return None;
         }
         let (Flow { source, target, .. }, copies_back) = (flow, self.is_copied_back(flow));
@@ -229,5 +234,13 @@ impl FailoverOperations {
         let mut inactive = Inactive::new(is_failed_over, record.since_ms, next_step);
         inactive.lacks_copy = is_failed_over && self.lacks_copy(flow);
         Some(inactive)
+    }
+}
+
+/// The name under which a record has a topic of the flow's source.
+fn name_in(record: &ActiveRecord, flow: &Flow, topic: &str) -> Option<String> {
+    match record.source == flow.source {
+        true => Some(topic.to_owned()),
+        false => Some(flow.policy().ok()?.remote_topic(flow.name_of_source(), topic)),
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use strait_client::{Acl, Cluster};
-use strait_failover::operation::Side;
+use strait_failover::operation::{OperationKind, Side};
 use strait_replicator_core::acl_plan::{AclOrigin, TopicAcl};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::flow::acl_as_request;
@@ -48,7 +48,12 @@ impl CreatedAcls {
             _ => None,
         });
         let mut made: BTreeSet<TopicAcl> = of_operations.collect();
-        if steps.is_partial() {
+        // An abort must not open the source for the topics that had moved before.
+        if steps.is_partial()
+            || side == Side::Source
+                && !steps.asked.already_moved.is_empty()
+                && steps.asked.kind == OperationKind::Promote
+        {
             let topics = BTreeSet::from_iter(steps.topics_at(side).await?);
             made.retain(|acl| acl.topics.prefix().is_none() && topics.contains(&acl.topics.name));
         }

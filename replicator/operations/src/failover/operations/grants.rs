@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use strait_client::{Acl, Cluster};
-use strait_failover::operation::{Direction, Side};
+use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::permissions::{self, Applications, ClusterAcls};
 use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_core::acl_plan::{
@@ -145,7 +145,14 @@ impl Steps {
                 control.document(&self.id, FOR_TARGET)?.unwrap_or_default(),
             ),
         };
-        Ok((self.for_moving_topics(permissions).await?, needs))
+        // A superseded failback may have closed the target for topics that the stored permissions do not cover.
+        let revoked = self
+            .asked
+            .supersedes
+            .as_ref()
+            .filter(|before| before.id.ends_with(OperationKind::Failback.as_str()))
+            .map(|before| self.revoked_by(&before.id));
+        Ok((&self.for_moving_topics(permissions).await? | &revoked.transpose()?.unwrap_or_default(), needs))
     }
 
     async fn for_moving_topics(
@@ -163,8 +170,12 @@ impl Steps {
 
     /// The Write permissions that this operation has removed at the side that clients were to leave. An abort creates them again.
     pub(super) fn revoked(&self) -> Result<BTreeSet<TopicAcl>, NotDone> {
+        self.revoked_by(&self.asked.id)
+    }
+
+    fn revoked_by(&self, id: &str) -> Result<BTreeSet<TopicAcl>, NotDone> {
         let stored = self.context.control.document(&self.id, REVOKED)?;
-        let own = stored.filter(|(operation, _)| *operation == self.asked.id);
+        let own = stored.filter(|(operation, _)| operation == id);
         Ok(own.into_iter().flat_map(|(_, permissions)| permissions).map(WritePermission::acl).collect())
     }
 

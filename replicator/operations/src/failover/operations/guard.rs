@@ -150,7 +150,7 @@ impl FailoverOperations {
             let topics = if operation.topics.is_empty() {
                 BTreeSet::new()
             } else {
-                &operation.topics | &record.moved_topics
+                &operation.topics | &operation.already_moved
             };
             let all_moved = Operation { topics, already_moved: BTreeSet::new(), ..operation.clone() };
             let steps = Steps::new(self.context.clone(), &all_moved);

@@ -75,6 +75,8 @@ mod running;
 mod settle;
 // The Schema Registries of both sides.
 mod schemas;
+// The topics that an operation moves.
+mod scope;
 // How fast the source grows.
 mod source_growth;
 // What the steps work with.

@@ -92,7 +92,7 @@ impl FailoverOperations {
         // Only a reverse looks for records that the source has lost, and a promote would start the reverse flow behind them.
         let leaving = context.control.role(&inbound.id());
         let has_unsettled_topics =
-            leaving.has_unsent && !leaving.moved_topics.is_empty() && !situation.is_destination_copied;
+            leaving.has_unsent && leaving.split().is_some() && !situation.is_destination_copied;
         let refusal = match kind {
             OperationKind::Failover if !accepts_loss => Some(format!(
                 "{from} does not answer, so the records that it has accepted and Strait has not yet copied would be missing at {to} \

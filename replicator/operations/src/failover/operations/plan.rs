@@ -6,6 +6,7 @@ use serde::Serialize;
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side, Step};
 use strait_failover::readiness::Readiness;
 use strait_failover::report::Findings;
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::configuration::Flow;
@@ -122,14 +123,6 @@ impl FailoverOperations {
             Err(error @ OperationError::Option { .. }) => return Err(error),
             Err(error) => (None, Some(error.to_string())),
         };
-        let moved = self
-            .context
-            .active_record(&known)
-            .ok()
-            .flatten()
-            .filter(|record| record.flow() == known.id())
-            .map(|record| record.moved_topics)
-            .unwrap_or_default();
         let deleted = match operation
             .as_ref()
             .filter(|_| matches!(asked.kind, OperationKind::Promote | OperationKind::Failback))
@@ -137,10 +130,12 @@ impl FailoverOperations {
             Some(operation) => self.warning_of_deleted_topics(operation).await,
             None => None,
         };
-        let scope =
-            operation.map_or_else(|| asked.scope(&copied, &moved), |operation| Ok(operation.topics))?;
-        let moves =
-            |topic: &str| if scope.is_empty() { !moved.contains(topic) } else { scope.contains(topic) };
+        let record = self.context.active_record(&known).ok().flatten();
+        let moving = match operation {
+            Some(operation) => operation.moving(),
+            None => self.scoped(&known, asked, record.as_ref(), &copied).await?.moving(),
+        };
+        let moves = |topic: &str| moving.contains(topic);
         let reverse = self
             .context
             .reverse_of(&with_moved_topics(known.clone()), &copied)
@@ -176,7 +171,7 @@ impl FailoverOperations {
             ));
         }
         let reading = if asked.kind.leaves() == Side::Source { flow.to_owned() } else { reverse.flow.id() };
-        let status = self.context.status.flow(&reading).filter(|_| !scope.is_empty());
+        let status = self.context.status.flow(&reading).filter(|_| moving != TopicSet::ALL);
         if status.as_ref().is_some_and(|status| status.is_synced_elsewhere) {
             warnings.push(
                 "another instance syncs the groups, so this instance cannot tell which groups \

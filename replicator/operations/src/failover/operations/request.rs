@@ -1,17 +1,14 @@
 //! Begins, approves and aborts operations, or says why that is not possible.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::Duration;
 
 use strait_failover::active_side::{ActiveRecord, UnknownSide};
-use strait_failover::operation::{
-    AbortError, Operation, OperationKind, OperationState, Options, Side, Superseded,
-};
+use strait_failover::operation::{AbortError, Operation, OperationKind, OperationState, Options, Side};
 use strait_failover::readiness::Check;
 use strait_failover::role::DerivedFlow;
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::{CopiedTopics, WayBack};
-use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
@@ -104,7 +101,7 @@ pub enum OperationError {
 
 impl Asked {
     /// A real failover. Nothing that has already gone wrong keeps anybody from it.
-    fn is_emergency(&self) -> bool {
+    pub(super) fn is_emergency(&self) -> bool {
         self.kind == OperationKind::Failover && !self.is_drill
     }
 
@@ -137,59 +134,6 @@ impl Asked {
             Some(Elsewhere { topic, cluster, .. }) => Err(OperationError::OnlyCopy { topic, cluster }),
             None => Ok(()),
         }
-    }
-
-    fn wrong_topics(&self, allowed: impl Into<String>) -> OperationError {
-        OperationError::Option { key: "topics", value: self.topics.join(", "), allowed: allowed.into() }
-    }
-
-    /// The topics that were `moved` to a cluster fail over from it together, so patterns that name them all stand for the whole way back.
-    fn for_all_moved(&self, moved: &BTreeSet<String>, copied: &CopiedTopics) -> Result<Self, OperationError> {
-        let filter = self.filter(&self.topics)?;
-        let by_remote_name = BTreeSet::from_iter(
-            copied.iter().filter(|(remote, _)| filter.includes(remote)).map(|(_, topic)| topic),
-        );
-        match moved.iter().find(|topic| !filter.includes(topic) && !by_remote_name.contains(topic)) {
-            Some(topic) => Err(self.wrong_topics(format!("no topics, or patterns that also match {topic}, because all topics that have moved to the lost cluster fail over together"))),
-            None => Ok(Self { topics: Vec::new(), ..self.clone() }),
-        }
-    }
-
-    fn filter(&self, patterns: &[String]) -> Result<TopicFilter, OperationError> {
-        TopicFilter::new(patterns, &[])
-            .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))
-    }
-
-    /// The topics that the operation moves, given those that have moved before. An empty set stands for the whole flow.
-    pub(super) fn scope(
-        &self,
-        copied: &CopiedTopics,
-        moved: &BTreeSet<String>,
-    ) -> Result<BTreeSet<String>, OperationError> {
-        let candidates: Vec<&String> = match self.kind.leaves() {
-            Side::Source if self.topics.is_empty() => return Ok(BTreeSet::new()),
-            Side::Target if self.topics.is_empty() => return Ok(moved.clone()),
-            Side::Source => copied.keys().filter(|topic| !moved.contains(*topic)).collect(),
-            Side::Target if moved.is_empty() || self.kind == OperationKind::Reverse => {
-                return Err(self.wrong_topics(
-                    "no topics: you can name topics only when you fail back topics that were moved with --topics",
-                ));
-            }
-            Side::Target => moved.iter().collect(),
-        };
-        let mut scope = BTreeSet::new();
-        for pattern in &self.topics {
-            let filter = self.filter(std::slice::from_ref(pattern))?;
-            let matching: Vec<&&String> = candidates.iter().filter(|topic| filter.includes(topic)).collect();
-            if matching.is_empty() {
-                let side = self.kind.leaves().as_str();
-                return Err(self.wrong_topics(format!(
-                    "patterns of copied topics whose clients use the {side}, but `{pattern}` matches none"
-                )));
-            }
-            scope.extend(matching.into_iter().map(|topic| (*topic).clone()));
-        }
-        Ok(scope)
     }
 }
 
@@ -280,17 +224,15 @@ impl FailoverOperations {
         let storing = self.lock_stored(&id).await;
         let record = context.active_record(flow).ok().flatten();
         let earlier = self.running_of(flow);
-        let has_moved = record.as_ref().is_some_and(|record| record.writes_at() == Some(&flow.target));
+        let has_moved = record.as_ref().is_some_and(|record| match record.returned_topics.is_empty() {
+            true => record.writes_at() == Some(&flow.target),
+            false => record.flow() != id,
+        });
         // A failover that waited for its approval may find that the promote has ended meanwhile.
         if let Some(record) =
             record.filter(|_| earlier.is_some() || has_moved && operation.kind == OperationKind::Failover)
         {
-            let side_of = |alias: &str| if alias == flow.source { Side::Source } else { Side::Target };
-            let (writes, groups) = (record.writes_at().map(side_of), side_of(record.cluster(record.groups)));
-            operation.supersedes = Some(Superseded { id: record.operation.clone(), writes, groups });
-            if record.flow() == id {
-                operation.already_moved = record.moved_topics;
-            }
+            record.hand_over(&mut operation);
         }
         context.control.write_document(&id, OPERATION, &operation).await?;
         drop(storing);
@@ -337,9 +279,8 @@ impl FailoverOperations {
         else {
             return Ok((self.flow(id)?, None));
         };
-        let (moved, forward) = (context.control.role(&forward.id()).moved_topics, with_moved_topics(forward));
-        let forward =
-            if moved.is_empty() || !asked.is_emergency() { forward } else { narrowed(forward, &moved) };
+        let moved = context.control.role(&forward.id()).split().filter(|_| asked.is_emergency());
+        let forward = narrowed(forward, &moved.unwrap_or(TopicSet::ALL));
         let failed = |error: &dyn Display| OperationError::Target(error.to_string());
         let home = context.connect(&forward.source).await.map_err(|error| failed(&error))?;
         let metadata = home.refresh(None).await.map_err(|error| failed(&error))?;
@@ -386,21 +327,11 @@ impl FailoverOperations {
             Err(_) if asked.is_emergency() => None,
             record => record?,
         };
-        // Unlike the record, the role is known to a daemon that has never reached the lost cluster.
-        let moved_here = self.context.control.role(&flow.reversed().id()).moved_topics;
-        let asked = &match asked.is_emergency() && !asked.topics.is_empty() && !moved_here.is_empty() {
-            true => asked.for_all_moved(&moved_here, copied)?,
-            false => asked.clone(),
-        };
-        let moved = record
-            .iter()
-            .filter(|record| record.flow() == id)
-            .flat_map(|record| record.moved_topics.clone())
-            .collect();
-        let topics = asked.scope(copied, &moved)?;
-        self.check_turn(flow, asked, record.as_ref())?;
+        let scoped = self.scoped(flow, asked, record.as_ref(), copied).await?;
+        let (topics, moving) = (&scoped.topics, scoped.moving());
+        self.check_turn(flow, asked, &scoped, record.as_ref())?;
         if asked.kind != OperationKind::Reverse {
-            let moving = copied.iter().filter(|(topic, _)| topics.is_empty() || topics.contains(*topic));
+            let moving = copied.iter().filter(|(topic, _)| moving.contains(topic));
             let moving = Vec::from_iter(
                 moving
                     .map(|(topic, remote)| if asked.kind.leaves() == Side::Source { topic } else { remote }),
@@ -411,6 +342,11 @@ impl FailoverOperations {
             .context
             .reverse_of(&with_moved_topics(flow.clone()), copied)
             .map_err(OperationError::Target)?;
+        if !topics.is_empty() && self.context.control.is_derived(&id) {
+            return Err(asked.wrong_topics(format!(
+                "no topics, because {id} is a reverse flow, whose topics move together"
+            )));
+        }
         if !topics.is_empty() && !reverse.is_derived {
             return Err(asked.wrong_topics(format!(
                 "no topics, because you have configured the reverse flow {} yourself; moving \
@@ -443,10 +379,11 @@ impl FailoverOperations {
             is_drill: asked.is_drill,
             is_move: asked.is_move,
             // The flow does not copy the topics that have moved.
-            flow_ran: ran(flow) && (topics.is_empty() || is_outbound),
+            flow_ran: ran(flow) && (moving == TopicSet::ALL || is_outbound),
             reverse_ran: reverse.existing.as_ref().is_some_and(ran),
-            already_moved: &moved - &topics,
-            topics,
+            already_moved: scoped.already_moved,
+            already_returned: scoped.already_returned,
+            topics: scoped.topics,
             ..Operation::new(&id, asked.kind, asked.options, now_ms)
         })
     }
@@ -456,12 +393,13 @@ impl FailoverOperations {
         &self,
         flow: &Flow,
         asked: &Asked,
+        scoped: &Operation,
         record: Option<&ActiveRecord>,
     ) -> Result<(), OperationError> {
         let id = flow.id();
         if let Some(Operation { flow, kind, .. }) = self.unfinished(flow) {
             let can_supersede = asked.is_emergency()
-                && asked.topics.is_empty()
+                && scoped.topics.is_empty()
                 && (kind != OperationKind::Failover || flow != id);
             return if can_supersede { Ok(()) } else { Err(OperationError::Running { flow, kind }) };
         }
@@ -473,8 +411,7 @@ impl FailoverOperations {
         let has_moved = record
             .is_some_and(|record| record.flow() == id && (is_at_target || !record.moved_topics.is_empty()));
         // Topics that were moved here with --topics can fail over to the cluster at which the others have stayed.
-        let has_some_topics =
-            record.is_some_and(|record| record.flow() != id && !record.moved_topics.is_empty());
+        let has_some_topics = record.is_some_and(|record| record.flow() != id && record.is_split());
         let control = &self.context.control;
         let awaits_reverse = control.role(&id).is_held
             && record.is_some_and(|record| {
@@ -483,9 +420,18 @@ impl FailoverOperations {
                     && control.role(&record.flow()).has_unsent
             });
         match asked.kind.leaves() {
-            Side::Source if has_some_topics && asked.is_emergency() && asked.topics.is_empty() => Ok(()),
-            Side::Source if is_at_target => {
+            Side::Source if has_some_topics && asked.is_emergency() && scoped.topics.is_empty() => Ok(()),
+            Side::Source if is_at_target && scoped.already_returned.is_none() => {
                 Err(OperationError::Already { flow: id, cluster: flow.target.clone() })
+            }
+            Side::Source if has_some_topics => Err(OperationError::Undecided(format!(
+                "some topics have already returned to {0}; to move the others, run `strait move {id} --to {0}`",
+                flow.target
+            ))),
+            Side::Target if scoped.others_at_target().is_open_ended() && !self.is_copied_back(flow) => {
+                Err(OperationError::Undecided(format!(
+                    "single topics can return only while all topics are copied back; run `strait flow reverse {id}` first"
+                )))
             }
             Side::Source if awaits_reverse && !asked.is_emergency() => {
                 Err(OperationError::Undecided(format!(

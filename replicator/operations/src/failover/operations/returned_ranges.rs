@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
-use strait_failover::operation::{Direction, Operation, OperationKind, Options};
+use strait_failover::operation::Direction;
 use strait_failover::returned_range::{CopyEnd, ReturnedRange};
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::{OtherWriters, Route};
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -198,8 +199,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
         {
             let id = writer.reversed().id();
             let role = context.control.role(&id);
-            let rests =
-                context.applied_flow(&id).is_some() && (role.is_held || !role.moved_topics.is_empty());
+            let rests = context.applied_flow(&id).is_some() && (role.is_held || role.split().is_some());
             if !rests
                 || context.flows.get(&writer.id()).is_none()
                 || context.is_away(&writer.source)
@@ -208,10 +208,8 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
                 continue;
             }
             let steps = before.remove(&(id.clone(), role.generation)).unwrap_or_else(|| {
-                let reverse = Operation::new(&id, OperationKind::Reverse, Options::default(), 0);
                 // Ranges name their topic's id, so a rebuilt cluster does no harm.
-                Steps::new(context.clone(), &Operation { topics: role.moved_topics, ..reverse })
-                    .accepting_any_cluster()
+                Steps::watching(context.clone(), &id, &role.split().unwrap_or(TopicSet::ALL))
             });
             match timeout(ROUND_LIMIT, Box::pin(round(&steps))).await.map_err(NotDone::not_yet).flatten() {
                 Ok(partitions) => {

@@ -1,12 +1,11 @@
 //! Steps that stop a direction of copying and start it. If only some topics move, the flows keep running for the others.
 
-use std::collections::BTreeSet;
-
 use serde_json::{Map, json};
 use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side};
 use strait_failover::report::Findings;
 use strait_failover::role::Role;
-use strait_failover::way_back::{WayBack, is_moved_pattern, moved_patterns};
+use strait_failover::topic_set::TopicSet;
+use strait_failover::way_back::{WayBack, is_moved_pattern};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, Setting, Value};
@@ -20,7 +19,7 @@ use super::resumption::pass_returned;
 use super::steps::Steps;
 use super::{deleted_topics, settle};
 use crate::control::Edit;
-use crate::failover::way_back::{Reverse, derive_for_role, narrowed, with_moved_topics};
+use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
 
 /// The states of a flow that copies.
 const COPYING: [StateName; 6] = [
@@ -49,13 +48,13 @@ impl Steps {
         if is_failover {
             self.change_role(&flow, |role| (role.has_unsent, role.unsent_records) = (true, None)).await?;
         }
-        let found = if self.is_partial() {
-            let moved = self.all_moved();
+        let moved = self.asked.all_at_target();
+        let found = if moved != TopicSet::ALL {
             if !self.copies_all_but(&flow, &moved) {
                 self.halt(&flow).await?;
                 self.release(&flow, &moved).await?;
             }
-            format!("{} excludes the {} topics that have moved", self.id, moved.len())
+            format!("{} excludes the topics that have moved", self.id)
         } else {
             if is_failover && self.context.control.is_derived(&self.id) {
                 // The lost cluster may never have passed on that it holds the opposite flow.
@@ -66,7 +65,7 @@ impl Steps {
                     .map_err(NotDone::not_yet)?;
             }
             self.halt(&flow).await?;
-            self.exclude(&flow, &BTreeSet::new()).await?;
+            self.exclude(&flow, &TopicSet::NONE).await?;
             format!("{} is paused", self.id)
         };
         Ok(Done { found, has_changed: self.asked.flow_ran })
@@ -78,11 +77,11 @@ impl Steps {
         prepare: impl AsyncFnOnce() -> Result<(), NotDone>,
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
-        if !self.copies_all_but(&flow, &self.asked.already_moved) || flow.paused {
+        if !self.copies_all_but(&flow, &self.asked.others_at_target()) || flow.paused {
             self.halt(&flow).await?;
             prepare().await?;
             self.end_pause(&flow).await?;
-            self.release(&flow, &self.asked.already_moved).await?;
+            self.release(&flow, &self.asked.others_at_target()).await?;
         }
         Ok(())
     }
@@ -90,7 +89,7 @@ impl Steps {
     pub(super) async fn run_flow(&self, operation: &Operation, findings: &mut Findings) -> Tried {
         let flow = self.configured_flow()?;
         if operation.state == OperationState::Aborting {
-            self.restore(&flow, &operation.already_moved).await?;
+            self.restore(&flow, &operation.others_at_target()).await?;
         } else {
             let prepare = async || {
                 self.finish_repair().await?;
@@ -115,7 +114,7 @@ impl Steps {
         }
         let has_settled = operation.kind == OperationKind::Failback;
         self.change_role(&flow, |role| {
-            role.has_unsent &= !operation.already_moved.is_empty();
+            role.has_unsent &= operation.others_at_target() != TopicSet::NONE;
             role.unsent_records.take_if(|_| has_settled);
         })
         .await?;
@@ -131,10 +130,10 @@ impl Steps {
         let is_failback = operation.kind == OperationKind::Failback;
         if self.is_partial()
             && operation.state == OperationState::Running
-            && !operation.already_moved.is_empty()
+            && operation.others_at_target() != TopicSet::NONE
         {
             if is_failback {
-                self.start_reverse(&narrowed(self.configured_flow()?, &operation.already_moved), None)
+                self.start_reverse(&narrowed(self.configured_flow()?, &operation.others_at_target()), None)
                     .await?;
             }
             return unchanged(format!("{id} keeps copying the other topics that have moved"));
@@ -149,14 +148,13 @@ impl Steps {
     }
 
     pub(super) async fn run_reverse(&self, operation: &Operation, findings: &mut Findings) -> Tried {
-        let flow = with_moved_topics(self.configured_flow()?);
+        let flow = narrowed(self.configured_flow()?, &operation.all_at_target());
         let id = flow.reversed().id();
         if operation.state == OperationState::Aborting {
             if let Some(reverse) = self.context.applied_flow(&id) {
-                self.restore(&reverse, &BTreeSet::new()).await?;
+                self.restore(&reverse, &TopicSet::NONE).await?;
             }
         } else {
-            let flow = if self.is_partial() { narrowed(flow, &self.all_moved()) } else { flow };
             self.start_reverse(&flow, Some(findings)).await?;
             match self.await_copying(&id, Side::Source).await {
                 // An abort would stop the copy of all other partitions too.
@@ -182,7 +180,7 @@ impl Steps {
                 "the reverse flow {id} would not replicate records back to the source: {reason}"
             )));
         }
-        let (control, none) = (&self.context.control, BTreeSet::new());
+        let (control, none) = (&self.context.control, TopicSet::NONE);
         let derived = match reverse.is_derived {
             true => Some(derive_for_role(flow, &self.copied_by(flow).await?).map_err(NotDone::lasting)?),
             false => None,
@@ -234,11 +232,6 @@ impl Steps {
         self.release(&reverse.flow, &none).await
     }
 
-    /// The topics that are at the target once this operation has moved its own there.
-    fn all_moved(&self) -> BTreeSet<String> {
-        &self.asked.already_moved | &self.asked.topics
-    }
-
     pub(super) async fn change_role(
         &self,
         flow: &Flow,
@@ -248,19 +241,19 @@ impl Steps {
     }
 
     /// Whether moves let the flow copy exactly the topics that have not moved.
-    fn copies_all_but(&self, flow: &Flow, moved: &BTreeSet<String>) -> bool {
+    fn copies_all_but(&self, flow: &Flow, moved: &TopicSet) -> bool {
         let excluded = flow.topics_exclude.iter().filter(|pattern| is_moved_pattern(pattern));
-        !self.context.control.role(&flow.id()).is_held && excluded.eq(&moved_patterns(moved))
+        !self.context.control.role(&flow.id()).is_held && excluded.eq(&moved.exclusions())
     }
 
-    async fn release(&self, flow: &Flow, moved: &BTreeSet<String>) -> Result<(), NotDone> {
+    async fn release(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
         self.exclude(flow, moved).await?;
         self.change_role(flow, |role| role.is_held = false).await
     }
 
     /// Makes a held flow leave out exactly these topics. Version 0.3.0 stored them as a change of `topics_exclude`.
-    async fn exclude(&self, flow: &Flow, moved: &BTreeSet<String>) -> Result<(), NotDone> {
-        self.change_role(flow, |role| role.moved_topics.clone_from(moved)).await?;
+    async fn exclude(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
+        self.change_role(flow, |role| role.set_split(moved)).await?;
         let Some(stored) = self.change_of(flow, "topics_exclude") else { return Ok(()) };
         let mut patterns: Vec<String> = serde_json::from_str(&stored.value).unwrap_or_default();
         if patterns.extract_if(.., |pattern| is_moved_pattern(pattern)).count() == 0 {
@@ -271,7 +264,7 @@ impl Steps {
     }
 
     /// Takes a hold back. The pause of a user stays, but version 0.3.0 held a flow by pausing it.
-    async fn restore(&self, flow: &Flow, moved: &BTreeSet<String>) -> Result<(), NotDone> {
+    async fn restore(&self, flow: &Flow, moved: &TopicSet) -> Result<(), NotDone> {
         if self.change_of(flow, "paused").is_some_and(|pause| pause.reason == self.author().reason) {
             self.end_pause(flow).await?;
         }

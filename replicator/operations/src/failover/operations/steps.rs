@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::PoisonError;
 
 use strait_client::Cluster;
-use strait_failover::operation::{Direction, Operation, Side};
+use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
+use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::state_record::Key;
 use strait_replicator_flow::configuration::Flow;
@@ -20,7 +21,7 @@ use super::reader::GroupProgress;
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
-use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
+use crate::failover::way_back::{Reverse, narrowed};
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {
@@ -56,22 +57,27 @@ impl Steps {
         }
     }
 
-    /// For work between operations that does not depend on the ids of the clusters.
-    pub(super) fn accepting_any_cluster(self) -> Self {
-        Self { identified: [(); 2].map(OnceCell::from), ..self }
+    /// For work between operations on the topics that are at a flow's target. It does not check the ids of the clusters.
+    pub(super) fn watching(context: FailoverContext, flow: &str, at_target: &TopicSet) -> Self {
+        let mut reverse = Operation::new(flow, OperationKind::Reverse, Options::default(), 0);
+        if !at_target.is_open_ended() {
+            reverse.topics.clone_from(at_target.names());
+        }
+        reverse.begin_with(at_target, []);
+        Self { identified: [(); 2].map(OnceCell::from), ..Self::new(context, &reverse) }
     }
 
-    /// Whether the operation moves only some topics of the flow.
+    /// Whether the operation moves only some topics of the flow, unless these are the last ones to leave the source.
     pub(super) fn is_partial(&self) -> bool {
         !self.asked.topics.is_empty()
+            || self.asked.already_returned.is_some() && self.asked.kind.leaves() == Side::Target
     }
 
     /// Whether the groups of a failover's topics were at the target before it began. If only single topics had moved to its source, the
     /// record of the pair speaks of the other topics.
     pub(super) fn have_groups_arrived(&self) -> Result<bool, NotDone> {
-        let moved_to_source =
-            self.context.control.role(&self.configured_flow()?.reversed().id()).moved_topics;
-        Ok(moved_to_source.is_empty()
+        let moved_to_source = self.context.control.role(&self.configured_flow()?.reversed().id()).split();
+        Ok(moved_to_source.is_none()
             && self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target))
     }
 
@@ -86,9 +92,11 @@ impl Steps {
     pub(super) fn flow(&self) -> Result<Flow, NotDone> {
         let flow = self.configured_flow()?;
         Ok(match self.asked.kind.leaves() {
-            _ if self.is_partial() => narrowed(flow, &self.asked.topics),
-            Side::Source => flow,
-            Side::Target => with_moved_topics(flow),
+            Side::Source if !self.is_partial() => match self.context.control.role(&self.id).split() {
+                Some(moved) if moved.is_open_ended() => narrowed(flow, &moved.complement()),
+                _ => flow,
+            },
+            _ => narrowed(flow, &self.asked.moving()),
         })
     }
 

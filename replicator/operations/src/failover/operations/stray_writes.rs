@@ -1,12 +1,13 @@
 //! Notices a split brain: applications that write at the source although clients have moved to the target.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{Direction, Operation, OperationKind, Options};
+use strait_failover::operation::{Direction, OperationKind};
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, error};
@@ -66,14 +67,16 @@ impl StrayWrites {
                 let topics = match last
                     .filter(|last| last.kind == OperationKind::Promote && !last.state.has_ended())
                 {
-                    Some(promote) if !promote.already_moved.is_empty() => promote.already_moved,
-                    None if record.is_away() => record.moved_topics.clone(),
-                    _ => continue,
+                    Some(promote) => promote.others_at_target(),
+                    None => record.at_target(),
                 };
-                let known = before
-                    .remove(&id)
-                    .filter(|watch| watch.since_ms == record.since_ms && watch.steps.asked.topics == topics);
-                let mut watch = known.unwrap_or_else(|| Watch::new(context, &record, topics));
+                if topics == TopicSet::NONE {
+                    continue;
+                }
+                let known = before.remove(&id).filter(|watch| {
+                    watch.since_ms == record.since_ms && watch.steps.asked.moving() == topics
+                });
+                let mut watch = known.unwrap_or_else(|| Watch::new(context, &record, &topics));
                 match timeout(LOOK_LIMIT, Box::pin(watch.look())).await {
                     Ok(Ok(found)) => self.note(&mut watch, &record, &found),
                     // The next look connects again.
@@ -112,11 +115,9 @@ impl StrayWrites {
 }
 
 impl Watch {
-    /// No `topics` stand for the whole flow.
-    fn new(context: &FailoverContext, record: &ActiveRecord, topics: BTreeSet<String>) -> Self {
+    fn new(context: &FailoverContext, record: &ActiveRecord, topics: &TopicSet) -> Self {
         // It only reads, so it also accepts a rebuilt source that applications have already written to.
-        let reverse = Operation::new(&record.flow(), OperationKind::Reverse, Options::default(), 0);
-        let steps = Steps::new(context.clone(), &Operation { topics, ..reverse }).accepting_any_cluster();
+        let steps = Steps::watching(context.clone(), &record.flow(), topics);
         Self {
             since_ms: record.since_ms,
             steps,

@@ -6,6 +6,7 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
+use strait_failover::topic_set::TopicSet;
 
 use super::outcome::NotDone;
 use super::progress::{Offsets, ends_at};
@@ -45,7 +46,7 @@ impl Steps {
             return Ok(());
         }
         if !has_clients {
-            if asked.already_moved.is_empty() {
+            if asked.others_at_target() == TopicSet::NONE || self.context.control.is_derived(&self.id) {
                 self.forget_outdated_repair().await?;
                 point = SwitchPoint::at(asked.started_at_ms);
             }

@@ -15,6 +15,8 @@ mod lock_out;
 mod moving_producers;
 // `strait move`.
 mod moves;
+// Single topics that return.
+mod returned_topics;
 // The active side and the history of a pair.
 mod pair;
 // The runbooks, from their own text.

@@ -13,13 +13,13 @@ use super::pair::Pair;
 use super::site::{Authorizer, PARTITIONS, Site};
 
 /// The exit code of `strait move` with these arguments, and what it prints.
-fn run_move(pair: &Pair, arguments: &str) -> Result<(Option<i32>, String)> {
+pub(super) fn run_move(pair: &Pair, arguments: &str) -> Result<(Option<i32>, String)> {
     let arguments = format!("move --yes --force --address {} {arguments}", pair.strait.address());
     let output = Command::new(binary::path()).args(arguments.split(' ')).output()?;
     Ok((output.status.code(), String::from_utf8([output.stderr, output.stdout].concat())?))
 }
 
-fn pass(pair: &Pair, to: &str, options: &str) -> Result<()> {
+pub(super) fn pass(pair: &Pair, to: &str, options: &str) -> Result<()> {
     let (code, printed) = run_move(pair, format!("--to {to} {options}").trim())?;
     let lines = Vec::from_iter(printed.lines().filter(|line| !line.starts_with("waits: "))).join("\n");
     let expected = format!("Move producers to {to} now.\nMove consumers to {to} now.\nresult: passed");
