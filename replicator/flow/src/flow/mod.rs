@@ -38,6 +38,8 @@ mod provenance;
 mod registry;
 // Records that a flow copies back to the cluster that lost them.
 mod refill;
+// What remains of deleted topics.
+mod leftovers;
 // The flow's records in the state topic, read at a start.
 mod restore;
 // Restarting another flow.
@@ -59,6 +61,7 @@ pub use acls::{AccessTestError, acl_as_request, subnet_support, test_own_access,
 pub use copy::{offers_transactions, padding_codec, records_beyond};
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;
+pub use leftovers::Leftovers;
 pub use monitor::{MonitorContext, Monitored, ask_source_ends, monitor};
 pub use offsets::peers::CopiedPartition;
 pub use offsets::question::Direction;

@@ -2,16 +2,12 @@
 //!
 //! A note has the form of a flow's document, because every released version of Strait leaves unknown documents alone.
 
-use std::collections::BTreeMap;
-
 use serde::de::DeserializeOwned;
 use strait_replicator_core::state_record::{Key, Setting, State, Value};
-use strait_replicator_core::topic_partition::TopicPartition;
-use tracing::warn;
+use tracing::error;
 
 use crate::clock::unix_ms;
 use crate::configuration::Flow;
-use crate::flow::refill::Refill;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
 const PREFIX: &str = "document/";
@@ -34,8 +30,8 @@ impl Notes {
         self.0.get(&key(flow, "operation")).is_some()
     }
 
-    pub(super) fn refills(&self, flow: &str) -> BTreeMap<TopicPartition, i64> {
-        Refill::ends(&self.0, flow)
+    pub(super) fn state(&self) -> &State {
+        &self.0
     }
 
     /// Whether somebody deleted a flow by REST or by the command line.
@@ -61,10 +57,7 @@ impl Notes {
             if only_flow.is_some_and(|only| only != flow) || !name.strip_prefix(PREFIX)?.starts_with(prefix) {
                 return None;
             }
-            let parsed = serde_json::from_str(&setting.value).inspect_err(
-                |error| warn!(flow, name, %error, "ignoring an unreadable record of the state topic"),
-            );
-            Some((flow.as_str(), parsed.ok()?))
+            Some((flow.as_str(), parse(flow, name, &setting.value)?))
         });
         notes.collect()
     }
@@ -89,4 +82,20 @@ pub(super) fn record(flow: &str, name: &str, note: &serde_json::Value) -> (Key, 
         key(flow, name),
         Value::Setting(Setting { value: note.to_string(), at_ms: unix_ms(), ..Setting::default() }),
     )
+}
+
+/// A document that an operation has stored, which can have several parts. One that cannot be parsed is logged and left out.
+pub(super) fn document<T: DeserializeOwned>(state: &State, owner: &str, name: &str) -> Option<T> {
+    let part = |number: usize| match state
+        .get(&Key::Setting { flow: owner.to_owned(), name: format!("{PREFIX}{name}#{number}") })?
+    {
+        Value::Setting(setting) => Some(setting.value.as_str()),
+        _ => None,
+    };
+    part(0)?;
+    parse(owner, name, &String::from_iter((0..).map_while(part)))
+}
+
+pub(super) fn parse<T: DeserializeOwned>(flow: &str, name: &str, text: &str) -> Option<T> {
+    serde_json::from_str(text).inspect_err(|error| error!(code = "damaged_state_record", flow, name, %error, "ignoring an unreadable record of the state topic")).ok()
 }

@@ -16,6 +16,7 @@ use tracing::{debug, warn};
 
 use super::notes::has_operation_between;
 use super::restart::restart_record;
+use super::{Leftovers, notes};
 use crate::configuration::Flow;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 
@@ -190,6 +191,11 @@ impl Provenance {
     pub(super) async fn topic_origins(&mut self) -> Result<TopicOrigins, StateError> {
         self.read_source().await?;
         Ok(TopicOrigins::of_state(&self.source_view.state))
+    }
+
+    /// The leftovers at the source, as its state topic was last read.
+    pub(super) fn leftovers(&self, flow: &Flow) -> Leftovers {
+        notes::document(&self.source_view.state, &flow.pair_id(), Leftovers::DOCUMENT).unwrap_or_default()
     }
 
     /// Whether these offsets of a source partition never had records, because the flow that writes to it has padded them.

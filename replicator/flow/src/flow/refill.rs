@@ -50,7 +50,7 @@ impl Refill {
             (Key::Setting { flow: owner, name }, Value::Setting(setting))
                 if owner == flow && name.starts_with(DOCUMENT) =>
             {
-                serde_json::from_str::<Self>(&setting.value).ok()
+                super::notes::parse::<Self>(flow, name, &setting.value)
             }
             _ => None,
         });

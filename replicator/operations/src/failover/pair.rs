@@ -4,11 +4,13 @@ use strait_failover::active_side::{ActiveRecord, StoredRecord, UnknownSide};
 use strait_failover::operation::Operation;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::Leftovers;
 
 use super::FailoverContext;
 use crate::control::{ControlError, Document, OPERATION};
 
 pub(super) const SWITCH_POINT: &Document<SwitchPoint> = &Document::new("pair-switch-point");
+pub(super) const LEFTOVERS: &Document<Leftovers> = &Document::new(Leftovers::DOCUMENT);
 const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
 
 impl FailoverContext {
@@ -68,6 +70,12 @@ impl FailoverContext {
             _ => &record.source,
         };
         self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await
+    }
+
+    /// What remains of deleted topics at a flow's source. If the list is damaged, they are copied like other topics.
+    pub(super) fn leftovers(&self, flow: &Flow) -> Leftovers {
+        let read = self.control.document_at(&flow.source, &flow.pair_id(), LEFTOVERS);
+        read.and_then(|read| self.control.unless_damaged(read)).flatten().unwrap_or_default()
     }
 
     fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {

@@ -15,6 +15,7 @@ use super::selection::Selector;
 use super::topic_configs::Settings;
 use super::{PlanError, PlannerContext, Selected};
 use crate::configuration::Flow;
+use crate::flow::Leftovers;
 use crate::status::TopicNotCopied;
 
 /// The same while something is on its way.
@@ -49,6 +50,8 @@ struct Lister {
     read_at: Option<Instant>,
     origins: KnownOrigins,
     selector: Selector,
+    /// The leftovers that the latest listing leaves out.
+    unused: BTreeSet<String>,
     settings: Settings,
     /// Of the flow that topics were selected for.
     flow_version: u64,
@@ -59,6 +62,7 @@ struct Lister {
 /// What is known of copies at the source.
 #[derive(Default)]
 struct KnownOrigins {
+    leftovers: Leftovers,
     origins: Arc<TopicOrigins>,
     /// Topics that the source had when they were read.
     topics: BTreeSet<String>,
@@ -120,8 +124,15 @@ impl Lister {
         let (source, target) = (source.map_err(PlanError::Source)?, target.map_err(PlanError::Target)?);
         self.read_at = Some(Instant::now());
         let has_new_origins = self.read_origins(context, &source).await?;
+        let unused = self
+            .origins
+            .leftovers
+            .unused(&context.source, &source, &target)
+            .await
+            .map_err(PlanError::Source)?;
         if let Some(latest) = self.latest.clone()
             && !has_new_origins
+            && unused == self.unused
             && is_same(&latest.source, &source)
             && is_same(&latest.target, &target)
         {
@@ -133,8 +144,9 @@ impl Lister {
             let version = latest.version + u64::from(!settings.is_same(&latest.settings));
             return Ok(self.publish(Listing { settings, version, ..(*latest).clone() }));
         }
-        let (selected, not_copied) = self.selector.select(context, &source, &self.origins.origins);
+        let (selected, not_copied) = self.selector.select(context, &source, &self.origins.origins, &unused);
         self.settings.read(context, &selected, &target).await?;
+        self.unused = unused;
         let (origins, settings) = (self.origins.origins.clone(), self.settings.clone());
         let weight = weight(&source) + weight(&target);
         let version = self.latest.as_ref().map_or(self.version, |latest| latest.version + 1);
@@ -169,7 +181,8 @@ impl Lister {
         };
         let topics = source.topics.keys().cloned().collect();
         let is_new = known.read_at.is_none() || origins != known.origins;
-        self.origins = KnownOrigins { origins, topics, read_at: Some(Instant::now()) };
+        let leftovers = context.provenance.lock().await.leftovers(&context.flow);
+        self.origins = KnownOrigins { leftovers, origins, topics, read_at: Some(Instant::now()) };
         Ok(is_new)
     }
 }

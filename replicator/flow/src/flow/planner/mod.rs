@@ -63,6 +63,7 @@ use super::provenance::Provenance;
 use crate::clock::unix_ms;
 use crate::configuration::Flow;
 use crate::flow::mm2::take_over::TakeOver;
+use crate::flow::refill::Refill;
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, TopicState};
 use copies::TopicsWithCopies;
@@ -321,7 +322,7 @@ impl Planner {
         if !self.has_notes {
             let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
             self.has_operation = notes.has_operation(&flow);
-            self.refills = notes.refills(&flow);
+            self.refills = Refill::ends(notes.state(), &flow);
             self.latest = LatestEnds::of(&notes, &flow);
             self.succession = Succession::of(&notes, &flow);
             self.tombstones = TombstoneWatches::of(&notes, &flow);

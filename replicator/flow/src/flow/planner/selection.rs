@@ -34,6 +34,7 @@ struct ByName {
 struct Rules<'a> {
     context: &'a PlannerContext,
     origins: &'a TopicOrigins,
+    unused_leftovers: &'a BTreeSet<String>,
     /// Where source and target are one cluster: remote names of its topics.
     copies: BTreeSet<String>,
 }
@@ -45,9 +46,10 @@ impl Selector {
         context: &PlannerContext,
         source: &Metadata,
         origins: &TopicOrigins,
+        unused_leftovers: &BTreeSet<String>,
     ) -> (Vec<(String, String)>, Vec<TopicNotCopied>) {
         self.by_name.retain(|topic, _| source.topics.contains_key(topic));
-        let rules = Rules { context, origins, copies: copies_beside(context, source) };
+        let rules = Rules { context, origins, unused_leftovers, copies: copies_beside(context, source) };
         let (mut selected, mut not_copied) = (Vec::new(), Vec::new());
         for (name, topic) in &source.topics {
             let known = self.by_name.entry(name.clone()).or_insert_with(|| by_name(context, topic));
@@ -104,6 +106,13 @@ impl Rules<'_> {
     fn leave_out(&self, topic: &Topic, known: &ByName) -> Option<LeftOut> {
         if !topic.error.is_ok() {
             return Some(Some((TopicState::Waiting, format!("the source returned {}", topic.error))));
+        }
+        if self.unused_leftovers.contains(&topic.name) {
+            let reason = format!(
+                "{} was deleted at the target before clients moved, so this topic is copied only if an application writes to it",
+                known.remote
+            );
+            return Some(Some((TopicState::FromTarget, reason)));
         }
         let from_target = |reason: String| Some(known.is_named.then_some((TopicState::FromTarget, reason)));
         let target = &self.context.target_cluster_id;

@@ -132,7 +132,7 @@ impl Drills {
         let connected =
             tokio::try_join!(self.context.connect(&flow.source), self.context.connect(&flow.target));
         let (source, target) = connected.map_err(told)?;
-        Leg::new(flow.clone(), source, target).map_err(told)
+        Leg::new(&self.context, flow.clone(), source, target).map_err(told)
     }
 
     pub(super) fn after_isolation(&self, flow: &str) -> AfterIsolation {

@@ -180,7 +180,8 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
             .any(|record| record.writes_at() == Some(&flow.source) || record.is_split());
     // The daemon that runs the flow does it, with the flow's connections.
     let Some(handle) = context.flows.get(&id).filter(|_| is_active) else { return Ok(()) };
-    let found = read_changes(control, &Leg::new(flow.clone(), handle.source, handle.target)?).await?;
+    let found =
+        read_changes(control, &Leg::new(context, flow.clone(), handle.source, handle.target)?).await?;
     if control.intact_document(&id, FOR_FAILOVER).unwrap_or_default() == found {
         return Ok(());
     }

@@ -9,7 +9,6 @@ use strait_failover::report::Findings;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use tokio::time::Instant;
 
-use super::deleted_topics;
 use super::outcome::{NotDone, Tried, counted, unchanged};
 use super::progress::{Leg, Offsets, named};
 use super::steps::Steps;
@@ -122,9 +121,7 @@ impl Steps {
             )));
         }
         self.check_groups_stayed(self.asked.kind.leaves(), findings).await?;
-        if let Some(warning) = deleted_topics::warning(&leg).await? {
-            findings.note(warning);
-        }
+
         // Clients have moved by now, so the operation continues, but it does not pass.
         match (leg.hidden_topic().await?, direction) {
             (Some(reason), _) => findings.note_gap(reason),

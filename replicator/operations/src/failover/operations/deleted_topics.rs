@@ -1,45 +1,154 @@
 //! Topics that were deleted at the cluster which clients leave. A move never deletes their counterparts, which may be the last copies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use strait_client::IsolationLevel;
+use strait_failover::operation::{OperationKind, Side};
+use strait_failover::report::Findings;
 use strait_replicator_core::state_record::Key;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::Leftovers;
+use strait_replicator_flow::status::TopicState;
 
 use super::outcome::NotDone;
-use super::progress::Leg;
+use super::progress::{Leg, ends_at, is_of_applications, selection_of};
+use super::steps::Steps;
+use crate::control::{ControlError, Document};
+use crate::failover::context::FailoverContext;
+use crate::failover::pair::LEFTOVERS;
+
+/// The topics that the flow last showed as `orphaned`, for a failover, which cannot list the source.
+const ORPHANED: &Document<BTreeSet<String>> = &Document::new("pair-orphaned");
 
 /// One warning names at most this many topics.
 const MOST_NAMED: usize = 10;
 
-/// Warns of the topics that `outgoing` has copied, and that only its target still has.
-pub(super) async fn warning(outgoing: &Leg) -> Result<Option<String>, NotDone> {
-    let (from, to) = (&outgoing.flow.source, &outgoing.flow.target);
-    let mut deleted = BTreeSet::from_iter(outgoing.stored().await?.into_keys().map(|(topic, _)| topic));
-    let at_source = outgoing.source.refresh(None).await.map_err(|error| outgoing.source_failed(&error))?;
-    deleted.retain(|topic| !at_source.topics.contains_key(topic));
+/// Stores the orphaned topics of a flow that runs in this daemon.
+pub(super) async fn store_orphaned(context: &FailoverContext, flow: &str) -> Result<(), ControlError> {
+    let Some(status) = context
+        .status
+        .flow(flow)
+        .filter(|status| !status.is_synced_elsewhere && !status.partitions.is_empty())
+    else {
+        return Ok(());
+    };
+    let orphaned = status
+        .not_copied
+        .iter()
+        .filter(|one| one.state == TopicState::Orphaned)
+        .map(|one| one.topic.clone())
+        .collect();
+    if context.control.intact_document(flow, ORPHANED).unwrap_or_default() == orphaned {
+        return Ok(());
+    }
+    context.control.write_document(flow, ORPHANED, &orphaned).await
+}
+
+/// The topics that only the side to which clients move still has, each with its name at the other side.
+async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
+    let left = steps.asked.kind.leaves();
+    let deleted = if steps.asked.kind == OperationKind::Failover {
+        steps.context.control.intact_document(&steps.id, ORPHANED).unwrap_or_default()
+    } else {
+        let leg = steps.leg(left.outgoing()).await?;
+        let mut known = BTreeSet::from_iter(leg.stored().await?.into_keys().map(|(topic, _)| topic));
+        // A topic may have been deleted before the flow from that side first ran.
+        let opened =
+            if left == Side::Target { Some(steps.switch_point()?) } else { steps.opposite_switch_point()? };
+        known.extend(opened.into_iter().flat_map(|point| point.ends.into_keys()));
+        let listed = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
+        known.retain(|topic| !listed.topics.contains_key(topic));
+        known
+    };
     if deleted.is_empty() {
-        return Ok(None);
+        return Ok(BTreeMap::new());
     }
-    let at_target = outgoing.target.refresh(None).await.map_err(|error| NotDone::at_cluster(to, &error))?;
-    let kept = deleted.iter().map(|topic| outgoing.remote_topic(topic));
-    let mut kept = Vec::from_iter(kept.filter(|remote| at_target.topics.contains_key(remote)));
-    if kept.len() > MOST_NAMED {
-        let more = kept.drain(MOST_NAMED..).count();
-        kept.push(format!("and {more} more"));
+    let flow = steps.flow_of(left.outgoing()).await?;
+    let listed = steps
+        .cluster(left.other())
+        .await?
+        .refresh(None)
+        .await
+        .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
+    let selection = selection_of(&flow)?;
+    let moving = deleted.into_iter().filter(|topic| {
+        selection.selects(topic).is_selected()
+            && is_of_applications(&selection, topic)
+            && !steps.asked.already_moved.contains(topic)
+    });
+    let names = moving.map(|topic| (selection.policy.remote_topic(flow.name_of_source(), &topic), topic));
+    Ok(names.filter(|(kept, _)| listed.topics.contains_key(kept)).collect())
+}
+
+/// The warning of a dry run.
+pub(super) async fn warning(steps: &Steps) -> Result<Option<String>, NotDone> {
+    Ok(describe(&flow_back(steps)?, &find(steps).await?))
+}
+
+fn describe(Flow { source, target, .. }: &Flow, found: &BTreeMap<String, String>) -> Option<String> {
+    let mut names = Vec::from_iter(found.keys().take(MOST_NAMED).cloned());
+    names.extend((found.len() > MOST_NAMED).then(|| format!("and {} more", found.len() - MOST_NAMED)));
+    (!names.is_empty()).then(|| format!(
+        "{source} still has topics that were deleted at {target}: {}. Strait copies them back only if an application writes to them; \
+         delete them if they are obsolete", names.join(", ")))
+}
+
+/// The clusters of the flow that will copy from the side to which clients move.
+fn flow_back(steps: &Steps) -> Result<Flow, NotDone> {
+    steps
+        .configured_flow()
+        .map(|flow| if steps.asked.kind.leaves() == Side::Source { flow.reversed() } else { flow })
+}
+
+/// Stores the leftovers at the side to which clients move. Applications must not have begun to write there.
+pub(super) async fn mark_leftovers(steps: &Steps, findings: &mut Findings) -> Result<(), NotDone> {
+    let (back, found) = (flow_back(steps)?, find(steps).await?);
+    let mut leftovers = steps.context.leftovers(&back);
+    if found.is_empty() && leftovers.is_empty() {
+        return Ok(());
     }
-    Ok((!kept.is_empty()).then(|| format!(
-        "{to} has topics that {from} no longer lists, and the copy back creates them again: {}. If they are obsolete, delete them at \
-         {to} before the move, or at both clusters after it", kept.join(", "))))
+    let (side, moving) = (steps.asked.kind.leaves().other(), steps.asked.moving());
+    leftovers.retain(|topic, counterpart| {
+        !moving.contains(if side == Side::Source { topic } else { counterpart })
+    });
+    let cluster = steps.cluster(side).await?;
+    let ends = ends_at(
+        &cluster,
+        &back.source,
+        &Vec::from_iter(found.keys().cloned()),
+        IsolationLevel::ReadUncommitted,
+    )
+    .await?;
+    let metadata = cluster.metadata().await;
+    for ((name, partition), end) in ends {
+        if let Some((topic, counterpart)) = metadata.topics.get(&name).zip(found.get(&name)) {
+            leftovers.insert(topic, counterpart, partition, end);
+        }
+    }
+    describe(&back, &found).into_iter().for_each(|warning| findings.note(warning));
+    store(steps, &back, &leftovers).await
+}
+
+/// Stores the leftovers at a flow's source.
+pub(super) async fn store(steps: &Steps, flow: &Flow, leftovers: &Leftovers) -> Result<(), NotDone> {
+    steps
+        .context
+        .control
+        .write_document_at(&flow.source, &flow.pair_id(), LEFTOVERS, leftovers)
+        .await
+        .map_err(NotDone::not_yet)
 }
 
 /// Removes a held flow's positions in the topics that its target no longer has, at which it would otherwise stop as `truncated`.
 pub(super) async fn forget_positions(leg: &Leg) -> Result<(), NotDone> {
-    let (topics, source_cluster_id) = (BTreeSet::from_iter(leg.topics().await?), leg.source_id().await?);
+    let (at_source, source_cluster_id) =
+        (leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?, leg.source_id().await?);
     let at_target =
         leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
     let places = leg.stored().await?.into_keys();
     let keys = places
         .filter(|(topic, _)| {
-            topics.contains(topic) && !at_target.topics.contains_key(&leg.remote_topic(topic))
+            at_source.topics.contains_key(topic) && !at_target.topics.contains_key(&leg.remote_topic(topic))
         })
         .map(|(topic, partition)| Key::Position {
             flow: leg.flow.id(),

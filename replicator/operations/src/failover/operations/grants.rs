@@ -17,6 +17,7 @@ use strait_replicator_flow::configuration::{Flow, Rename};
 use strait_replicator_flow::flow::{acl_as_request, subnet_support};
 use tokio::time::timeout;
 
+use super::deleted_topics;
 use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
 use super::progress::{Leg, selection_of};
@@ -265,7 +266,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             let id = flow.id();
             // The daemon that runs the flow does it, with the flow's connections.
             let Some(handle) = context.flows.get(&id) else { continue };
-            let Ok(leg) = Leg::new(flow.clone(), handle.source, handle.target) else { continue };
+            let Ok(leg) = Leg::new(context, flow.clone(), handle.source, handle.target) else { continue };
             let Ok((permissions, needs)) = read_at_source(context, &leg).await else { continue };
             // An operation may have closed the source meanwhile.
             if context
@@ -284,6 +285,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             {
                 let _ = context.control.write_document(&id, FOR_TARGET, &needs).await;
             }
+            let _ = deleted_topics::store_orphaned(context, &id).await;
             known.insert(id);
         }
         let is_new = running().any(|flow| !known.contains(&flow.id()));

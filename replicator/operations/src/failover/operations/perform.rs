@@ -6,6 +6,7 @@ use strait_failover::operation::{Direction, Operation, OperationKind, OperationS
 use strait_failover::report::Findings;
 use tokio::time::timeout;
 
+use super::deleted_topics;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Offsets;
 use super::schemas::with_schemas;
@@ -94,6 +95,7 @@ impl Steps {
     /// Consumers that were sent away arrive as soon as the other side is open, so their offsets have to be there before.
     async fn drain_for_clients(&self, direction: Direction, findings: &mut Findings) -> Tried {
         let drained = self.drain(direction).await?;
+        deleted_topics::mark_leftovers(self, findings).await?;
         let side = if direction == Direction::Forward { Side::Source } else { Side::Target };
         let drained =
             with_schemas(drained, self.copy_schemas(side, self.asked.options.force, findings).await)?;
@@ -119,6 +121,16 @@ impl Steps {
             {
                 self.mark_switch_point(true, findings).await?;
                 jumped = Some(self.jump(&with.source_growth, findings).await?);
+            }
+            if operation.kind == OperationKind::Failover
+                && operation.supersedes.is_none()
+                && !self.switch_point()?.is_final_for(&operation.id)
+                && let Err(error) = timeout(SHORT_LIMIT, deleted_topics::mark_leftovers(self, findings))
+                    .await
+                    .map_err(NotDone::not_yet)
+                    .flatten()
+            {
+                findings.note(format!("the copy back may create deleted topics again: {error}"));
             }
             self.mark_switch_point(false, findings).await?;
         }

@@ -103,14 +103,13 @@ impl FailoverOperations {
 
     async fn warning_of_deleted_topics(&self, operation: &Operation) -> Option<String> {
         let steps = Steps::new(self.context.clone(), operation);
-        let warning =
-            async { deleted_topics::warning(&steps.leg(operation.kind.leaves().outgoing()).await?).await };
+        let warning = deleted_topics::warning(&steps);
         let reason = match timeout(LISTING_LIMIT, Box::pin(warning)).await {
             Ok(Ok(warning)) => return warning,
             Ok(Err(error)) => error.reason,
             Err(_) => format!("the clusters did not answer within {LISTING_LIMIT:?}"),
         };
-        Some(format!("it is not known whether the move would bring deleted topics back: {reason}"))
+        Some(format!("it is not known whether the clusters have the same topics: {reason}"))
     }
 
     /// Says what an operation would do, and changes nothing.

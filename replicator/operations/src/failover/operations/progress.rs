@@ -10,6 +10,7 @@ use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::{HiddenTopicSearch, records_beyond, selected_topics};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
@@ -37,14 +38,21 @@ pub(in crate::failover) struct Leg {
     pub(super) source: Cluster,
     pub(super) target: Cluster,
     selection: FlowSelection,
+    leftovers: Leftovers,
     source_state: KnownState,
     target_state: KnownState,
 }
 
 impl Leg {
-    pub(in crate::failover) fn new(flow: Flow, source: Cluster, target: Cluster) -> Result<Self, NotDone> {
+    pub(in crate::failover) fn new(
+        context: &FailoverContext,
+        flow: Flow,
+        source: Cluster,
+        target: Cluster,
+    ) -> Result<Self, NotDone> {
         let selection = selection_of(&flow)?;
         Ok(Self {
+            leftovers: context.leftovers(&flow),
             flow,
             source,
             target,
@@ -161,7 +169,21 @@ impl Leg {
     /// Topics of applications that the flow copies.
     pub(super) async fn topics(&self) -> Result<Vec<String>, NotDone> {
         let metadata = self.source.refresh(None).await.map_err(|error| self.source_failed(&error))?;
-        Ok(application_topics(&self.selection, &metadata))
+        let mut topics = application_topics(&self.selection, &metadata);
+        if !self.leftovers.is_empty() {
+            let at_target = self
+                .target
+                .refresh(None)
+                .await
+                .map_err(|error| NotDone::at_cluster(&self.flow.target, &error))?;
+            let unused = self
+                .leftovers
+                .unused(&self.source, &metadata, &at_target)
+                .await
+                .map_err(|error| self.source_failed(&error))?;
+            topics.retain(|topic| !unused.contains(topic));
+        }
+        Ok(topics)
     }
 
     /// Why [`Self::topics`] lacks a topic that the flow has copied, if it does. No count of records is complete then.

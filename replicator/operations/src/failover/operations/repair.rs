@@ -15,11 +15,13 @@ use strait_failover::report::Findings;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
+use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::Refill;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::Isolation;
 use strait_wire::batch::Record;
 
+use super::deleted_topics;
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, equal_offsets, named, newest_source_id, read_from};
@@ -128,6 +130,10 @@ impl Steps {
         }
         if repair.damages.is_empty() {
             return Ok(None);
+        }
+        if is_rebuilt && search.may_have_crashed {
+            // The topics of a cluster that has lost its data looked deleted.
+            deleted_topics::store(self, &search.back_leg.flow, &Leftovers::default()).await?;
         }
         self.store(REPAIR, &repair).await?;
         Ok(Some(repair))

@@ -155,7 +155,7 @@ impl Steps {
         let from = if direction == Direction::Forward { Side::Source } else { Side::Target };
         let (source, target) = (self.cluster(from).await?, self.cluster(from.other()).await?);
         let states = (self.state(&flow.source), self.state(&flow.target));
-        Ok(Leg::new(flow, source, target)?.with_states(states.0, states.1))
+        Ok(Leg::new(&self.context, flow, source, target)?.with_states(states.0, states.1))
     }
 
     pub(super) async fn offset_map(&self, direction: Direction) -> Result<OffsetMap, NotDone> {

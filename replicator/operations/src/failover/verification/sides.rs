@@ -9,6 +9,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rewrite::RecordRules;
 use strait_replicator_core::selection::{FlowSelection, PatternError, TopicFilter};
 use strait_replicator_flow::configuration::{Flow, Isolation, Start, Timestamps};
+use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::{
     CopiedPartition, Direction, HiddenTopicSearch, OtherProducers, StoredCopy, selected_topics,
 };
@@ -30,6 +31,7 @@ pub(super) struct Sides {
     anonymous_until: Option<SwitchPoint>,
     selection: FlowSelection,
     others: OtherProducers,
+    leftovers: Leftovers,
     settings: BTreeMap<String, TopicSettings>,
     /// The states of partitions that do not copy until somebody acts, as far as this daemon runs them.
     halted: BTreeMap<(String, i32), StateName>,
@@ -97,6 +99,7 @@ impl Sides {
             .filter(|back| !back.has_producer_id() && context.control.is_derived(&flow.id()))
             .and_then(|back| context.control.intact_document(&back.id(), SWITCH_POINT));
         Ok(Self {
+            leftovers: context.leftovers(&flow),
             source,
             target,
             copy,
@@ -165,7 +168,10 @@ impl Sides {
             };
             self.settings.insert(topic, settings);
         }
+        let unused =
+            self.leftovers.unused(&self.source, &metadata, &*self.target.refresh(None).await?).await?;
         let asked: Vec<&Topic> = selected_topics(&self.selection, &metadata)
+            .filter(|topic| !unused.contains(&topic.name))
             .filter(|topic| scope.topics.is_empty() || wanted.includes(&topic.name))
             .collect();
         let names = asked.iter().map(|topic| &topic.name).chain(hidden.iter().map(|one| &one.topic));

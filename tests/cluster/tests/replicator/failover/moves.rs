@@ -273,16 +273,26 @@ fn the_other_topics_follow_those_of_a_failover_only_after_its_reverse() -> Resul
 }
 
 #[test]
-fn a_deleted_topic_is_named_and_does_not_stall_a_later_move() -> Result<()> {
-    let pair = Pair::start(Authorizer::None)?;
+fn a_deleted_topic_returns_only_if_an_application_writes_to_its_copy() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
     pass(&pair, "west", "")?;
     pass(&pair, "east", "")?;
     admin::delete(&pair.east.kafka, "orders")?;
     let (_, planned) = run_move(&pair, "--to west --dry-run")?;
-    ensure!(planned.contains("the copy back creates them again: east.orders."), planned);
+    ensure!(planned.contains("were deleted at east: east.orders."), planned);
     let (code, printed) = run_move(&pair, "--to west")?;
     ensure!(code == Some(0), printed);
-    Ok(())
+    pair.strait.wait_answer("/v1/flows/west--east/topics", |topics| {
+        topics["not_copied"].to_string().contains("orders was deleted at the target")
+    })?;
+    for to in ["east", "west"] {
+        pass(&pair, to, "")?;
+        let report = pair.strait.get("/v1/flows/east--west/reports/latest")?.to_string();
+        ensure!(report.contains("were deleted at east") == (to == "west"), report);
+    }
+    pair.west.write("east.orders", "b", 2, false)?;
+    pass(&pair, "east", "")?;
+    await_records(&pair.east, "orders", 12)
 }
 
 #[test]
