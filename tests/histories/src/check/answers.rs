@@ -130,6 +130,8 @@ pub(crate) struct Findings {
     #[serde(default)]
     pub(crate) gaps: Vec<String>,
     #[serde(default)]
+    pub(crate) not_covered: Vec<String>,
+    #[serde(default)]
     pub(crate) groups: Vec<GroupMove>,
     #[serde(default)]
     pub(crate) has_source_lost_records: bool,

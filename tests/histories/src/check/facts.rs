@@ -130,7 +130,8 @@ pub(crate) struct TopicFacts {
     pub(crate) is_closed: bool,
     /// When it was created or last got a partition. `None` while it does not exist.
     pub(crate) changed_at: Option<Duration>,
-    pub(crate) is_deleted: bool,
+    /// Where and when it was deleted, unless something has happened since that may rightly bring it back.
+    pub(crate) deleted: Option<(Site, Duration)>,
     /// When a flow was last seen copying it.
     pub(crate) copied_at: Option<Duration>,
     /// The permissions that are certain.
@@ -239,6 +240,8 @@ pub(crate) struct Facts {
 
     pub(crate) status: Status,
     pub(crate) named: BTreeSet<Named>,
+    /// The notes of all reports.
+    pub(crate) notes: BTreeSet<String>,
     /// The logs from which records were deleted before Strait had had time to look at them.
     pub(super) hastily_deleted: BTreeSet<LogId>,
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
@@ -263,7 +266,7 @@ impl Facts {
             consumers_at: Site::East,
             is_closed: false,
             changed_at: None,
-            is_deleted: false,
+            deleted: None,
             copied_at: None,
             rights: BTreeMap::new(),
         };
@@ -301,6 +304,7 @@ impl Facts {
             acls: BTreeMap::new(),
             status: Status::default(),
             named: BTreeSet::new(),
+            notes: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()
                 .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
@@ -340,13 +344,13 @@ impl Facts {
 
     pub(crate) fn note_created(&mut self, topic: Topic, now: Duration) {
         let state = self.topic(topic);
-        (state.changed_at, state.is_deleted) = (Some(now), false);
+        (state.changed_at, state.deleted) = (Some(now), None);
     }
 
     /// Applications have deleted the topic, so nothing is promised about its records.
-    pub(crate) fn forget_topic(&mut self, topic: Topic) {
+    pub(crate) fn forget_topic(&mut self, topic: Topic, now: Duration) {
         let state = self.topic(topic);
-        (state.changed_at, state.is_deleted) = (None, true);
+        (state.changed_at, state.deleted) = (None, Some((state.producers_at, now)));
         self.each_record(Some(topic), |record| (record.is_optional, record.may_repeat) = (true, true));
         self.stay += 1;
     }
@@ -362,9 +366,10 @@ impl Facts {
         }
     }
 
-    /// A failover cannot bring the ACLs and offsets that changed just before it.
+    /// A failover cannot bring the ACLs, offsets and deletions from just before it.
     pub(crate) fn forget_unsynced(&mut self, topic: Topic) {
         let calm = self.calm;
+        self.topic(topic).deleted.take_if(|(_, at)| !calm.has_synced(*at));
         self.topic(topic).rights.retain(|_, right| calm.has_synced(right.changed_at));
         for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.committed.take_if(|(at, _)| !calm.has_synced(*at));

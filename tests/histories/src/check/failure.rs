@@ -25,6 +25,7 @@ pub(crate) enum Symptom {
     /// In a compacted topic, a key ends with an older value than the log has had.
     OldValueWins,
     CodecChanged,
+    /// A topic exists again where it was deleted, or clients were moved to its copy without a word.
     DeletedTopicReturned,
     /// A copy was removed from the target, although nobody had deleted its record.
     CopyDeleted,

@@ -245,19 +245,23 @@ fn returned_topic(facts: &Facts) -> Option<Failure> {
     // A two-way flow copies the peer's topic of the same name, and a restore brings back whatever it has.
     let may_return =
         facts.has(Circumstance::TwoWay) || facts.has(Circumstance::Damage) || facts.has(Circumstance::Graph);
-    let mut deleted = facts.topics.iter().filter(|(_, topic)| topic.is_deleted && !may_return);
-    deleted.find_map(|(name, topic)| {
-        let log = LogId {
-            site: topic.producers_at,
-            name: written_name(facts, topic.producers_at, *name),
-            partition: 0,
+    facts.topics.iter().filter(|_| !may_return).find_map(|(name, topic)| {
+        let (deleted_at, _) = topic.deleted?;
+        // Strait never deletes the last copy, but it must say that applications will find one.
+        let is_named = |log: &LogId| {
+            log.site != deleted_at
+                && facts.notes.iter().any(|note| note.contains("were deleted at") && note.contains(&log.name))
         };
-        facts.logs.contains_key(&log).then(|| {
-            Failure::new(
-                Symptom::DeletedTopicReturned,
-                format!("applications deleted {name}, and now find {log}"),
-            )
-        })
+        let logs = [deleted_at, topic.producers_at].map(|site| LogId {
+            site,
+            name: written_name(facts, site, *name),
+            partition: 0,
+        });
+        let log = logs.into_iter().find(|log| facts.logs.contains_key(log) && !is_named(log))?;
+        Some(Failure::new(
+            Symptom::DeletedTopicReturned,
+            format!("applications deleted {name} at {deleted_at}, and now find {log}"),
+        ))
     })
 }
 

@@ -86,6 +86,7 @@ impl Applications {
             return Ok(());
         };
         place.create_if_missing(stage).await?;
+        stage.facts().topic(write.topic).deleted = None;
         if write.records == Records::Oversized {
             stage.note(Circumstance::Oversized);
             stage.facts().troubled_topics.insert(write.topic);
@@ -326,7 +327,7 @@ impl Place {
             }
             Action::DeleteTopic(_) => {
                 stage.note(Circumstance::DeletedTopic);
-                stage.facts().forget_topic(topic);
+                stage.facts().forget_topic(topic, stage.now());
                 self.admin.delete_topics(&[name]).await?
             }
             Action::Write(_) | Action::Read { .. } => unreachable!("clients do that"),

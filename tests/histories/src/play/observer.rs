@@ -147,6 +147,7 @@ impl Observer {
         let (Some(report), true) = (report, is_answered) else { return Ok(None) };
         let is_done = report.operation.state == "done";
         let facts = &mut *facts.borrow_mut();
+        facts.notes.extend(report.findings.not_covered.iter().cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         if is_done
             && report.operation.options.unsent.as_deref() == Some("replay")
