@@ -57,7 +57,9 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
             if left == Side::Target { Some(steps.switch_point()?) } else { steps.opposite_switch_point()? };
         known.extend(opened.into_iter().flat_map(|point| point.ends.into_keys()));
         let listed = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
-        known.retain(|topic| !listed.topics.contains_key(topic));
+        // A cluster that has none of its topics left has lost its data.
+        let is_intact = steps.is_partial() || known.iter().any(|topic| listed.topics.contains_key(topic));
+        known.retain(|topic| is_intact && !listed.topics.contains_key(topic));
         known
     };
     if deleted.is_empty() {
