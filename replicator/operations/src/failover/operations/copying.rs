@@ -120,7 +120,7 @@ impl Steps {
                 named(&behind)
             )));
         }
-        self.check_groups_stayed(self.asked.kind.leaves(), findings).await?;
+        self.move_late_offsets(self.asked.kind.leaves(), findings).await?;
 
         // Clients have moved by now, so the operation continues, but it does not pass.
         match (leg.hidden_topic().await?, direction) {

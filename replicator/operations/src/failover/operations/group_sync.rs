@@ -191,57 +191,47 @@ impl Steps {
         }
     }
 
-    /// Names the groups that have committed at the side that they left since their offsets were moved.
-    pub(super) async fn check_groups_stayed(
-        &self,
-        side: Side,
-        findings: &mut Findings,
-    ) -> Result<(), NotDone> {
-        let alias = self.alias(side)?;
-        let known = BTreeSet::from_iter(findings.groups.iter().map(|moved| moved.group.clone()));
-        let readers = self.readers_at(side).await?.into_iter();
-        let (late, earlier): (Vec<_>, Vec<_>) =
-            readers.partition(|reader| !reader.offsets.is_empty() && !known.contains(&reader.id));
-        if !late.is_empty() {
-            self.move_latecomers(side, late, findings).await?;
+    /// Moves the offsets that groups have committed at the side that they left since they were moved. Clients already work at the other
+    /// side, so an offset that a group has there stays.
+    pub(super) async fn move_late_offsets(&self, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
+        let moved = BTreeMap::from_iter(findings.groups.iter().map(|moved| (&moved.group, moved)));
+        let mut late = self.readers_at(side).await?;
+        for reader in &mut late {
+            let Some(moved) = moved.get(&reader.id) else { continue };
+            reader.offsets.retain(|(topic, partition), at| {
+                is_synced(moved)
+                    && moved.offsets.get(topic).and_then(|offsets| offsets.get(partition)) != Some(&at.offset)
+            });
         }
-        for reader in earlier {
-            let moved = findings.groups.iter_mut().find(|moved| moved.group == reader.id && is_synced(moved));
-            let Some(moved) = moved.filter(|moved| moved.offsets != offsets_of(&reader)) else { continue };
-            moved.reason = format!("it committed at {alias} after its offsets were moved");
-            moved.replayed = None;
-            let gap = format!(
-                "group {} committed at {alias} after its offsets were moved, so it will read some records again",
-                reader.id
-            );
-            findings.note_gap(gap);
+        late.retain(|reader| !reader.offsets.is_empty());
+        if late.is_empty() {
+            return Ok(());
         }
-        Ok(())
-    }
-
-    /// Moves the groups whose first commit came after the others were moved. Clients already work at the other side, so a group that
-    /// has begun there keeps its offsets.
-    async fn move_latecomers(
-        &self,
-        side: Side,
-        mut late: Vec<Reader>,
-        findings: &mut Findings,
-    ) -> Result<(), NotDone> {
-        let (alias, ids) = (self.alias(side)?, Vec::from_iter(late.iter().map(|reader| reader.id.clone())));
-        let arrived = self.readers_at(side.other()).await?.into_iter();
-        let arrived = BTreeSet::from_iter(
-            arrived.filter(|there| there.has_members || !there.offsets.is_empty()).map(|there| there.id),
-        );
-        late.retain(|reader| !arrived.contains(&reader.id));
+        let wanted = Vec::from_iter(late.iter().map(|reader| (reader.id.clone(), offsets_of(reader))));
+        let (leg, arrived) = (self.leg(side.outgoing()).await?, self.readers_at(side.other()).await?);
+        for reader in &mut late {
+            let Some(there) = arrived.iter().find(|there| there.id == reader.id) else { continue };
+            reader.offsets.retain(|(topic, partition), _| {
+                !there.has_members && !there.offsets.contains_key(&(leg.remote_topic(topic), *partition))
+            });
+        }
         // Nobody waits for them to read to the end.
         let mut found = Findings { unsent: findings.unsent.clone(), ..Findings::default() };
         self.move_groups(side, late, false, &mut found).await?;
-        for id in
-            ids.iter().filter(|id| !found.groups.iter().any(|moved| moved.group == **id && is_synced(moved)))
-        {
-            findings.note_gap(format!("group {id} committed at {alias} after the groups were moved, and those offsets were not moved"));
+        for (id, offsets) in wanted {
+            let moved = found
+                .groups
+                .iter()
+                .find(|moved| moved.group == id && is_synced(moved) && moved.offsets == offsets);
+            let reason = format!("committed at {} after its offsets were moved", leg.flow.source);
+            match findings.groups.iter_mut().find(|earlier| earlier.group == id) {
+                Some(earlier) => (earlier.reason, earlier.replayed) = (format!("it {reason}"), None),
+                None => findings.groups.extend(moved.cloned()),
+            }
+            if moved.is_none() {
+                findings.note_gap(format!("group {id} {reason}, so it will read some records again, or begin where auto.offset.reset says"));
+            }
         }
-        findings.groups.extend(found.groups);
         Ok(())
     }
 
