@@ -3,6 +3,9 @@
 use strait_replicator_flow::partition_reader::{PartitionError, PartitionReader};
 use strait_wire::batch::Record;
 
+/// The configs by which a topic refuses old records. Kafka 4.0 has removed the second one.
+pub(super) const AGE_LIMITS: [&str; 2] =
+    ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
 /// Batches that are looked through for a record: markers and aborted ones have none.
 const MOST_BATCHES: usize = 20;
 

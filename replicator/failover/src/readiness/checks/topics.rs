@@ -92,10 +92,10 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
     }
     if let Some((config, ms)) = topic.age_limit {
         let found = format!(
-            "{} has {config}={ms}, so after a move it refuses older records that are copied back to it",
+            "{} has {config}={ms}, so unless a move lifts that, it refuses older records that are copied back",
             topic.name
         );
-        findings.warning(found, "remove that config before a move, and restore it when clients return");
+        findings.warning(found, "grant Strait AlterConfigs on it, so that a move lifts the limit; with flows in both directions, lift it yourself");
     }
     for (setting, is_shorter) in [
         ("retention.ms", is_shorter(topic.retention.ms, remote.retention.ms)),

@@ -7,6 +7,8 @@ mod accounts;
 mod acl_changes;
 // Where clients work.
 mod active;
+// Limits that would refuse old records.
+mod age_limits;
 // The ACLs that operations have created at a cluster.
 mod created_acls;
 // Sending clients away from `strait broker`.

@@ -6,6 +6,7 @@ use strait_failover::operation::{Direction, Operation, OperationKind, OperationS
 use strait_failover::report::Findings;
 use tokio::time::timeout;
 
+use super::age_limits;
 use super::deleted_topics;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Offsets;
@@ -140,6 +141,7 @@ impl Steps {
         let opened =
             jumped.into_iter().fold(opened, |opened, found| Done { found, has_changed: true }.and(opened));
         self.serve_clients(side).await?;
+        age_limits::restore(self, side, findings).await?;
         if operation.kind == OperationKind::Failover && moves_clients {
             let accounts =
                 timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;

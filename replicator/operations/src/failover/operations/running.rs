@@ -14,6 +14,7 @@ use strait_replicator_flow::state_topic::{Isolation, StateTopic};
 use strait_replicator_flow::status::Subject;
 use tokio::time::Instant;
 
+use super::age_limits;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::resumption::pass_returned;
 use super::steps::Steps;
@@ -95,6 +96,7 @@ impl Steps {
                 self.finish_repair().await?;
                 settle::record_dropped(self, findings).await?;
                 deleted_topics::forget_positions(&self.leg(Direction::Forward).await?).await?;
+                age_limits::lift(self, Side::Target, findings).await?;
                 self.position_new_partitions().await?;
                 self.position_recreated_topics(findings).await?;
                 pass_returned(self, Direction::Forward, findings).await?;
@@ -171,7 +173,7 @@ impl Steps {
 
     /// Creates or updates the reverse flow for the topics of `flow`, and resumes it. With `findings` it also gives the
     /// operation's topics their first positions.
-    async fn start_reverse(&self, flow: &Flow, findings: Option<&mut Findings>) -> Result<(), NotDone> {
+    async fn start_reverse(&self, flow: &Flow, mut findings: Option<&mut Findings>) -> Result<(), NotDone> {
         let reverse = self.reverse_for(flow).await?;
         let Reverse { existing, way_back, .. } = &reverse;
         let id = reverse.flow.id();
@@ -201,7 +203,7 @@ impl Steps {
             }
             self.halt(existing).await?;
         }
-        if let Some(findings) = findings {
+        if let Some(findings) = findings.as_deref_mut() {
             if existing.is_some() && !must_refill && !self.is_partial() {
                 self.finish_repair_of(&id).await?;
             }
@@ -226,6 +228,9 @@ impl Steps {
         if derived.is_some() {
             self.change_role(&reverse.flow, |role| (role.is_held, role.derived) = (true, derived)).await?;
             control.adopt_derived(&reverse.flow).await.map_err(NotDone::not_yet)?;
+        }
+        if let Some(findings) = findings {
+            age_limits::lift(self, Side::Source, findings).await?;
         }
         self.end_pause(&reverse.flow).await?;
         self.change_role(&reverse.flow, |role| role.has_unsent = false).await?;

@@ -1,5 +1,6 @@
 //! Topics of both sides: partitions, replicas, and the configs that matter for a failover.
 
+use crate::failover::records::AGE_LIMITS;
 use std::collections::BTreeMap;
 
 use strait_client::{Cluster, Metadata, TopicConfig};
@@ -9,7 +10,6 @@ use strait_failover::readiness::facts::{
 use strait_replicator_flow::topic_names::is_own_topic;
 
 const LEAST_IN_SYNC: &str = "min.insync.replicas";
-const AGE_LIMITS: [&str; 2] = ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
 const CONFIGS: [&str; 6] =
     [LEAST_IN_SYNC, "cleanup.policy", "retention.ms", "retention.bytes", AGE_LIMITS[0], AGE_LIMITS[1]];
 /// What a target needs besides remote topics, once somebody uses it.
