@@ -49,6 +49,11 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
                 "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
             ))
         }
+        Unsent::Replay if replays_last(steps)? => {
+            // This fails if too many ranges are outdated, while the failback can still be aborted.
+            outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?;
+            unchanged(format!("{records} records will be copied when {} resumes", steps.id))
+        }
         Unsent::Replay if !has_compacted(&leg, unsent).await? => replay(steps, &leg, findings).await,
         Unsent::Replay => changed(format!(
             "{records} records will be replayed after writes to the target are blocked, because some topics are compacted"
@@ -61,7 +66,8 @@ pub(super) async fn replay_compacted(
     steps: &Steps,
     findings: &mut Findings,
 ) -> Result<Option<Done>, NotDone> {
-    if steps.asked.options.unsent != Unsent::Replay || unsent_of(findings).is_empty() {
+    if steps.asked.options.unsent != Unsent::Replay || unsent_of(findings).is_empty() || replays_last(steps)?
+    {
         return Ok(None);
     }
     let leg = steps.leg(Direction::Forward).await?;
@@ -71,14 +77,23 @@ pub(super) async fn replay_compacted(
     replay(steps, &leg, findings).await.map(Some)
 }
 
+/// The reverse flow would take copies without a producer id for new records, so they are replayed only after it has stopped.
+fn replays_last(steps: &Steps) -> Result<bool, NotDone> {
+    Ok(steps.asked.options.unsent == Unsent::Replay && !steps.configured_flow()?.has_producer_id())
+}
+
 /// Enters dropped and exported records into the ledger, so that the flow leaves them out. This happens only after the source
 /// was opened, so an aborted failback has decided nothing.
 pub(super) async fn record_dropped(steps: &Steps, findings: &Findings) -> Result<(), NotDone> {
-    if !matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export) {
-        return Ok(());
-    }
-    let ranges = unsent_of(findings).iter().map(|one| (place_of(one), one.first_offset, one.last_offset));
-    skip(&steps.leg(Direction::Forward).await?, ranges.collect()).await
+    let unsent = ranges_of(unsent_of(findings));
+    let ranges = match steps.asked.options.unsent {
+        Unsent::Drop | Unsent::Export => unsent,
+        _ if !unsent.is_empty() && replays_last(steps)? => {
+            outdated_ranges(steps, Direction::Forward, unsent).await?
+        }
+        _ => return Ok(()),
+    };
+    skip(&steps.leg(Direction::Forward).await?, ranges).await
 }
 
 /// Whether `--unsent` may make the flow skip some of these records.
@@ -99,6 +114,10 @@ fn unsent_of(findings: &Findings) -> &[UnsentPartition] {
     findings.unsent.as_deref().unwrap_or_default()
 }
 
+fn ranges_of(unsent: &[UnsentPartition]) -> Vec<SkippedRange> {
+    unsent.iter().map(|one| (place_of(one), one.first_offset, one.last_offset)).collect()
+}
+
 fn place_of(unsent: &UnsentPartition) -> Place {
     (unsent.topic.clone(), unsent.partition)
 }
@@ -115,8 +134,7 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
         let prepare = async || {
             steps.finish_repair().await?;
             pass_returned(steps, Direction::Forward, findings).await?;
-            let ranges = unsent.iter().map(|one| (place_of(one), one.first_offset, one.last_offset));
-            skip(leg, outdated_ranges(steps, Direction::Forward, ranges.collect()).await?).await
+            skip(leg, outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?).await
         };
         steps.start_forward(prepare).await?;
         let reason = format!("{left} offsets are still to be copied to {}", leg.flow.target);
