@@ -154,6 +154,28 @@ impl Steps {
         let (opposite, returned) = (self.leg(Direction::Back).await?, leg.stored().await?);
         let map = self.offset_map(Direction::Back).await?;
         let (mut ranges, mut lost) = (Vec::new(), Offsets::new());
+        // A refill that the failover has interrupted must not continue later.
+        let (refills, switched) =
+            (Refill::ends(&*leg.target_state().await?, &self.id), self.opposite_switch_point()?);
+        let mut refilled = Offsets::new();
+        for (name, until) in refills {
+            let until = switched
+                .as_ref()
+                .and_then(|point| point.end_of(&name.topic, name.partition))
+                .map_or(until, |end| end.min(until));
+            let place = (name.topic, name.partition);
+            let Some(first) = returned
+                .get(&place)
+                .zip(starts.get(&place))
+                .map(|(position, start)| position.source_offset.max(*start))
+                .filter(|first| *first < until)
+            else {
+                continue;
+            };
+            refilled.insert(place.clone(), first);
+            lost.insert(place.clone(), until - first);
+            ranges.push((place, first, until - 1));
+        }
         for (original, copied) in opposite.stored().await? {
             let place = (opposite.remote_topic(&original.0), original.1);
             let (Some(&start), Some(end)) = (starts.get(&place), opened.end_of(&original.0, original.1))
@@ -177,7 +199,9 @@ impl Steps {
             findings.note_gap(format!("{} had lost records when clients failed over to it. Their copies exist only at {}, and Strait does not copy them back behind \
                  newer records; `strait flow losses {}` lists their offsets: {}", leg.flow.target, leg.flow.source, self.id, named(&lost)));
         }
-        leg.report_losses(&self.context, StateName::Truncated, ranges).await
+        leg.report_losses(&self.context, StateName::Truncated, ranges).await?;
+        let cut = Refill::cut(&*leg.target_state().await?, &self.id, &refilled);
+        leg.write_state(cut, &[]).await
     }
 
     /// A failover may open a cluster that the flow was still refilling. The records that it lacks are then no unsent ones, so no later count
