@@ -6,11 +6,12 @@ use std::sync::Arc;
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::{Direction, OperationState, Side};
 use strait_failover::report::{Findings, PartitionAccount};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 
 use super::export::EXPORTED;
-use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, places_of, read_from, selection_of};
+use super::outcome::{NotDone, counted};
+use super::progress::{Leg, Offsets, is_of_applications, places_of, read_from, selection_of};
 use super::steps::Steps;
 use crate::failover::reports::REPORT;
 
@@ -51,6 +52,40 @@ impl Steps {
             }
         });
         Ok(accounts.collect())
+    }
+
+    /// A failover opens partitions whose copy has stopped because it no longer matches the source. Once the flow is held, nothing shows them.
+    pub(super) fn note_stopped_partitions(&self, findings: &mut Findings) {
+        let (moving, mut stopped) = (
+            self.asked.moving(),
+            self.context.status.flow(&self.id).map(|status| status.partitions).unwrap_or_default(),
+        );
+        let Ok(selection) = self.configured_flow().and_then(|flow| selection_of(&flow)) else { return };
+        stopped.retain(|one| {
+            [StateName::Recreated, StateName::Truncated, StateName::Diverged].contains(&one.state)
+                && moving.contains(&one.topic)
+                && is_of_applications(&selection, &one.topic)
+        });
+        let Some(first) = stopped.first() else { return };
+        findings.note_gap(format!(
+            "the copy of {} did not match the source before the failover; {}-{} was {}: {}",
+            counted(stopped.len(), "partition"),
+            first.topic,
+            first.partition,
+            first.state,
+            first.detail
+        ));
+        // Their positions are those of the earlier topics.
+        let recreated = stopped.into_iter().filter(|one| one.state == StateName::Recreated);
+        findings.partitions = recreated
+            .map(|one| PartitionAccount {
+                topic: one.topic,
+                partition: one.partition,
+                copied_until: 0,
+                end_offset: None,
+                not_copied: Vec::new(),
+            })
+            .collect();
     }
 
     /// The topics at the target whose names say that they come from the source, whether or not the flow selects them.

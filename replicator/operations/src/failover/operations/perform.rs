@@ -80,6 +80,9 @@ impl Steps {
         let flow = self.configured_flow()?;
         let id = if self.asked.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
         findings.readiness = with.readiness.latest(&id);
+        if self.asked.kind == OperationKind::Failover {
+            self.note_stopped_partitions(findings);
+        }
         for doubt in Surroundings::of(with, &flow, self.asked.kind).doubts() {
             findings.note(doubt);
         }
@@ -145,7 +148,14 @@ impl Steps {
         if operation.kind == OperationKind::Failover && moves_clients {
             let accounts =
                 timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;
-            findings.partitions = accounts.ok().and_then(Result::ok).unwrap_or_default();
+            findings.partitions.extend(accounts.ok().and_then(Result::ok).unwrap_or_default());
+            // The accounts of recreated partitions are there already, and take precedence.
+            findings
+                .partitions
+                .sort_by(|one, other| (&one.topic, one.partition).cmp(&(&other.topic, other.partition)));
+            findings
+                .partitions
+                .dedup_by(|one, other| (&one.topic, one.partition) == (&other.topic, other.partition));
             let checked = timeout(CHECK_LIMIT, self.note_unfinished_refill(findings)).await;
             if let Err(error) = checked.map_err(NotDone::not_yet).flatten() {
                 findings.note_gap(format!(
