@@ -1,6 +1,8 @@
 //! Positions that are reset and records that are skipped: requests to whoever copies the partitions.
 
+use strait_client::Cluster;
 use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::configuration::Start;
 use tracing::info;
 
@@ -73,6 +75,11 @@ impl Control {
             .iter()
             .map(|(partition, asked)| change_of((topic, *partition), position(*partition), *asked));
         let changes: Vec<PartitionChange> = changes.collect();
+        let is_running =
+            status.partitions.iter().all(|one| one.topic != topic || one.state == StateName::Running);
+        if is_running && changes.iter().any(|change| change.copied_again > 0) {
+            self.check_repeatable(&source, &flow, topic).await?;
+        }
         if how.dry_run {
             return Ok(changes);
         }
@@ -98,6 +105,34 @@ impl Control {
             "the replication positions of partitions were changed on request"
         );
         Ok(changes)
+    }
+
+    /// A flow leaves out the records that came from its target. If it repeats the others, they replace newer values in a compacted topic.
+    async fn check_repeatable(&self, source: &Cluster, flow: &Flow, topic: &str) -> Result<(), ControlError> {
+        let (id, opposite) = (flow.id(), flow.reversed().id());
+        if self.flow(&opposite).is_none() || [&id, &opposite].iter().all(|id| self.role(id).generation == 0) {
+            return Ok(());
+        }
+        let failed = |reason: String| ControlError::Source { alias: flow.source.clone(), reason };
+        for (_, configs) in source
+            .describe_some_topic_configs(&[topic.to_owned()], &["cleanup.policy"])
+            .await
+            .map_err(|error| failed(error.to_string()))?
+        {
+            let configs = configs.map_err(|error| failed(error.to_string()))?;
+            if configs
+                .iter()
+                .filter_map(|config| config.value.as_ref())
+                .any(|policy| policy.contains("compact"))
+            {
+                return Err(ControlError::Conflict(format!(
+                    "{topic} is compacted and its clients have worked at both clusters, so a reset would replace newer values at {} with \
+                     older ones; use `strait flow topic recopy` instead",
+                    flow.target
+                )));
+            }
+        }
+        Ok(())
     }
 }
 
