@@ -1,7 +1,7 @@
 //! What the target keeps of a flow beside its settings: operations, reports, results. Each is a JSON document with a name.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::marker::PhantomData;
 
@@ -140,8 +140,12 @@ impl Control {
 
     /// The ids of a series in their order, including those of damaged documents.
     pub(crate) fn document_ids<T>(&self, flow: &str, series: &Document<T>) -> Vec<String> {
-        let names = joined(self.known().settings_of(flow), &series.name).into_keys();
-        names.filter_map(|name| Some(name.strip_prefix(&*series.name)?.to_owned())).collect()
+        let (known, prefix) = (self.known(), format!("{DOCUMENT}{}", series.name));
+        let parts = known.settings_of(flow).flat_map(|settings| {
+            settings.range(prefix.clone()..).map_while(|(name, _)| name.strip_prefix(&prefix))
+        });
+        let ids = BTreeSet::from_iter(parts.filter_map(|part| Some(part.rsplit_once('#')?.0.to_owned())));
+        Vec::from_iter(ids)
     }
 
     pub(crate) fn has_document<T>(&self, flow: &str, document: &Document<T>) -> bool {

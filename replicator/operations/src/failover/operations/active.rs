@@ -14,6 +14,7 @@ use super::FailoverOperations;
 use super::request::OperationError;
 use crate::control::ControlError;
 use crate::failover::pair::SWITCH_POINT;
+use crate::failover::reports::REPORT;
 use crate::failover::way_back::{selection_of, with_moved_topics};
 
 /// Where the clients of a flow are to work.
@@ -165,6 +166,18 @@ impl FailoverOperations {
             .map_or_else(|| !self.is_copied_back(flow), |running| running.kind == OperationKind::Reverse)
     }
 
+    /// A sentence to append to a next step, or nothing. Nobody watches a reverse that Strait has begun itself.
+    fn last_failed_reverse(&self, flow: &str) -> String {
+        let control = &self.context.control;
+        let id = control
+            .document_ids(flow, REPORT)
+            .pop()
+            .filter(|id| id.ends_with(OperationKind::Reverse.as_str()));
+        let reason =
+            id.and_then(|id| control.intact_document(flow, &REPORT.with_id(id))?.operation.aborted_because);
+        reason.map_or_else(String::new, |reason| format!(". The last attempt was aborted: {reason}"))
+    }
+
     /// Whether only its pause keeps a flow from copying to the active cluster, as after a move by version 0.3.0.
     pub fn relies_on_pause(&self, flow: &str) -> bool {
         self.context.control.role(flow).generation == 0
@@ -188,7 +201,7 @@ impl FailoverOperations {
         let is_split = record.is_some_and(|record| record.flow() == id && record.is_split());
         let problem = (is_split && self.lacks_copy(flow)).then(|| format!(
 "new records of topics that have moved to {target} have no copy; when {source} answers, run `strait flow reverse {id}` unless \
-                 that operation has already begun"));
+                 that operation has already begun{}", self.last_failed_reverse(&id)));
         self.context.status.update(&id, |status| {
             (status.inactive, status.holds_groups, status.moved_topics_problem) =
                 (inactive, holds_groups, problem);
@@ -231,7 +244,15 @@ impl FailoverOperations {
             ),
             (true, false, false) => format!("when {source} is back, run `strait flow reverse {id}`"),
         };
-        let mut inactive = Inactive::new(is_failed_over, record.since_ms, next_step);
+        let mut inactive = Inactive::new(
+            is_failed_over,
+            record.since_ms,
+            if is_failed_over && self.lacks_copy(flow) {
+                next_step + &self.last_failed_reverse(&id)
+            } else {
+                next_step
+            },
+        );
         inactive.lacks_copy = is_failed_over && self.lacks_copy(flow);
         Some(inactive)
     }
