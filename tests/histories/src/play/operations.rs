@@ -6,6 +6,7 @@ use anyhow::Result;
 use serde_json::{Value, json};
 
 use super::applications::Applications;
+use super::settle::{AWAITS_CLEANER, CLEANING};
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom};
 use crate::history::{Authorizer, Move, Operation, Pair, Unsent};
@@ -30,7 +31,25 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
         applications.finish_writing().await?;
         stage.look().await?;
     }
+    if asked.operation == Operation::Promote && !asked.force && stage.facts().has(Circumstance::SameOffsets) {
+        await_cleaner(stage, asked.flow).await?;
+    }
     operate(stage, applications, asked).await
+}
+
+/// The runbook says to repeat the check of readiness until it passes.
+async fn await_cleaner(stage: &mut Stage, flow: Pair) -> Result<()> {
+    let (route, deadline) = (format!("flows/{flow}/readiness:evaluate"), stage.now() + CLEANING);
+    while let Some(rest) = stage.rest().filter(|_| stage.now() < deadline)
+        && rest
+            .post(&route, Value::Null)
+            .await
+            .is_ok_and(|answer| answer.to_string().contains(AWAITS_CLEANER))
+    {
+        stage.wait(Duration::from_secs(15)).await?;
+        stage.look().await?;
+    }
+    Ok(())
 }
 
 /// The route of `strait move` and its own fields. It takes either flow of a pair, and only the configured one always exists.

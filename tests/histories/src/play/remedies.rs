@@ -128,7 +128,14 @@ impl Remedies {
             .iter()
             .filter(|(_, flow)| is_advised(flow))
             .map(|(_, flow)| (flow.target, ("__strait_state".to_owned(), 0)));
-        for (site, place) in blocked.chain(of_state) {
+        let of_reverse = status.flows.iter().filter_map(|(_, flow)| {
+            let advice =
+                flow.inactive.as_ref().map(|inactive| &inactive.next_step).or(flow.last_error.as_ref())?;
+            let (topic, partition) =
+                advice.split_once("blocks the reading of ")?.1.split(' ').next()?.rsplit_once('-')?;
+            Some((flow.source, (topic.to_owned(), partition.parse().ok()?)))
+        });
+        for (site, place) in blocked.chain(of_state).chain(of_reverse) {
             let Some(admin) =
                 stage.world.admin(site).cloned().filter(|_| stage.facts().has(Circumstance::Damage))
             else {

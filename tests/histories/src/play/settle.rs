@@ -22,7 +22,8 @@ const POLL: Duration = Duration::from_secs(4);
 /// Longer than Strait's waits for a lease, for late requests and for an open transaction together.
 const PATIENCE: Duration = Duration::from_secs(80);
 /// The copies that fill compaction holes are to be removed within minutes.
-const CLEANING: Duration = Duration::from_secs(300);
+pub(super) const CLEANING: Duration = Duration::from_secs(300);
+pub(super) const AWAITS_CLEANER: &str = "log cleaner has not removed";
 /// Long enough for Strait to notice that a cluster is back, and to close it.
 const NOTICE: Duration = Duration::from_secs(16);
 
@@ -63,8 +64,7 @@ pub(super) async fn settle(
             if is_overdue || check_copies(&stage.facts()).is_empty() {
                 evaluate_readiness(&stage.world, &stage.shared_facts).await?;
                 let failures = check_copies(&stage.facts());
-                let awaits_cleaner =
-                    failures.iter().any(|failure| failure.detail.contains("log cleaner has not removed"));
+                let awaits_cleaner = failures.iter().any(|failure| failure.detail.contains(AWAITS_CLEANER));
                 if is_overdue && (!awaits_cleaner || stage.now() > changed_at + CLEANING)
                     || failures.is_empty()
                 {
