@@ -3,7 +3,7 @@
 //! An operation writes the record to the target of its flow, and the daemons carry it to the other cluster when that one
 //! answers. A cluster can therefore hold an outdated record, and the higher generation wins.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -15,6 +15,15 @@ use crate::topic_set::TopicSet;
 pub struct ActiveRecord {
     /// It is at least the start time of the operation, so the later decision wins even if its daemon never saw the earlier one.
     pub generation: i64,
+    /// Counts the moves. Version 0.3.0 did not count its own.
+    #[serde(default)]
+    pub term: u64,
+    /// The operation that has begun the term.
+    #[serde(default)]
+    pub(crate) term_begun_by: String,
+    /// By alias: the ids that the clusters had when an operation last reached them.
+    #[serde(default)]
+    pub cluster_ids: BTreeMap<String, String>,
     /// The aliases of the flow whose operation wrote the record. The sides below refer to them.
     pub source: String,
     pub target: String,
@@ -80,7 +89,16 @@ impl ActiveRecord {
             true => before.replaced.clone().filter(|_| before.operation == operation.id),
             false => Some(Box::new(Self { replaced: None, ..before.clone() })),
         });
+        let (mut term, mut term_begun_by, cluster_ids) = before
+            .map(|before| (before.term, before.term_begun_by.clone(), before.cluster_ids.clone()))
+            .unwrap_or_default();
+        if term_begun_by != operation.id && operation.steps.iter().any(|begun| begun.step.is_final()) {
+            (term, term_begun_by) = (term.saturating_add(1), operation.id.clone());
+        }
         let record = Self {
+            term,
+            term_begun_by,
+            cluster_ids,
             generation: before
                 .map_or(0, |before| before.generation.saturating_add(1))
                 .max(operation.started_at_ms),

@@ -104,6 +104,10 @@ mod tests {
     #[test]
     fn a_single_topic_is_found_under_its_name_at_the_source() {
         let record = ActiveRecord {
+            term: 1,
+            term_begun_by: String::new(),
+            cluster_ids: [].into(),
+            returned_topics: [].into(),
             generation: 1,
             source: "east".to_owned(),
             target: "west".to_owned(),

@@ -41,6 +41,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use strait_failover::active_side::ActiveRecord;
 use strait_replicator_flow::configuration::{Configuration, Problem};
 use strait_replicator_flow::flow::{FlowRegistry, Monitored, OwnerLiveness};
 use strait_replicator_flow::last_failure::LastFailure;
@@ -141,6 +142,8 @@ struct Known {
     failed_reads: BTreeSet<String>,
     /// The roles of the flows that exist.
     applied_roles: desired::Roles,
+    /// By pair: the newest record of the active side that was ever read.
+    active_records: BTreeMap<String, ActiveRecord>,
     /// The file takes precedence over changes by REST.
     file_wins: bool,
     flows: FlowSet,
@@ -156,6 +159,7 @@ impl Control {
             unstored_pauses: BTreeMap::new(),
             failed_reads: BTreeSet::new(),
             applied_roles: BTreeMap::new(),
+            active_records: BTreeMap::new(),
             file_wins: common.file_wins,
             flows: FlowSet::new(common),
             said: BTreeMap::new(),

@@ -1,5 +1,6 @@
 //! Reads and writes the roles that moves have given to flows. Both clusters of a flow store its role.
 
+use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Operation;
 use strait_failover::role::{Role, is_reason_of_operation};
 use strait_replicator_flow::clock::unix_ms;
@@ -21,8 +22,10 @@ impl Known {
     pub(super) fn roles(&self) -> Roles {
         let owners = self.changes.values().flatten();
         let stored = owners.flat_map(|(owner, settings)| ROLE.find_all(owner, [settings].into_iter()));
+        // A cluster can lose a role before the other one has received it.
         let mut roles =
-            Vec::from_iter(stored.map(|(flow, role)| (flow, role.unwrap_or_else(|_| Role::unreadable()))));
+            Vec::from_iter(self.applied_roles.clone().into_iter().filter(|(_, role)| role.generation > 0));
+        roles.extend(stored.map(|(flow, role)| (flow, role.unwrap_or_else(|_| Role::unreadable()))));
         roles.sort_by_key(|(_, role)| role.generation);
         roles.into_iter().collect()
     }
@@ -32,6 +35,18 @@ impl Control {
     /// The role that is in force for a flow.
     pub fn role(&self, id: &str) -> Role {
         self.known().applied_roles.get(id).cloned().unwrap_or_default()
+    }
+
+    /// The `stored` record of a pair, unless its clusters have lost a newer one that this daemon has read.
+    pub(crate) fn newest_active_record(
+        &self,
+        flow: &Flow,
+        stored: Option<ActiveRecord>,
+    ) -> Option<ActiveRecord> {
+        let (records, pair) = (&mut self.known().active_records, flow.pair_id());
+        let newest =
+            records.remove(&pair).into_iter().chain(stored).max_by_key(|record| record.generation)?;
+        Some(records.entry(pair).or_insert(newest).clone())
     }
 
     /// Fails while a move needs the flow. Nobody would continue that move, so both sides could stay closed.

@@ -18,7 +18,10 @@ impl FailoverContext {
     pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, UnknownSide> {
         let (at_source, at_target) =
             (self.stored_record(flow, &flow.source), self.stored_record(flow, &flow.target));
-        let mut record = ActiveRecord::resolve((&flow.source, at_source), (&flow.target, at_target))?;
+        let mut record = self.control.newest_active_record(
+            flow,
+            ActiveRecord::resolve((&flow.source, at_source), (&flow.target, at_target))?,
+        );
         // Version 0.2.0 stored only its operations.
         for (source, target) in [(&flow.source, &flow.target), (&flow.target, &flow.source)] {
             let id = format!("{source}--{target}");
@@ -45,7 +48,13 @@ impl FailoverContext {
         operation: &Operation,
     ) -> Result<(), ControlError> {
         let before = self.active_record(flow).ok().flatten();
-        let record = ActiveRecord::of(operation, (&flow.source, &flow.target), before.as_ref());
+        let mut record = ActiveRecord::of(operation, (&flow.source, &flow.target), before.as_ref());
+        let clusters = self
+            .status
+            .cluster_statuses()
+            .into_iter()
+            .filter(|one| [&flow.source, &flow.target].contains(&&one.alias));
+        record.cluster_ids.extend(clusters.filter_map(|one| Some((one.alias, one.cluster_id?))));
         match self.stored_record(flow, &flow.target) {
             StoredRecord::Present(stored) if stored.agrees_with(&record) => Ok(()),
             _ => self.control.write_document_at(&flow.target, &flow.pair_id(), ACTIVE, &record).await,

@@ -11,8 +11,8 @@ use super::*;
 
 /// The seeds from this one on are drawn here.
 pub(super) const FIRST_SEED: u64 = 1_000_000;
-/// From this seed on, single topics move too.
-const FIRST_SEED_WITH_SINGLE_TOPICS: u64 = 2_000_000;
+/// From this seed on, single topics move too, and a cluster can be rebuilt before clients have left it.
+const FIRST_EXTENDED_SEED: u64 = 2_000_000;
 const MOST_STEPS: usize = 60;
 const CATCH_UP: Step = Step::Wait { seconds: 22 };
 
@@ -21,6 +21,7 @@ struct Operator {
     /// From the active cluster to the other one.
     flow: Pair,
     has_moved: bool,
+    is_extended: bool,
     /// The topics whose clients work at the other cluster.
     elsewhere: BTreeSet<Topic>,
     choices: &'static [Unsent],
@@ -37,6 +38,7 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
         random,
         flow: flow.pair,
         has_moved: false,
+        is_extended: seed >= FIRST_EXTENDED_SEED,
         elsewhere: BTreeSet::new(),
         choices,
         steps: vec![Step::Wait { seconds: 3 }],
@@ -44,10 +46,7 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
     for _ in 0..runbooks {
         operator.let_applications_work();
         operator.steps.push(CATCH_UP);
-        while seed >= FIRST_SEED_WITH_SINGLE_TOPICS
-            && operator.steps.len() < MOST_STEPS
-            && operator.random.bool()
-        {
+        while operator.is_extended && operator.steps.len() < MOST_STEPS && operator.random.bool() {
             operator.move_single_topic();
         }
         match operator.random.u8(..8) {
@@ -145,6 +144,9 @@ impl Operator {
             self.let_applications_work();
         }
         self.faults([Fault::Stop(Process::Broker(site), Signal::Kill), Fault::Mend(site)]);
+        if self.is_extended && disk == Disk::Rebuilt && self.random.bool() {
+            self.faults([Fault::Start(Process::Broker(site), disk)]);
+        }
         self.run_move(Operation::Failover, self.flow);
         self.let_applications_work();
         self.steps.extend([Step::Fault(Fault::Start(Process::Broker(site), disk)), CATCH_UP]);

@@ -31,6 +31,8 @@ pub struct ActiveSide {
     pub since_ms: i64,
     /// Grows with each change of the pair's record; 0 if there is none.
     pub generation: i64,
+    /// Counts the moves between the two clusters.
+    pub term: u64,
     /// Topics whose clients work at the other side, because they were moved with `--topics`.
     pub moved_topics: BTreeSet<String>,
     /// The flow whose operation has last moved clients; null if they have never moved. `moved_topics` has the names at its source.
@@ -72,6 +74,7 @@ impl FailoverOperations {
             bootstrap: writes.map(|alias| self.context.bootstrap_of(alias)).unwrap_or_default(),
             since_ms: record.as_ref().map_or(0, |record| record.since_ms),
             generation: record.as_ref().map_or(0, |record| record.generation),
+            term: record.as_ref().map_or(0, |record| record.term),
             split_brain_at_ms: record.as_ref().and_then(|record| self.stray_writes.last_seen_ms(record)),
             moved_topics: record.as_ref().map(ActiveRecord::single_topics).unwrap_or_default(),
             moved_by: record.as_ref().map(ActiveRecord::flow),

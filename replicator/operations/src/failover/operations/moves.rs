@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use strait_failover::active_side::ActiveRecord;
 use strait_failover::move_choice::Situation;
 use strait_failover::operation::{Operation, OperationKind, OperationState, Options, Unsent};
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
@@ -79,7 +81,8 @@ impl FailoverOperations {
         situation.record = record.as_ref().ok().and_then(Option::as_ref);
         situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
             && context.active_record(&inbound.reversed()) == Ok(None);
-        situation.is_origin_up = is_origin_up;
+        let is_replaced = is_origin_up && self.is_replaced(&inbound, situation.record).await;
+        situation.is_origin_up = is_origin_up && !is_replaced;
         situation.is_operation_running = self.running_of(&inbound).is_some();
         situation.is_destination_copied = self.is_copied_back(&inbound);
         let role = context.control.role(&outbound);
@@ -94,6 +97,10 @@ impl FailoverOperations {
         let has_unsettled_topics =
             leaving.has_unsent && leaving.split().is_some() && !situation.is_destination_copied;
         let refusal = match kind {
+            OperationKind::Failover if !accepts_loss && is_replaced => Some(format!(
+                "{from} has a new cluster id, so {to} would lack the records of the earlier cluster that Strait had not yet copied, and all \
+                 records of the new one. Check the address of {from}. To move anyway, add --accept-loss"
+            )),
             OperationKind::Failover if !accepts_loss => Some(format!(
                 "{from} does not answer, so the records that it has accepted and Strait has not yet copied would be missing at {to} \
                  (estimate: {}). To move anyway, add --accept-loss",
@@ -115,6 +122,27 @@ impl FailoverOperations {
         };
         let asked = Asked { kind, options, topics, is_drill: false, is_move: true, author };
         Ok(Chosen { flow, asked, refusal: refusal.map(OperationError::Undecided) })
+    }
+
+    /// Whether another cluster answers at the address of a flow's source than the one at which clients have worked.
+    async fn is_replaced(&self, flow: &Flow, record: Option<&ActiveRecord>) -> bool {
+        let (context, id) = (&self.context, flow.id());
+        // A user may have accepted the new cluster since the last move, which only the positions of the flow show.
+        if context.applied_flow(&id).is_some() && !context.control.role(&id).is_held {
+            return Steps::watching(context.clone(), &id, &TopicSet::ALL)
+                .new_source_id()
+                .await
+                .is_ok_and(|new| new.is_some());
+        }
+        let Some(known) = record.and_then(|record| record.cluster_ids.get(&flow.source)) else {
+            return false;
+        };
+        context
+            .connect(&flow.source)
+            .await
+            .ok()
+            .and_then(|cluster| cluster.cluster_id())
+            .is_some_and(|id| id != *known)
     }
 
     async fn await_own_reverse(&self, flow: &Flow) {
