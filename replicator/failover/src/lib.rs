@@ -14,9 +14,7 @@ pub mod move_choice;
 pub mod role;
 // The topics that move, or that have moved.
 pub mod topic_set;
-// Where a group continues at the other side.
-pub mod landing;
-// The same for an offset that no offset map covers.
+// Where a group continues if no offset map covers its offset.
 pub mod unread_search;
 // The topic names of the flow that copies back.
 pub mod way_back;

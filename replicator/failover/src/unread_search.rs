@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::landing::{Landing, Repeats};
+use strait_replicator_core::group::landing::{Landing, Repeats};
 
 /// The search gives up on a group that has more unread records in a partition.
 const MOST_UNREAD: usize = 100_000;

@@ -4,6 +4,8 @@
 mod by_partition;
 // When a checkpoint is published.
 mod checkpoints;
+// Where a group continues at the other side.
+pub mod landing;
 // Which groups are synced, and which are listed with a reason.
 mod selection;
 // What is committed at the target, and why not.
@@ -15,4 +17,4 @@ pub use by_partition::{ByPartition, each};
 pub use checkpoints::{CheckpointLog, PublishedTopic};
 pub use selection::{GroupChoice, GroupKind, GroupSelection, NotSyncedReason};
 pub use sync::{GroupOutcome, GroupState, PartitionSync, TargetGroup, Translated, sync_group};
-pub use target_records::TargetRecords;
+pub use target_records::{MapAnswers, TargetRecords};

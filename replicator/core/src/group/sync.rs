@@ -32,16 +32,6 @@ impl Translated {
         }
     }
 
-    /// The same place, where the source also has records that came from the target: the group has not read those from `from_target` on,
-    /// an offset of the target. Nothing is skipped, and where both sides took records at the same time some are read again.
-    pub fn not_beyond(self, from_target: Option<i64>) -> Self {
-        match (self, from_target) {
-            (Self::Exact(offset), Some(unread)) => Self::Exact(offset.min(unread)),
-            (Self::NotYetCopied(offset), Some(unread)) if unread <= offset => Self::Exact(unread),
-            _ => self,
-        }
-    }
-
     /// The offset at the other side, where it is exact.
     pub fn exact(self) -> Option<i64> {
         if let Self::Exact(offset) = self { Some(offset) } else { None }
@@ -327,21 +317,6 @@ mod tests {
             (NoOffset, idle(&[(0, 7)]), State::NoOffset, Sync::NoOffset),
         ] {
             assert_eq!(outcome(translated, &target), (state, sync), "{translated:?} {target:?}");
-        }
-    }
-
-    #[test]
-    fn records_that_came_from_the_target_are_not_skipped() {
-        use Translated::{Exact, NoMapping, NotYetCopied};
-        for (translated, from_target, expected) in [
-            (Exact(9), None, Exact(9)),
-            (Exact(9), Some(5), Exact(5)),
-            (Exact(9), Some(12), Exact(9)),
-            (NotYetCopied(9), Some(5), Exact(5)),
-            (NotYetCopied(9), Some(12), NotYetCopied(9)),
-            (NoMapping, Some(5), NoMapping),
-        ] {
-            assert_eq!(translated.not_beyond(from_target), expected, "{translated:?} {from_target:?}");
         }
     }
 

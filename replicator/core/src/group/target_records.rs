@@ -4,6 +4,7 @@
 //! nothing about the target's records, so the *opposite* flow, which copies them to the source, has to tell which ones a group has read.
 
 use super::Translated;
+use super::landing::{Evidence, Landing};
 
 /// What the source's state topic says about the records of a remote topic that were not written by this flow.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -17,54 +18,65 @@ pub struct TargetRecords {
     pub come_around: bool,
 }
 
-impl TargetRecords {
-    /// The map of a reverse flow begins at the move, so it cannot translate the offset of a group that is further behind. If the record at
-    /// that offset is a copy, the group continues at its original. `following` is the opposite flow's answer for the next offset.
-    pub fn or_original(own: Translated, opposite: Translated, following: Translated) -> Translated {
-        match (own, opposite) {
-            (Translated::NoMapping, Translated::Exact(original)) if following.offset() > Some(original) => {
-                opposite
-            }
-            _ => own,
-        }
+/// What the maps of both flows say about a group's offset, in offsets of the target.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct MapAnswers {
+    /// This flow's translation.
+    own: Translated,
+    /// The next record that the opposite flow has copied, or else the end of its copy.
+    opposite: Translated,
+    /// The same for the next offset.
+    pub following: Option<Translated>,
+    /// The same for the previous offset, or else the original of the last copy.
+    pub preceding: Option<Translated>,
+    /// The end of this flow's copy.
+    pub own_end: Option<i64>,
+    /// This flow wrote the record at the end of the opposite flow's copy.
+    pub is_own_copy: bool,
+}
+
+impl MapAnswers {
+    pub fn new(own: Translated, opposite: Translated) -> Self {
+        Self { own, opposite, following: None, preceding: None, own_end: None, is_own_copy: false }
     }
 
     /// If the flow has copied nothing since clients came back, its map ends before all that they wrote at the target. A group that has read
     /// the copy of such a record continues behind the original: whatever follows that copy at the source reaches the target later.
-    ///
-    /// `preceding` is the opposite flow's answer for the previous offset, or else the original of its last copy.
-    pub fn past_originals(
-        own: Translated,
-        own_end: Option<i64>,
-        opposite: Translated,
-        preceding: Translated,
-    ) -> Translated {
-        let last_read = preceding
-            .exact()
-            .filter(|original| Some(*original) < opposite.offset() && own.offset() == own_end);
-        match (own, last_read) {
-            (Translated::Exact(offset), Some(read)) => Translated::Exact(offset.max(read + 1)),
-            (Translated::NotYetCopied(offset), Some(read)) => Translated::NotYetCopied(offset.max(read + 1)),
-            _ => own,
-        }
+    fn read_until(&self) -> Option<i64> {
+        let original = self.preceding?.exact()?;
+        (Some(original) < self.opposite.offset() && self.own.offset() == self.own_end).then_some(original + 1)
     }
+}
 
-    /// Corrects `own`, this flow's translation of a group's offset.
-    ///
-    /// `opposite` is the same offset by the map of the opposite flow: the target offset of the next record that it copied, or else the
-    /// end of its copy. `is_own_copy` says whether this flow wrote the record at the end of that copy.
-    pub fn limit(self, own: Translated, opposite: Translated, is_own_copy: bool) -> Translated {
-        match opposite {
-            _ if self.have_clients_moved => own.not_beyond(opposite.exact()),
-            _ if self.come_around && own.offset().is_some() => Translated::NoMapping,
-            Translated::NoMapping if self.is_opposite_at_work && own.offset().is_some() => {
-                Translated::NoMapping
+impl TargetRecords {
+    /// The offset that the periodic sync commits.
+    pub fn translate(self, answers: MapAnswers) -> Translated {
+        let MapAnswers { own, opposite, following, is_own_copy, .. } = answers;
+        let is_untraceable =
+            self.come_around || self.is_opposite_at_work && opposite == Translated::NoMapping;
+        if is_untraceable && !self.have_clients_moved && own.offset().is_some() {
+            return Translated::NoMapping;
+        }
+        // An opposite flow that has been retired left nothing behind, if the flow's own copy begins where that one ended.
+        let may_bring_more = !self.have_clients_moved && (self.is_opposite_at_work || !is_own_copy);
+        let unread = if may_bring_more { opposite.offset() } else { opposite.exact() };
+        let evidence = Evidence {
+            unmapped_original: Some(unread),
+            is_unmapped_copy: Some(false),
+            is_copy: Some(
+                own == Translated::NoMapping && following.and_then(Translated::offset) > opposite.offset(),
+            ),
+        };
+        match Landing::of(own, opposite, evidence).map(|landing| landing.past(answers.read_until())) {
+            Ok(Landing::At { offset, .. }) => Translated::Exact(offset),
+            // Records that are copied later cannot come before that one.
+            Ok(Landing::NotYetCopied { meanwhile }) if unread == Some(meanwhile) => {
+                Translated::Exact(meanwhile)
             }
-            // An opposite flow that has been retired left nothing behind, if the flow's own copy begins where that one ended.
-            Translated::NotYetCopied(end) if self.is_opposite_at_work || !is_own_copy => {
-                own.not_beyond(Some(end))
-            }
-            _ => own.not_beyond(opposite.exact()),
+            Ok(Landing::NotYetCopied { meanwhile }) => Translated::NotYetCopied(meanwhile),
+            Ok(Landing::Unknown) => own,
+            Err(_) => Translated::NoMapping,
         }
     }
 }
@@ -86,11 +98,13 @@ mod tests {
             (Exact(5), 6, NotYetCopied(9), Exact(7), Exact(5)),
             (NotYetCopied(5), 5, NotYetCopied(9), Exact(7), NotYetCopied(8)),
         ] {
-            assert_eq!(
-                TargetRecords::past_originals(own, Some(own_end), opposite, preceding),
-                expected,
-                "{own:?} {opposite:?} {preceding:?}"
-            );
+            let moved = TargetRecords { have_clients_moved: true, ..TargetRecords::default() };
+            let answers = MapAnswers {
+                own_end: Some(own_end),
+                preceding: Some(preceding),
+                ..MapAnswers::new(own, opposite)
+            };
+            assert_eq!(moved.translate(answers), expected, "{own:?} {opposite:?} {preceding:?}");
         }
     }
 
@@ -114,9 +128,30 @@ mod tests {
             (ring, NotCopied, false, NoMapping),
         ] {
             assert_eq!(
-                records.limit(Exact(12), opposite, is_own_copy),
+                records.translate(MapAnswers { is_own_copy, ..MapAnswers::new(Exact(12), opposite) }),
                 expected,
                 "{records:?} {opposite:?} {is_own_copy}"
+            );
+        }
+    }
+
+    #[test]
+    fn records_that_came_from_the_target_are_not_skipped() {
+        use Translated::{Exact, NoMapping, NotYetCopied};
+        for (translated, from_target, expected) in [
+            (Exact(9), None, Exact(9)),
+            (Exact(9), Some(5), Exact(5)),
+            (Exact(9), Some(12), Exact(9)),
+            (NotYetCopied(9), Some(5), Exact(5)),
+            (NotYetCopied(9), Some(12), NotYetCopied(9)),
+            (NoMapping, Some(5), NoMapping),
+        ] {
+            let answers =
+                MapAnswers::new(translated, from_target.map_or(Translated::NotCopied, Translated::Exact));
+            assert_eq!(
+                TargetRecords::default().translate(answers),
+                expected,
+                "{translated:?} {from_target:?}"
             );
         }
     }

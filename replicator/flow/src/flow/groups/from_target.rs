@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use strait_replicator_core::group::{ByPartition, TargetRecords, Translated, each};
+use strait_replicator_core::group::{ByPartition, MapAnswers, TargetRecords, Translated, each};
 
 use super::{Direction, GroupTask, SyncError};
 use crate::configuration::Routes;
@@ -31,31 +31,20 @@ pub(super) struct FromTarget {
 impl FromTarget {
     /// Corrects the translation of the partition's next offset, in the order in which they were asked about.
     pub(super) fn limit_next(&mut self, topic: &str, partition: i32, own: Translated) -> Translated {
-        let opposite = self.opposite.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
-        let following =
-            self.following.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
-        let own = opposite
-            .zip(following)
-            .map_or(own, |(opposite, following)| TargetRecords::or_original(own, opposite, following));
-        let preceding =
-            self.preceding.get_mut(topic).and_then(|of_topic| of_topic.get_mut(&partition)?.next());
-        let own_end = self
+        let next = |answers: &mut InTurn| answers.get_mut(topic)?.get_mut(&partition)?.next();
+        let opposite = next(&mut self.opposite).unwrap_or(Translated::NotCopied);
+        if self.originals.contains_key(topic) {
+            return opposite.offset().map_or(Translated::NoMapping, Translated::Exact);
+        }
+        let mut answers = MapAnswers::new(own, opposite);
+        (answers.following, answers.preceding) = (next(&mut self.following), next(&mut self.preceding));
+        answers.own_end = self
             .own_ends
             .get(topic)
             .and_then(|of_topic| of_topic.get(&partition)?.as_slice().first()?.offset());
-        let own = opposite.zip(preceding).map_or(own, |(opposite, preceding)| {
-            TargetRecords::past_originals(own, own_end, opposite, preceding)
-        });
-        if self.originals.contains_key(topic) {
-            return opposite
-                .and_then(|opposite| opposite.offset())
-                .map_or(Translated::NoMapping, Translated::Exact);
-        }
-        let is_own_copy =
+        answers.is_own_copy =
             self.own_copies.get(topic).is_some_and(|partitions| partitions.contains(&partition));
-        self.records
-            .get(topic)
-            .map_or(own, |records| records.limit(own, opposite.unwrap_or(Translated::NotCopied), is_own_copy))
+        self.records.get(topic).map_or(own, |records| records.translate(answers))
     }
 }
 

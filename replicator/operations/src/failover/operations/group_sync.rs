@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
-use strait_failover::landing::{Landing, Repeats};
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_core::group::landing::{Landing, Repeats};
 use strait_replicator_flow::flow::Direction::ToSource;
 use strait_replicator_flow::status::GroupStatus;
 use tokio::time::timeout;
@@ -387,7 +387,7 @@ impl Round {
                         self.commits.entry(reader.id.clone()).or_default().entry(arrival.0).or_default();
                     of_topic.insert(arrival.1, CommittedOffset { offset, leader_epoch: -1, metadata });
                 }
-                Landing::NotYetCopied => {
+                Landing::NotYetCopied { .. } => {
                     (state, reason) =
                         (GroupState::NotYetCopied, format!("{topic}-{partition} is still being copied"))
                 }

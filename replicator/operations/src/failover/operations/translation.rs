@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
-use strait_failover::landing::{Evidence, Landing, Question, Repeats};
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::group::Translated;
+use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
 use strait_replicator_flow::flow::Direction as Way;
 use strait_replicator_flow::partition_reader::PartitionReader;
 

@@ -5,8 +5,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use strait_client::ListOffsetsAt;
-use strait_failover::landing::Landing;
 use strait_failover::unread_search::UnreadSearch;
+use strait_replicator_core::group::landing::Landing;
 use strait_wire::batch::Record;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};

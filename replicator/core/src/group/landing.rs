@@ -1,9 +1,12 @@
 //! Where a group continues at the other side. Both sides hold records that were written at either, so the maps of both flows
 //! are asked and the earlier offset counts: a group may read records again, but it never skips one.
+//!
+//! A move answers the questions of this rule from the logs. The periodic sync, whose result readiness and a failover use, answers them
+//! from the maps; see [`super::TargetRecords`].
 
 use std::ops::Range;
 
-use strait_replicator_core::group::Translated;
+use super::Translated;
 
 /// Where an offset of the side that clients leave is at the other side.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,7 +16,10 @@ pub enum Landing {
         repeats: Repeats,
     },
     /// The copy has not reached it, or has not stored that yet.
-    NotYetCopied,
+    NotYetCopied {
+        /// Where the group would continue if the copy ended now.
+        meanwhile: i64,
+    },
     Unknown,
 }
 
@@ -54,13 +60,15 @@ impl Landing {
         use Translated::{Exact, NotYetCopied};
         let at = |offset, repeats| Self::At { offset, repeats };
         let unread = match (own, unread) {
-            (Exact(own), NotYetCopied(from)) if from < own => {
+            (Exact(own) | NotYetCopied(own), NotYetCopied(from)) if from < own => {
                 evidence.unmapped_original.ok_or(Question::UnmappedOriginal { from })?.map_or(unread, Exact)
             }
             _ => unread,
         };
         Ok(match (own, unread) {
-            (NotYetCopied(_), _) => Self::NotYetCopied,
+            (NotYetCopied(end), _) => {
+                Self::NotYetCopied { meanwhile: unread.exact().map_or(end, |unread| unread.min(end)) }
+            }
             (Exact(own), Exact(unread)) if unread < own => at(unread, Repeats::Copies(unread..own)),
             (Exact(own), NotYetCopied(end))
                 if end < own && evidence.is_unmapped_copy.ok_or(Question::IsUnmappedCopy)? =>
@@ -84,6 +92,9 @@ impl Landing {
             (Self::At { offset, .. }, Some(until)) if offset < until => {
                 Self::At { offset: until, repeats: Repeats::Nothing }
             }
+            (Self::NotYetCopied { meanwhile }, Some(until)) => {
+                Self::NotYetCopied { meanwhile: meanwhile.max(until) }
+            }
             (landing, _) => landing,
         }
     }
@@ -106,7 +117,8 @@ mod tests {
         let copy = |found| Evidence { is_copy: Some(found), ..none };
         let cases = [
             (Exact(7), NotCopied, none, Ok(at(7, Repeats::Nothing))),
-            (NotYetCopied(7), Exact(3), none, Ok(Landing::NotYetCopied)),
+            (NotYetCopied(7), Exact(3), none, Ok(Landing::NotYetCopied { meanwhile: 3 })),
+            (NotYetCopied(7), Exact(9), none, Ok(Landing::NotYetCopied { meanwhile: 7 })),
             (Exact(7), Exact(3), none, Ok(at(3, Repeats::Copies(3..7)))),
             (Exact(7), NotYetCopied(9), none, Ok(at(7, Repeats::Originals(7..9)))),
             (Exact(7), NotYetCopied(3), none, Err(Question::UnmappedOriginal { from: 3 })),
