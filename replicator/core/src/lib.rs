@@ -28,6 +28,8 @@ pub mod distance;
 pub mod offset_map;
 // Recognizing a copy that the target already has.
 pub mod existing_copy;
+// Finding the records of one log in another.
+pub mod matching;
 // Tombstones that the source removed before the flow read them.
 pub mod missed_tombstones;
 // Resuming where MirrorMaker 2 stopped.

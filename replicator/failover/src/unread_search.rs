@@ -2,9 +2,8 @@
 //!
 //! The two logs may have their records in different orders, so the place is that of whichever unread record comes first there.
 
-use std::collections::BTreeMap;
-
 use strait_replicator_core::group::landing::{Landing, Repeats};
+use strait_replicator_core::matching::Window;
 
 /// The search gives up on a group that has more unread records in a partition.
 const MOST_UNREAD: usize = 100_000;
@@ -15,9 +14,8 @@ const MOST_OTHERS: usize = 1_000_000;
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct UnreadSearch {
-    /// How many unread records with each hash have not been found.
-    wanted: BTreeMap<u64, usize>,
-    unread: usize,
+    /// The unread records that have not been found.
+    wanted: Window,
     oldest_ms: Option<i64>,
     first_found: Option<i64>,
     others: usize,
@@ -27,25 +25,24 @@ pub struct UnreadSearch {
 impl UnreadSearch {
     /// Adds an unread record. Returns whether the search can take more.
     pub fn add_unread(&mut self, hash: u64, timestamp_ms: i64) -> bool {
-        *self.wanted.entry(hash).or_default() += 1;
+        self.wanted.push(hash);
         self.oldest_ms = Some(self.oldest_ms.map_or(timestamp_ms, |oldest| oldest.min(timestamp_ms)));
-        self.unread += 1;
-        self.unread <= MOST_UNREAD
+
+        self.wanted.end() <= MOST_UNREAD
     }
 
     /// The timestamp from which to read the other side; `None` if that cannot lead to a result.
     pub fn start_ms(&self) -> Option<i64> {
-        self.oldest_ms.filter(|oldest| *oldest >= 0 && self.unread <= MOST_UNREAD)
+        self.oldest_ms.filter(|oldest| *oldest >= 0 && self.wanted.end() <= MOST_UNREAD)
     }
 
     /// Adds the next record of the other side. Returns whether the search needs more.
     pub fn add_candidate(&mut self, hash: u64, offset: i64) -> bool {
-        let Some(count) = self.wanted.remove(&hash) else {
+        if !self.wanted.take(hash) {
             self.others += 1;
             self.may_repeat |= self.first_found.is_some();
             return !self.wanted.is_empty() && self.others < MOST_OTHERS;
-        };
-        self.wanted.extend((count > 1).then(|| (hash, count - 1)));
+        }
         self.first_found.get_or_insert(offset);
         true
     }

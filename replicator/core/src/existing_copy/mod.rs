@@ -4,12 +4,10 @@
 //! answers the cheap question whether the remote partition may be a copy at all. An [`Overlap`] then proves where the copy
 //! ends, or says why that can't be proved. [`Predecessors`] are the flows that have brought the same records by another route.
 
-mod fingerprint;
 mod overlap;
 mod predecessors;
 mod sample;
 
-pub use fingerprint::{Timestamps, fingerprint};
 pub use overlap::{Obstacle, Overlap, OverlapEnd, OverlapRules, TargetWindow};
 pub use predecessors::Predecessors;
 pub use sample::{Resemblance, Sample};

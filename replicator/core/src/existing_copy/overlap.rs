@@ -7,22 +7,20 @@ use std::fmt;
 
 use strait_wire::batch::Record;
 
-use super::fingerprint::{Timestamps, fingerprint, hash, key_and_timestamp, without_schema_ids};
-use crate::mirror_maker::Fingerprint;
+use crate::matching::{Fingerprint, Likeness, Timestamps, Window};
 
 /// After this many consecutive source records that can't be in the window, the comparison is complete. Producers set
 /// timestamps, so a single newer record does not prove that no older one follows.
 const LOOK_AHEAD: u64 = 10_000;
 
-/// The newest records of a remote partition, reduced to hashes. Each list pairs a hash with the record's index.
+/// The newest records of a remote partition, reduced to hashes.
 #[derive(Clone, Debug, Default)]
 pub struct TargetWindow {
     timestamps: Timestamps,
-    records: Vec<(Fingerprint, usize)>,
-    without_schema_ids: Vec<(Fingerprint, usize)>,
-    keys: Vec<(Fingerprint, usize)>,
-    /// Only of records that have a key, since the others share timestamps by chance.
-    keys_and_timestamps: Vec<(Fingerprint, usize)>,
+    records: Window,
+    without_schema_ids: Window,
+    keys: Window,
+    keys_and_timestamps: Window,
     time_range: Option<(i64, i64)>,
 }
 
@@ -33,11 +31,11 @@ impl TargetWindow {
 
     /// Adds the next record of the remote partition.
     pub fn push(&mut self, record: &Record) {
-        let (index, time) = (self.records.len(), record.timestamp);
-        self.records.push((fingerprint(record, self.timestamps), index));
-        self.without_schema_ids.push((without_schema_ids(record), index));
-        self.keys.push((hash(&record.key), index));
-        self.keys_and_timestamps.extend(record.key.is_some().then(|| (key_and_timestamp(record), index)));
+        self.records.push(Likeness::KeyAndValue(self.timestamps).fingerprint(record));
+        self.without_schema_ids.push(Likeness::ExceptSchemaIds.fingerprint(record));
+        self.keys.push(Likeness::Key(Timestamps::Replaced).fingerprint(record));
+        self.keys_and_timestamps.push(Likeness::Key(Timestamps::Kept).fingerprint(record));
+        let time = record.timestamp;
         let (oldest, newest) = self.time_range.unwrap_or((time, time));
         self.time_range = Some((oldest.min(time), newest.max(time)));
     }
@@ -47,12 +45,6 @@ impl TargetWindow {
         let (oldest, _) = self.time_range?;
         (self.timestamps == Timestamps::Kept && oldest >= 0).then_some(oldest)
     }
-}
-
-/// The index of the first record at or after `from` that has this hash, in a sorted list.
-fn find(sorted: &[(Fingerprint, usize)], wanted: Fingerprint, from: usize) -> Option<usize> {
-    let (found, index) = sorted.get(sorted.partition_point(|entry| *entry < (wanted, from)))?;
-    (*found == wanted).then_some(*index)
 }
 
 /// What may differ between the source and its copy.
@@ -135,15 +127,7 @@ pub struct Overlap {
 }
 
 impl Overlap {
-    pub fn new(mut window: TargetWindow, rules: OverlapRules) -> Self {
-        for list in [
-            &mut window.records,
-            &mut window.without_schema_ids,
-            &mut window.keys,
-            &mut window.keys_and_timestamps,
-        ] {
-            list.sort_unstable();
-        }
+    pub fn new(window: TargetWindow, rules: OverlapRules) -> Self {
         Self {
             window,
             rules,
@@ -160,8 +144,8 @@ impl Overlap {
 
     /// Compares the next record of the source.
     pub fn push(&mut self, record: &Record) {
-        let print = fingerprint(record, self.window.timestamps);
-        let found = find(&self.window.records, print, self.next_index);
+        let print = Likeness::KeyAndValue(self.window.timestamps).fingerprint(record);
+        let found = self.window.records.find(print, self.next_index);
         self.has_parted = found.is_none();
         match found {
             Some(index) => self.on_match(record.offset, index),
@@ -186,20 +170,30 @@ impl Overlap {
             .oldest_timestamp()
             .and(window.time_range)
             .is_some_and(|(_, newest)| record.timestamp > newest);
-        let is_beyond = is_newer || self.next_index == window.records.len();
+        let is_beyond = is_newer || self.next_index == window.records.end();
         self.beyond_window = if is_beyond { self.beyond_window + 1 } else { 0 };
         if self.end.is_none() {
             return;
         }
-        if find(&window.records, print, 0)
-            .or(find(&window.without_schema_ids, without_schema_ids(record), 0))
-            .or(find(&window.keys_and_timestamps, key_and_timestamp(record), self.next_index))
+        let with_other_ids = window.without_schema_ids.find(Likeness::ExceptSchemaIds.fingerprint(record), 0);
+        let with_other_value = window
+            .keys_and_timestamps
+            .find(Likeness::Key(Timestamps::Kept).fingerprint(record), self.next_index);
+        // Records without a key share timestamps by chance.
+        if window
+            .records
+            .find(print, 0)
+            .or(with_other_ids)
+            .or(with_other_value.filter(|_| record.key.is_some()))
             .is_some()
         {
             self.repeated.get_or_insert(record.offset);
         }
-        let is_replaced =
-            self.rules.is_compacted && find(&window.keys, hash(&record.key), self.next_index).is_some();
+        let is_replaced = self.rules.is_compacted
+            && window
+                .keys
+                .find(Likeness::Key(Timestamps::Replaced).fingerprint(record), self.next_index)
+                .is_some();
         if !is_replaced {
             self.missing.get_or_insert(record.offset);
         }
@@ -223,7 +217,7 @@ impl Overlap {
         let source_offset = self.end.ok_or(Obstacle::NoCommonRecord)?;
         Ok(OverlapEnd {
             source_offset,
-            surplus: self.window.records.len() - self.next_index,
+            surplus: self.window.records.end() - self.next_index,
             has_parted: self.has_parted,
         })
     }

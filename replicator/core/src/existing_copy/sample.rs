@@ -5,8 +5,7 @@ use std::fmt;
 
 use strait_wire::batch::Record;
 
-use super::fingerprint::{Timestamps, fingerprint, hash, key_and_timestamp, without_schema_ids};
-use crate::mirror_maker::Fingerprint;
+use crate::matching::{Fingerprint, Likeness, Timestamps, Window};
 
 /// Unrelated records can agree in some of their parts by chance, but not this many different ones of a small sample.
 const PARTIAL_MATCHES: usize = 8;
@@ -40,46 +39,47 @@ impl fmt::Display for Resemblance {
 
 /// A few records, compared with the records of the other partition one at a time.
 #[derive(Clone, Debug)]
-pub struct Sample {
-    timestamps: Timestamps,
-    equal: BTreeSet<Fingerprint>,
-    without_schema_ids: BTreeSet<Fingerprint>,
-    keys_and_timestamps: BTreeSet<Fingerprint>,
-    keys_and_values: BTreeSet<Fingerprint>,
-    matched_keys: BTreeSet<Fingerprint>,
-    matched_contents: BTreeSet<Fingerprint>,
+pub struct Sample(Vec<Trial>);
+
+/// The search for one resemblance.
+#[derive(Clone, Debug)]
+struct Trial {
+    resemblance: Resemblance,
+    likeness: Likeness,
+    window: Window,
+    matched: BTreeSet<Fingerprint>,
 }
 
 impl Sample {
     /// `is_shared` says that applications write to both topics. Equal keys and values at other times are normal there.
     pub fn new(records: &[Record], timestamps: Timestamps, is_shared: bool) -> Self {
-        let contents = records.iter().filter(|_| !is_shared);
-        Self {
-            timestamps,
-            equal: records.iter().map(|record| fingerprint(record, timestamps)).collect(),
-            without_schema_ids: records.iter().map(without_schema_ids).collect(),
-            keys_and_timestamps: records.iter().map(key_and_timestamp).collect(),
-            keys_and_values: contents.map(|record| fingerprint(record, Timestamps::Replaced)).collect(),
-            matched_keys: BTreeSet::new(),
-            matched_contents: BTreeSet::new(),
-        }
+        let mut kinds = vec![
+            (Resemblance::Equal, Likeness::KeyAndValue(timestamps)),
+            (Resemblance::ExceptSchemaIds, Likeness::ExceptSchemaIds),
+            (Resemblance::ExceptValues, Likeness::Key(Timestamps::Kept)),
+        ];
+        kinds.extend(
+            (!is_shared)
+                .then_some((Resemblance::ExceptTimestamps, Likeness::KeyAndValue(Timestamps::Replaced))),
+        );
+        let trials = kinds.into_iter().map(|(resemblance, likeness)| {
+            let window = records.iter().map(|record| likeness.fingerprint(record)).collect();
+            Trial { resemblance, likeness, window, matched: BTreeSet::new() }
+        });
+        Self(trials.collect())
     }
 
     /// Compares the next record of the other partition. Returns a resemblance as soon as one is established.
     pub fn compare(&mut self, record: &Record) -> Option<Resemblance> {
-        if self.equal.contains(&fingerprint(record, self.timestamps)) {
-            return Some(Resemblance::Equal);
-        }
-        if self.without_schema_ids.contains(&without_schema_ids(record)) {
-            return Some(Resemblance::ExceptSchemaIds);
-        }
-        if self.keys_and_timestamps.contains(&key_and_timestamp(record)) {
-            self.matched_keys.insert(hash(&record.key));
-        }
-        self.matched_contents.extend(self.keys_and_values.get(&fingerprint(record, Timestamps::Replaced)));
-        if self.matched_keys.len() >= PARTIAL_MATCHES {
-            return Some(Resemblance::ExceptValues);
-        }
-        (self.matched_contents.len() >= PARTIAL_MATCHES).then_some(Resemblance::ExceptTimestamps)
+        self.0.iter_mut().find_map(|Trial { resemblance, likeness, window, matched }| {
+            let print = likeness.fingerprint(record);
+            window.find(print, 0)?;
+            matched.insert(match resemblance {
+                Resemblance::Equal | Resemblance::ExceptSchemaIds => return Some(*resemblance),
+                Resemblance::ExceptValues => Likeness::Key(Timestamps::Replaced).fingerprint(record),
+                Resemblance::ExceptTimestamps => print,
+            });
+            (matched.len() >= PARTIAL_MATCHES).then_some(*resemblance)
+        })
     }
 }

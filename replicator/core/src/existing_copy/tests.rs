@@ -7,6 +7,7 @@ use proptest::prelude::*;
 use strait_wire::batch::{Header, Record};
 
 use super::*;
+use crate::matching::Timestamps;
 use crate::state_record::{Key, RemoteTopic, State, Value};
 
 fn record(number: i64) -> Record {

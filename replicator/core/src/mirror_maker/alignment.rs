@@ -3,8 +3,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-/// Distinguishes records: a hash of key, value and timestamp.
-pub type Fingerprint = u64;
+use crate::matching::Fingerprint;
 
 /// Where to resume at the source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ mod source_offset;
 // Positions of connectors.
 mod stored_positions;
 
-pub use alignment::{Aligner, Alignment, Fingerprint};
+pub use alignment::{Aligner, Alignment};
 pub use rough_map::RoughMap;
 pub use source_offset::{DEDICATED_CONNECTOR, SourcePartition, position_value};
 pub use stored_positions::{StoredPosition, StoredPositions};

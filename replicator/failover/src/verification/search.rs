@@ -1,7 +1,6 @@
 //! Finds some records of one log in the other, where no offset map says which belong together.
 
-use std::collections::HashMap;
-
+use strait_replicator_core::matching::Window;
 use strait_wire::batch::{BatchError, ClosedBatch, Decompressor, RecordView};
 
 use super::comparison::Rules;
@@ -40,24 +39,21 @@ pub fn marks(batch: &ClosedBatch, rules: &Rules) -> Result<Vec<Mark>, BatchError
 pub struct Search {
     wanted: Vec<Mark>,
     /// Places among the wanted.
-    places: HashMap<u64, usize>,
+    places: Window,
     /// The last record that was wanted, and how many there were in a row.
     last: Option<(usize, usize)>,
 }
 
 impl Search {
     pub fn new(wanted: Vec<Mark>) -> Self {
-        let mut places = HashMap::new();
-        for (place, wanted) in wanted.iter().enumerate() {
-            places.entry(wanted.mark).or_insert(place);
-        }
+        let places = wanted.iter().map(|wanted| wanted.mark).collect();
         Self { wanted, places, last: None }
     }
 
     /// The next record of the other side. Gives two offsets that belong together, first that of the wanted record, once some in a row
     /// are the same.
     pub fn push(&mut self, record: Mark) -> Option<(i64, i64)> {
-        let place = self.places.get(&record.mark).copied();
+        let place = self.places.find(record.mark, 0);
         let in_a_row = match (place, self.last) {
             (Some(place), Some((last, count))) if place == last + 1 => count + 1,
             _ => 1,

@@ -6,8 +6,9 @@ mod overlap;
 use std::collections::VecDeque;
 
 use strait_client::ListOffsetsAt;
-use strait_replicator_core::existing_copy::{self, Resemblance, Sample, Timestamps};
-use strait_replicator_core::mirror_maker::{Aligner, Alignment, Fingerprint};
+use strait_replicator_core::existing_copy::{Resemblance, Sample};
+use strait_replicator_core::matching::{Fingerprint, Likeness, Timestamps};
+use strait_replicator_core::mirror_maker::{Aligner, Alignment};
 use strait_wire::batch::Record;
 
 use crate::partition_reader::{Leader, PartitionError, PartitionReader};
@@ -306,7 +307,7 @@ impl RemoteLog {
     }
 
     fn fingerprint(&self, record: &Record) -> Fingerprint {
-        existing_copy::fingerprint(record, self.timestamps())
+        Likeness::KeyAndValue(self.timestamps()).fingerprint(record)
     }
 
     fn timestamps(&self) -> Timestamps {

@@ -1,13 +1,12 @@
 //! Reads both logs to move a group whose offset no map covers. `strait-failover` has the rule.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use strait_client::ListOffsetsAt;
 use strait_failover::unread_search::UnreadSearch;
 use strait_replicator_core::group::landing::Landing;
-use strait_wire::batch::Record;
+use strait_replicator_core::matching::{Likeness, Timestamps};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
@@ -16,6 +15,8 @@ use super::progress::{Leg, Place, read_from};
 
 /// All searches of an operation together take at most this long, because the other groups wait for them.
 const TIME_LIMIT: Duration = Duration::from_secs(8);
+/// It covers the timestamp, so that a newer record with the same content is not taken for the copy.
+const LIKENESS: Likeness = Likeness::Whole(Timestamps::Kept);
 
 type Landings = BTreeMap<(Place, i64), Landing>;
 
@@ -45,19 +46,15 @@ impl UnmappedOffsets {
 async fn search(leg: &Leg, place: &Place, offset: i64) -> Result<Landing, NotDone> {
     let (source, target) = (leg.copied_reader(place).committed(), leg.target_reader(place).committed());
     let mut search = UnreadSearch::default();
-    read_from(&source, offset, |record| search.add_unread(hash_of(&record), record.timestamp)).await?;
+    read_from(&source, offset, |record| search.add_unread(LIKENESS.fingerprint(&record), record.timestamp))
+        .await?;
     let Some(start_ms) = search.start_ms() else { return Ok(Landing::Unknown) };
     let start = target.offset(ListOffsetsAt::Timestamp(start_ms)).await.map_err(NotDone::not_yet)?;
     if start >= 0 {
-        read_from(&target, start, |record| search.add_candidate(hash_of(&record), record.offset)).await?;
+        read_from(&target, start, |record| {
+            search.add_candidate(LIKENESS.fingerprint(&record), record.offset)
+        })
+        .await?;
     }
     Ok(search.landing())
-}
-
-/// It covers the timestamp, so that a newer record with the same content is not taken for the copy.
-fn hash_of(record: &Record) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    (record.timestamp, &record.key, &record.value).hash(&mut hasher);
-    record.headers.iter().for_each(|header| (&header.key, &header.value).hash(&mut hasher));
-    hasher.finish()
 }
