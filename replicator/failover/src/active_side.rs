@@ -1,4 +1,5 @@
-//! Where the clients of a pair of clusters work. A pair has one record, which both clusters store.
+//! Where the clients of a pair of clusters work. A pair has one record, which both clusters store, and so do the other
+//! clusters that get copies from them.
 //!
 //! An operation writes the record to the target of its flow, and the daemons carry it to the other cluster when that one
 //! answers. A cluster can therefore hold an outdated record, and the higher generation wins.
@@ -226,8 +227,9 @@ impl ActiveRecord {
     pub fn resolve(
         (source, at_source): (&str, StoredRecord),
         (target, at_target): (&str, StoredRecord),
+        known_otherwise: Option<Self>,
     ) -> Result<Option<Self>, UnknownSide> {
-        let (mut newest, mut unread) = (None::<Self>, Vec::new());
+        let (mut newest, mut unread) = (known_otherwise, Vec::new());
         for (alias, stored) in [(source, at_source), (target, at_target)] {
             match stored {
                 StoredRecord::Damaged => return Err(UnknownSide::Damaged(alias.to_owned())),
@@ -296,7 +298,7 @@ mod tests {
             (Damaged, moved(), "unknown"),
         ] {
             let case = format!("{at_east:?} and {at_west:?}");
-            let found = match ActiveRecord::resolve(("east", at_east), ("west", at_west)) {
+            let found = match ActiveRecord::resolve(("east", at_east), ("west", at_west), None) {
                 Err(_) => "unknown".to_owned(),
                 Ok(None) => "never moved".to_owned(),
                 Ok(Some(record)) => record.writes_at().unwrap_or("neither").to_owned(),
@@ -362,5 +364,58 @@ mod tests {
         let mut later = serde_json::to_value(&record).expect("JSON");
         later["region"] = "north".into();
         assert_eq!(serde_json::from_value::<ActiveRecord>(later).expect("a record"), record);
+    }
+
+    #[test]
+    fn a_third_cluster_can_tell_of_a_failover_but_not_that_none_has_followed() {
+        for (kind, is_known) in [(OperationKind::Failover, true), (OperationKind::Failback, false)] {
+            let record = ActiveRecord::of(&advanced(begun(kind, 1), None), ENDS, None);
+            let found = ActiveRecord::resolve(
+                ("east", StoredRecord::Unread),
+                ("west", StoredRecord::Unread),
+                Some(record.clone()),
+            );
+            assert_eq!(found.ok().flatten(), is_known.then_some(record));
+        }
+    }
+
+    #[test]
+    fn each_move_begins_one_term() {
+        let mut record = None;
+        for (kind, at_ms, until, term) in [
+            (OperationKind::Failover, 1, Some(Step::OpenTarget), 0),
+            (OperationKind::Failover, 1, None, 1),
+            (OperationKind::Reverse, 2, None, 1),
+            (OperationKind::Failback, 3, Some(Step::RunFlow), 2),
+            (OperationKind::Failback, 3, None, 2),
+        ] {
+            let next = ActiveRecord::of(&advanced(begun(kind, at_ms), until), ENDS, record.as_ref());
+            assert_eq!(record.insert(next).term, term, "{kind:?} until {until:?}");
+        }
+    }
+
+    #[test]
+    fn some_topics_return_while_the_others_stay() {
+        let (source, target) = (Some(Side::Source), Some(Side::Target));
+        // `a` has returned before.
+        for (kind, topic, until, expected) in [
+            (OperationKind::Failback, Some("b"), Some(Step::OpenSource), [source, target, target]),
+            (OperationKind::Failback, Some("b"), None, [source, source, target]),
+            (OperationKind::Failback, None, Some(Step::OpenSource), [source, None, None]),
+            (OperationKind::Failback, None, None, [source, source, source]),
+            (OperationKind::Reverse, None, None, [source, target, target]),
+            (OperationKind::Promote, None, Some(Step::OpenTarget), [source, target, target]),
+            (OperationKind::Failover, None, None, [target, target, target]),
+        ] {
+            let mut operation =
+                Operation { topics: topic.into_iter().map(str::to_owned).collect(), ..begun(kind, 1) };
+            operation.begin_with(&TopicSet::all_but(["a".to_owned()].into()), []);
+            let record = ActiveRecord::of(&advanced(operation, until), ENDS, None);
+            assert_eq!(
+                ["a", "b", "new"].map(|topic| record.sides_of(topic).0),
+                expected,
+                "{kind:?} of {topic:?} until {until:?}"
+            );
+        }
     }
 }

@@ -1,5 +1,7 @@
 //! Reads and writes the record of the active side, which both clusters of a pair store.
 
+use std::collections::BTreeSet;
+
 use strait_failover::active_side::{ActiveRecord, StoredRecord, UnknownSide};
 use strait_failover::operation::Operation;
 use strait_failover::switch_point::SwitchPoint;
@@ -18,10 +20,16 @@ impl FailoverContext {
     pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, UnknownSide> {
         let (at_source, at_target) =
             (self.stored_record(flow, &flow.source), self.stored_record(flow, &flow.target));
-        let mut record = self.control.newest_active_record(
-            flow,
-            ActiveRecord::resolve((&flow.source, at_source), (&flow.target, at_target))?,
-        );
+        let elsewhere = self
+            .third_clusters(flow)
+            .into_iter()
+            .filter_map(|alias| self.control.document_at(&alias, &flow.pair_id(), ACTIVE)?.ok()?);
+        let stored = ActiveRecord::resolve(
+            (&flow.source, at_source),
+            (&flow.target, at_target),
+            elsewhere.max_by_key(|record| record.generation),
+        )?;
+        let mut record = self.control.newest_active_record(flow, stored);
         // Version 0.2.0 stored only its operations.
         for (source, target) in [(&flow.source, &flow.target), (&flow.target, &flow.source)] {
             let id = format!("{source}--{target}");
@@ -79,6 +87,31 @@ impl FailoverContext {
             _ => &record.source,
         };
         self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await
+    }
+
+    /// The other clusters to which flows copy from either cluster of a pair.
+    pub(super) fn third_clusters(&self, flow: &Flow) -> BTreeSet<String> {
+        let (pair, applied) = ([&flow.source, &flow.target], self.control.applied_flows());
+        applied
+            .flows
+            .iter()
+            .filter(|other| pair.contains(&&other.source) && !pair.contains(&&other.target))
+            .map(|other| other.target.clone())
+            .collect()
+    }
+
+    /// Stores the record at a third cluster, for a daemon that reaches neither cluster of the pair.
+    pub(super) async fn tell_third_cluster(
+        &self,
+        alias: &str,
+        flow: &Flow,
+        record: &ActiveRecord,
+    ) -> Result<(), ControlError> {
+        match self.stored_record(flow, alias) {
+            StoredRecord::Unread => Ok(()),
+            StoredRecord::Present(stored) if stored.generation >= record.generation => Ok(()),
+            _ => self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await,
+        }
     }
 
     /// What remains of deleted topics at a flow's source. If the list is damaged, they are copied like other topics.

@@ -42,10 +42,15 @@ impl FailoverOperations {
         let mut failures: BTreeMap<String, LastFailure> = BTreeMap::new();
         loop {
             let applied = self.context.control.applied_flows();
-            let attempts = applied
-                .flows
-                .iter()
-                .map(async |flow| (flow.id(), self.guard_pair(flow).await.and(self.spread_role(flow).await)));
+            let attempts = applied.flows.iter().map(async |flow| {
+                (
+                    flow.id(),
+                    self.guard_pair(flow)
+                        .await
+                        .and(self.spread_role(flow).await)
+                        .and(self.tell_third_clusters(flow).await),
+                )
+            });
             let mut pause = INTERVAL;
             for (flow, result) in join_all(attempts).await {
                 let Err(error) = result else {
@@ -69,6 +74,19 @@ impl FailoverOperations {
         for alias in [&flow.source, &flow.target].into_iter().filter(|alias| !self.context.is_away(alias)) {
             let spread = timeout(ATTEMPT_LIMIT, self.context.control.spread_role(alias, flow)).await;
             spread.map_err(|error| NotDone::at_cluster(alias, &error))?.map_err(NotDone::not_yet)?;
+        }
+        Ok(())
+    }
+
+    async fn tell_third_clusters(&self, flow: &Flow) -> Result<(), NotDone> {
+        for alias in self.context.third_clusters(flow).iter().filter(|alias| !self.context.is_away(alias)) {
+            let record = self.context.active_record(flow).ok().flatten();
+            let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0)
+            else {
+                break;
+            };
+            let told = timeout(ATTEMPT_LIMIT, self.context.tell_third_cluster(alias, flow, &record)).await;
+            told.map_err(|error| NotDone::at_cluster(alias, &error))?.map_err(NotDone::not_yet)?;
         }
         Ok(())
     }
