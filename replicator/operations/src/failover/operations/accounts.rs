@@ -75,8 +75,9 @@ impl Steps {
             first.state,
             first.detail
         ));
-        // Their positions are those of the earlier topics.
-        let recreated = stopped.into_iter().filter(|one| one.state == StateName::Recreated);
+        // Their stored positions are those of earlier topics.
+        let recreated =
+            stopped.into_iter().filter(|one| one.state == StateName::Recreated || one.position == Some(0));
         findings.partitions = recreated
             .map(|one| PartitionAccount {
                 topic: one.topic,

@@ -74,7 +74,10 @@ impl FailoverOperations {
         context.control.read_documents_at(&to, flow).await?;
         let is_origin_up = context.answers(from).await;
         if is_origin_up {
-            context.control.read_documents_at(from, flow).await?;
+            // The first attempt fails if the connection was made to an earlier cluster at this address.
+            if context.control.read_documents_at(from, flow).await.is_err() {
+                context.control.read_documents_at(from, flow).await?;
+            }
             drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
         }
         let (record, mut situation) = (context.active_record(&inbound), Situation::default());

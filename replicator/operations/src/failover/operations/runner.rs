@@ -88,7 +88,8 @@ impl Runner {
         match ended {
             Ok(()) => {
                 let (state, kind) = (self.operation.state.as_str(), asked.kind.as_str());
-                info!(flow, operation = id, kind, state, "the failover operation has ended");
+                let gaps = self.findings.gaps.join("; ");
+                info!(flow, operation = id, kind, state, gaps, "the failover operation has ended");
             }
             Err(error) => {
                 warn!(flow, operation = id, %error, "this daemon has stopped running the failover operation")

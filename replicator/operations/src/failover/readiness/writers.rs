@@ -177,6 +177,13 @@ pub(super) fn since_clients_left(
         let left_at_ms = last_ended(&flow.id(), OperationKind::Failback)
             .max(last_ended(&flow.reversed().id(), OperationKind::Promote))
             .max(last_ended(&flow.reversed().id(), OperationKind::Reverse));
+        // Unlike the reports, the record survives the loss of either cluster.
+        let record = context
+            .active_record(flow)
+            .ok()
+            .flatten()
+            .filter(|record| record.has_all_at(&flow.source) && record.term > 0);
+        let left_at_ms = left_at_ms.max(record.map(|record| record.since_ms));
         writers.retain(|writer| Some(writer.at_ms) > left_at_ms);
     }
     writers
