@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Map, Value};
 use strait_client::{ClientError, Cluster};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::FlowRegistry;
+use strait_replicator_flow::flow::{FlowHandle, FlowRegistry};
 use strait_replicator_flow::status::DaemonStatus;
 use tokio::time::timeout;
 
@@ -65,6 +65,13 @@ impl FailoverContext {
     /// A flow as it is to run now.
     pub(super) fn applied_flow(&self, id: &str) -> Option<Flow> {
         self.control.applied_flows().flows.iter().find(|flow| flow.id() == id).cloned()
+    }
+
+    /// The handle of a flow whose groups and ACLs this daemon syncs. The registry also keeps those of flows that another daemon has taken over.
+    pub(super) fn synced_here(&self, id: &str) -> Option<FlowHandle> {
+        self.flows.get(id).filter(|handle| {
+            handle.is_running() || self.status.flow(id).is_some_and(|status| !status.is_synced_elsewhere)
+        })
     }
 
     /// A flow as the configuration file has it.

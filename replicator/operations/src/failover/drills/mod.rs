@@ -214,7 +214,7 @@ impl Drills {
                 let id = flow.id();
                 let interval = i64::try_from(flow.rehearse_interval_ms).unwrap_or(i64::MAX);
                 let is_due = self.last(&id).is_none_or(|last| unix_ms() - last.ended_at_ms >= interval);
-                let runs_here = self.context.flows.get(&id).is_some() && !flow.paused;
+                let runs_here = self.context.synced_here(&id).is_some() && !flow.paused;
                 if interval == 0
                     || !is_due
                     || !runs_here

@@ -94,7 +94,7 @@ pub(super) async fn sync_once_more(context: &FailoverContext, flow: &Flow, findi
     if !flow.sync_topic_acls {
         return;
     }
-    let reason = match context.flows.get(&id) {
+    let reason = match context.synced_here(&id) {
         Some(running) => match timeout(LAST_PASS_LIMIT, running.sync_acls()).await {
             Ok(Ok(())) => return,
             Ok(Err(error)) => error.to_string(),
@@ -179,7 +179,7 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
             .flatten()
             .any(|record| record.writes_at() == Some(&flow.source) || record.is_split());
     // The daemon that runs the flow does it, with the flow's connections.
-    let Some(handle) = context.flows.get(&id).filter(|_| is_active) else { return Ok(()) };
+    let Some(handle) = context.synced_here(&id).filter(|_| is_active) else { return Ok(()) };
     let found =
         read_changes(control, &Leg::new(context, flow.clone(), handle.source, handle.target)?).await?;
     if control.intact_document(&id, FOR_FAILOVER).unwrap_or_default() == found {

@@ -265,7 +265,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
         for flow in running().filter(|flow| !context.is_away(&flow.source)) {
             let id = flow.id();
             // The daemon that runs the flow does it, with the flow's connections.
-            let Some(handle) = context.flows.get(&id) else { continue };
+            let Some(handle) = context.synced_here(&id) else { continue };
             let Ok(leg) = Leg::new(context, flow.clone(), handle.source, handle.target) else { continue };
             let Ok((permissions, needs)) = read_at_source(context, &leg).await else { continue };
             // An operation may have closed the source meanwhile.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use strait_failover::operation::Operation;
+use strait_failover::operation::{Operation, Side};
 use strait_replicator_core::lease::{LeaseTerms, LeaseWatch, ReadTime};
 
 use crate::control::{ControlError, Document, OPERATION};
@@ -36,7 +36,7 @@ impl Candidates {
         }
         let operation = context.control.intact_document(flow, OPERATION);
         // What an earlier operation left says nothing of this one.
-        let is_taken = operation.is_some_and(|operation| operation.id == record.operation);
+        let is_taken = operation.as_ref().is_some_and(|operation| operation.id == record.operation);
         let read = ReadTime::at(Instant::now());
         let watch =
             self.0.entry(flow.to_owned()).or_insert_with(|| LeaseWatch::new(TERMS, record.clone(), read));
@@ -44,7 +44,8 @@ impl Candidates {
         if is_taken {
             return watch.is_abandoned();
         }
-        context.flows.get(flow).is_some() || watch.unchanged_for() >= LEFT_TO_OTHERS
+        operation.is_some_and(|operation| is_preferred(context, &operation))
+            || watch.unchanged_for() >= LEFT_TO_OTHERS
     }
 }
 
@@ -91,4 +92,14 @@ impl Lease {
             }
         }
     }
+}
+
+/// Only the daemon that syncs the groups and ACLs from the side that clients leave can run their last sync.
+fn is_preferred(context: &FailoverContext, operation: &Operation) -> bool {
+    let Some(flow) = context.applied_flow(&operation.flow) else { return false };
+    let outgoing = if operation.kind.leaves() == Side::Source { flow.id() } else { flow.reversed().id() };
+    if context.applied_flow(&outgoing).is_none_or(|outgoing| outgoing.paused) {
+        return context.flows.get(&operation.flow).is_some();
+    }
+    context.synced_here(&outgoing).is_some()
 }

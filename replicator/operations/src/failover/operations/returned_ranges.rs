@@ -201,7 +201,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             let role = context.control.role(&id);
             let rests = context.applied_flow(&id).is_some() && (role.is_held || role.split().is_some());
             if !rests
-                || context.flows.get(&writer.id()).is_none()
+                || context.synced_here(&writer.id()).is_none()
                 || context.is_away(&writer.source)
                 || context.is_away(&writer.target)
             {
