@@ -7,6 +7,7 @@ use strum::{IntoStaticStr, VariantArray};
 use utoipa::ToSchema;
 
 use crate::operation::{Operation, OperationKind, Side};
+use crate::topic_set::TopicSet;
 
 /// What a drill does.
 #[derive(
@@ -102,7 +103,9 @@ impl AfterIsolation {
     /// By the newest operation of the flow.
     pub fn of(latest: Option<&Operation>) -> Self {
         match latest {
-            Some(operation) if operation.is_open(Side::Target) && operation.topics.is_empty() => {
+            Some(operation)
+                if operation.is_open(Side::Target) && operation.all_at_target() == TopicSet::ALL =>
+            {
                 Self::StayPaused
             }
             Some(operation) if !operation.state.has_ended() => Self::Wait,

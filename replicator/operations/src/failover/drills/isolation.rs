@@ -136,7 +136,11 @@ impl Drills {
     }
 
     pub(super) fn after_isolation(&self, flow: &str) -> AfterIsolation {
-        AfterIsolation::of(self.operations.latest(flow).as_ref())
+        // Clients may have returned by an operation of the opposite flow.
+        let is_current = |latest: &_| {
+            self.context.applied_flow(flow).is_none_or(|flow| !self.operations.is_overtaken(&flow, latest))
+        };
+        AfterIsolation::of(self.operations.latest(flow).filter(is_current).as_ref())
     }
 
     async fn end_isolation(&self, drill: &Drill) -> Result<AfterIsolation, ControlError> {

@@ -198,7 +198,7 @@ impl FailoverOperations {
     }
 
     /// Whether the pair's record was written by a later operation.
-    fn is_overtaken(&self, flow: &Flow, operation: &Operation) -> bool {
+    pub(super) fn is_overtaken(&self, flow: &Flow, operation: &Operation) -> bool {
         self.context
             .active_record(flow)
             .is_ok_and(|record| record.is_some_and(|record| record.supersedes(operation)))
