@@ -10,6 +10,10 @@ pub mod active_side;
 pub mod third_cluster;
 // Which operation moves clients to a cluster.
 pub mod move_choice;
+// Whether an operation may begin.
+pub mod turn;
+// What a cluster needs when it returns.
+pub mod duty;
 // What moves have made of a flow.
 pub mod role;
 // The topics that move, or that have moved.

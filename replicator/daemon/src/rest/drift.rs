@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
-use strait_replicator_operations::control::{Change, Control, ControlError, Drift, Edit, How};
+use strait_replicator_operations::control::{Change, Control, ControlError, Drift, How};
 use strait_replicator_operations::failover::Failover;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
@@ -88,24 +88,7 @@ async fn reset_all(
 ) -> Result<Vec<Change>, ControlError> {
     let mut changes = Vec::new();
     for (id, target) in targets {
-        changes.push(control.edit(id, edit_for(control, failover, id, target)?, how).await?);
+        changes.push(control.edit(id, failover.operations.reset_of(id, target)?, how).await?);
     }
     Ok(changes)
-}
-
-fn edit_for(control: &Control, failover: &Failover, id: &str, target: &str) -> Result<Edit, ControlError> {
-    let desired = control.flow(id);
-    let of_file = control.configuration().flows.into_iter().find(|flow| flow.id() == id);
-    if let Some(flow) = desired.as_ref().map(|desired| &desired.flow).or(of_file.as_ref())
-        && failover.operations.is_failed_over(flow)?
-    {
-        return Err(ControlError::Conflict(format!(
-            "nothing was reset, because a failover depends on the settings of flow {id} that override the configuration file; \
-             fail back first, reset other flows by name, or remove single keys with `strait flow update {id} --unset KEY`"
-        )));
-    }
-    Ok(match desired {
-        Some(desired) if !desired.is_of_file => Edit::Delete,
-        _ => Edit::Reset { target: target.to_owned() },
-    })
 }

@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 
 use super::FailoverOperations;
 use super::request::OperationError;
-use crate::control::ControlError;
+use crate::control::{ControlError, Edit};
 use crate::failover::pair::SWITCH_POINT;
 use crate::failover::reports::REPORT;
 use crate::failover::way_back::{selection_of, with_moved_topics};
@@ -123,7 +123,7 @@ impl FailoverOperations {
     }
 
     /// Whether clients are being moved between a flow's clusters, or some of them work at its target. Fails if that is not known.
-    pub fn is_failed_over(&self, flow: &Flow) -> Result<bool, ControlError> {
+    pub(super) fn is_failed_over(&self, flow: &Flow) -> Result<bool, ControlError> {
         let unknown = |reason| ControlError::Conflict(OperationError::UnknownSide(reason).to_string());
         let record = self.context.active_record(flow).map_err(unknown)?;
         // After a promote of the way back, clients are where the configuration has them.
@@ -146,6 +146,24 @@ impl FailoverOperations {
         Err(ControlError::Conflict(format!(
             "the clients of {id} are failed over, so its remote topics may hold records that exist nowhere else; fail back first"
         )))
+    }
+
+    /// The change that removes all overrides of a flow. Fails if a move may depend on them.
+    pub fn reset_of(&self, id: &str, target: &str) -> Result<Edit, ControlError> {
+        let desired = self.context.control.flow(id);
+        let of_file = self.context.flow_of_file(id);
+        if let Some(flow) = desired.as_ref().map(|desired| &desired.flow).or(of_file.as_ref())
+            && self.is_failed_over(flow)?
+        {
+            return Err(ControlError::Conflict(format!(
+                "nothing was reset, because a failover depends on the settings of flow {id} that override the configuration file; \
+                 fail back first, reset other flows by name, or remove single keys with `strait flow update {id} --unset KEY`"
+            )));
+        }
+        Ok(match desired {
+            Some(desired) if !desired.is_of_file => Edit::Delete,
+            _ => Edit::Reset { target: target.to_owned() },
+        })
     }
 
     /// Whether the reverse flow copies all topics that have moved to this flow's target.

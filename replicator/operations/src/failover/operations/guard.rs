@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_failover::active_side::ActiveRecord;
-use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
+use strait_failover::duty::Duty;
+use strait_failover::operation::{Operation, OperationState, Side};
 use strait_failover::report::Findings;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -18,7 +19,7 @@ use super::{FailoverOperations, is_under_way};
 use crate::control::Document;
 use crate::failover::reports::REPORT;
 
-/// The id of the last operation whose leftovers were dealt with.
+/// The id of the last operation whose duty was done.
 const GUARDED: &Document<String> = &Document::new("operation-guarded");
 const INTERVAL: Duration = Duration::from_millis(500);
 const AFTER_FAILURE: Duration = Duration::from_secs(2);
@@ -27,14 +28,6 @@ const ATTEMPT_LIMIT: Duration = Duration::from_secs(5);
 
 /// For beginning a reverse, which reads the whole state topic.
 const COPY_BACK_LIMIT: Duration = Duration::from_secs(30);
-
-/// What an operation could not do before it ended.
-#[derive(PartialEq)]
-struct Leftover {
-    operation: Operation,
-    opens: Option<Side>,
-    closes_source: bool,
-}
 
 impl FailoverOperations {
     /// Guards all pairs, forever.
@@ -103,8 +96,9 @@ impl FailoverOperations {
         let too_slow =
             |_| NotDone::not_yet(format!("{} did not answer within {ATTEMPT_LIMIT:?}", flow.source));
         let finished = match self.unguarded(flow, &record) {
-            Some(leftover) if self.take(&flow.id()) => {
-                let finished = timeout(ATTEMPT_LIMIT, Box::pin(self.finish(flow, &record, &leftover))).await;
+            Some(unfinished) if self.take(&flow.id()) => {
+                let finished =
+                    timeout(ATTEMPT_LIMIT, Box::pin(self.finish(flow, &record, &unfinished))).await;
                 self.release(&flow.id());
                 finished.map_err(too_slow).flatten()
             }
@@ -119,15 +113,10 @@ impl FailoverOperations {
     }
 
     /// What the last operation that has ended could not do, unless another one is running.
-    fn unguarded(&self, flow: &Flow, record: &ActiveRecord) -> Option<Leftover> {
+    fn unguarded(&self, flow: &Flow, record: &ActiveRecord) -> Option<(Operation, Duty)> {
         let mut operation = self.stored(&flow.id()).filter(|operation| !is_under_way(operation))?;
         let guarded = self.context.control.intact_document(&operation.flow, GUARDED);
-        // Given up while it opened a side, or while an abort opened that side again.
-        let is_aborted = operation.state == OperationState::Aborted;
-        let mut given_up = operation.steps.iter().filter(|begun| begun.is_incomplete);
-        let left_closed =
-            given_up.any(|begun| begun.step.opens().is_some_and(|(_, opens)| opens != is_aborted));
-        if !left_closed && operation.state != OperationState::Done {
+        if Duty::of(&operation).is_none() && operation.state != OperationState::Done {
             // A `reverse` or `failback` that was aborted, or awaits its approval, leaves the failover's duty as it was.
             let moved_by = Steps::new(self.context.clone(), &operation).switch_point().ok()?.operation;
             if !record.is_away() || guarded.as_ref() == Some(&moved_by) {
@@ -138,32 +127,28 @@ impl FailoverOperations {
         } else if operation.id != record.operation {
             return None;
         }
-        let leaves = operation.kind.leaves();
-        let leftover = Leftover {
-            opens: left_closed.then_some(if is_aborted { leaves } else { leaves.other() }),
-            closes_source: operation.state == OperationState::Done
-                && operation.kind == OperationKind::Failover
-                && operation.options.deny_writes,
-            operation,
-        };
-        let has_work = leftover.opens.is_some() || leftover.closes_source;
-        (has_work && guarded.as_ref() != Some(&leftover.operation.id)).then_some(leftover)
+        Duty::of(&operation).filter(|_| guarded.as_ref() != Some(&operation.id)).map(|duty| (operation, duty))
     }
 
-    async fn finish(&self, flow: &Flow, record: &ActiveRecord, leftover: &Leftover) -> Result<(), NotDone> {
-        let operation = &leftover.operation;
+    async fn finish(
+        &self,
+        flow: &Flow,
+        record: &ActiveRecord,
+        unfinished: &(Operation, Duty),
+    ) -> Result<(), NotDone> {
+        let (operation, duty) = unfinished;
         let (steps, mut findings) = (Steps::new(self.context.clone(), operation), Findings::default());
         // Another daemon may have begun an operation while this one was connecting.
-        steps.cluster(leftover.opens.unwrap_or(Side::Source)).await?;
+        steps.cluster(duty.opens.unwrap_or(Side::Source)).await?;
         self.context.control.read_documents(&operation.flow).await.map_err(NotDone::not_yet)?;
-        if self.unguarded(flow, record).as_ref() != Some(leftover) {
+        if self.unguarded(flow, record).as_ref() != Some(unfinished) {
             return Ok(());
         }
         let mut found = Vec::new();
-        if let Some(side) = leftover.opens {
+        if let Some(side) = duty.opens {
             found.push(steps.open(side, self, operation, &mut findings).await?.found);
         }
-        if leftover.closes_source {
+        if duty.closes_source {
             // Earlier failovers of other topics could not close the source either.
             let topics = if operation.topics.is_empty() {
                 BTreeSet::new()

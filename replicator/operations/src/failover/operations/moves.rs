@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use strait_failover::active_side::ActiveRecord;
+use strait_failover::duty::CopyBack;
 use strait_failover::move_choice::Situation;
-use strait_failover::operation::{Operation, OperationKind, OperationState, Options, Unsent};
+use strait_failover::operation::{Operation, OperationKind, Options, Unsent};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
@@ -19,9 +20,6 @@ use crate::failover::reports::REPORT;
 
 /// How long a move waits for a reverse that Strait has begun automatically.
 const REVERSE_LIMIT: Duration = Duration::from_secs(10);
-/// If such a reverse fails, it is begun again after this time, up to `MOST_ATTEMPTS` times.
-const RETRY_AFTER_MS: i64 = 30_000;
-const MOST_ATTEMPTS: usize = 5;
 
 /// A move that somebody asks for.
 #[derive(Clone, Debug, Default)]
@@ -197,23 +195,12 @@ impl FailoverOperations {
     }
 
     fn is_reverse_due(&self, flow: &Flow, last: &Operation) -> bool {
-        if !last.is_move || !last.options.reverse || self.runs(flow) {
-            return false;
-        }
-        match (last.kind, last.state) {
-            (OperationKind::Failover, OperationState::Done) => true,
-            (OperationKind::Reverse | OperationKind::Failback, OperationState::Aborted) => {
-                let attempts = || {
-                    let ids = self.context.control.document_ids(&last.flow, REPORT).into_iter().rev();
-                    ids.take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count()
-                };
-                let was_stopped = last.kind == OperationKind::Reverse && self.was_aborted_on_request(last);
-                last.ended_at_ms < Some(unix_ms() - RETRY_AFTER_MS)
-                    && !self.is_copied_back(flow)
-                    && !was_stopped
-                    && attempts() < MOST_ATTEMPTS
-            }
-            _ => false,
-        }
+        let (mut copy_back, ids) =
+            (CopyBack::default(), self.context.control.document_ids(&last.flow, REPORT));
+        copy_back.attempts =
+            ids.iter().rev().take_while(|id| id.ends_with(OperationKind::Reverse.as_str())).count();
+        (copy_back.is_running, copy_back.was_aborted_on_request) =
+            (self.is_copied_back(flow), self.was_aborted_on_request(last));
+        copy_back.is_due(last, unix_ms()) && !self.runs(flow)
     }
 }

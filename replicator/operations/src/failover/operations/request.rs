@@ -8,6 +8,7 @@ use strait_failover::operation::{AbortError, Operation, OperationKind, Operation
 use strait_failover::readiness::Check;
 use strait_failover::role::DerivedFlow;
 use strait_failover::topic_set::TopicSet;
+use strait_failover::turn::{Turn, WrongTurn};
 use strait_failover::way_back::{CopiedTopics, WayBack};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
@@ -419,49 +420,20 @@ impl FailoverOperations {
         if let Some(isolated) = isolated.filter(|_| !asked.is_emergency()) {
             return Err(OperationError::Isolated(isolated));
         }
-        let is_at_target = record.is_some_and(|record| record.writes_at() == Some(&flow.target));
-        let has_moved = record
-            .is_some_and(|record| record.flow() == id && (is_at_target || !record.moved_topics.is_empty()));
-        // Topics that were moved here with --topics can fail over to the cluster at which the others have stayed.
-        let has_some_topics = record.is_some_and(|record| record.flow() != id && record.is_split());
-        let control = &self.context.control;
-        let awaits_reverse = control.role(&id).is_held
-            && record.is_some_and(|record| {
-                record.flow() != id
-                    && record.writes == Some(Side::Target)
-                    && control.role(&record.flow()).has_unsent
-            });
-        match asked.kind.leaves() {
-            Side::Source if has_some_topics && asked.is_emergency() && scoped.topics.is_empty() => Ok(()),
-            Side::Source if is_at_target && scoped.already_returned.is_none() => {
-                Err(OperationError::Already { flow: id, cluster: flow.target.clone() })
-            }
-            Side::Source if has_some_topics => Err(OperationError::Undecided(format!(
-                "some topics have already returned to {0}; to move the others, run `strait move {id} --to {0}`",
-                flow.target
-            ))),
-            Side::Target if scoped.others_at_target().is_open_ended() && !self.is_copied_back(flow) => {
-                Err(OperationError::Undecided(format!(
-                    "single topics can return only while all topics are copied back; run `strait flow reverse {id}` first"
-                )))
-            }
-            Side::Source if awaits_reverse && !asked.is_emergency() => {
-                Err(OperationError::Undecided(format!(
-                    "nothing has been copied to {0} since the failover; run `strait move {id} --to {0}`, which first brings it up to date",
-                    flow.target
-                )))
-            }
-            Side::Target if !has_moved && is_at_target && asked.kind == OperationKind::Failback => {
-                Err(OperationError::Undecided(format!(
-                    "clients came to {} by an operation of {reverse}, so {id} has nothing to fail back; run `strait move {id} --to {}`, or for a drill `strait flow run-drill {reverse} switchover`",
-                    flow.target,
-                    flow.source,
-                    reverse = flow.reversed().id()
-                )))
-            }
-            Side::Target if !has_moved => Err(OperationError::NotMoved { flow: id, kind: asked.kind }),
-            Side::Source | Side::Target => Ok(()),
-        }
+        let (control, reverse, mut turn) = (&self.context.control, flow.reversed().id(), Turn::default());
+        (turn.record, turn.is_emergency, turn.is_copied_back) =
+            (record, asked.is_emergency(), self.is_copied_back(flow));
+        turn.is_held_since_failover = control.role(&id).is_held && control.role(&reverse).has_unsent;
+        let Flow { source, target, .. } = flow;
+        turn.check(scoped).map_err(|wrong| match wrong {
+ WrongTurn::AlreadyMoved => OperationError::Already { flow: id, cluster: target.clone() },
+ WrongTurn::NotMoved => OperationError::NotMoved { flow: id, kind: asked.kind },
+ WrongTurn::PartlyReturned => OperationError::Undecided(format!("some topics have already returned to {target}; to move the others, run `strait move {id} --to {target}`")),
+ WrongTurn::SourceOutdated => OperationError::Undecided(format!("single topics can return only while all topics are copied back; run `strait flow reverse {id}` first")),
+ WrongTurn::TargetOutdated => OperationError::Undecided(format!("nothing has been copied to {target} since the failover; run `strait move {id} --to {target}`, which first \
+                 brings it up to date")),
+ WrongTurn::MovedByOpposite => OperationError::Undecided(format!("clients came to {target} by an operation of {reverse}, so {id} has nothing to fail back; run \
+                 `strait move {id} --to {source}`, or for a drill `strait flow run-drill {reverse} switchover`")), })
     }
 
     async fn check_readiness(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {

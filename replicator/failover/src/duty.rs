@@ -1,0 +1,108 @@
+//! What a cluster that was unreachable during an operation still needs when it returns.
+
+use crate::operation::{Operation, OperationKind, OperationState, Side};
+
+/// If an automatic reverse fails, it is begun again after this time, up to `MOST_ATTEMPTS` times.
+const RETRY_AFTER_MS: i64 = 30_000;
+const MOST_ATTEMPTS: usize = 5;
+
+/// What an operation that has ended could not do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Duty {
+    /// It gave up opening this side, or opening it again after an abort.
+    pub opens: Option<Side>,
+    pub closes_source: bool,
+}
+
+impl Duty {
+    pub fn of(operation: &Operation) -> Option<Self> {
+        let (is_aborted, leaves) = (operation.state == OperationState::Aborted, operation.kind.leaves());
+        let mut given_up = operation.steps.iter().filter(|begun| begun.is_incomplete);
+        let is_left_closed =
+            given_up.any(|begun| begun.step.opens().is_some_and(|(_, opens)| opens != is_aborted));
+        let closes_source = operation.state == OperationState::Done
+            && operation.kind == OperationKind::Failover
+            && operation.options.deny_writes;
+        let opens = is_left_closed.then_some(if is_aborted { leaves } else { leaves.other() });
+        (is_left_closed || closes_source).then_some(Self { opens, closes_source })
+    }
+}
+
+/// What has become of the copy back since a flow's last operation.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct CopyBack {
+    pub is_running: bool,
+    /// A person has aborted that operation.
+    pub was_aborted_on_request: bool,
+    /// The reverses since the last move.
+    pub attempts: usize,
+}
+
+impl CopyBack {
+    /// Whether Strait is to begin a reverse without a command.
+    pub fn is_due(self, last: &Operation, now_ms: i64) -> bool {
+        let is_needed = match (last.kind, last.state) {
+            (OperationKind::Failover, OperationState::Done) => true,
+            (OperationKind::Reverse, _) if self.was_aborted_on_request => false,
+            (OperationKind::Reverse | OperationKind::Failback, OperationState::Aborted) => {
+                !self.is_running
+                    && self.attempts < MOST_ATTEMPTS
+                    && last.ended_at_ms < Some(now_ms - RETRY_AFTER_MS)
+            }
+            _ => false,
+        };
+        is_needed && last.is_move && last.options.reverse
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::OperationKind::{Failback, Failover, Promote, Reverse};
+    use super::OperationState::{Aborted, Done};
+    use super::*;
+    use crate::operation::{Options, Step};
+
+    fn ended(kind: OperationKind, state: OperationState, given_up: Step) -> Operation {
+        let mut operation = Operation::new("east--west", kind, Options::default(), 0);
+        operation.begin(given_up, 0);
+        operation.give_up(String::new(), 0);
+        Operation { state, is_move: true, ended_at_ms: Some(0), ..operation }
+    }
+
+    #[test]
+    fn the_active_side_is_opened_and_a_lost_source_is_closed() {
+        for (kind, state, given_up, expected) in [
+            (Promote, Done, Step::SyncGroups, None),
+            (Promote, Done, Step::OpenTarget, Some((Some(Side::Target), false))),
+            (Promote, Aborted, Step::CloseSource, Some((Some(Side::Source), false))),
+            (Failback, Aborted, Step::CloseTarget, Some((Some(Side::Target), false))),
+            (Failover, Done, Step::CommitGroups, Some((None, true))),
+            (Failover, Aborted, Step::CommitGroups, None),
+        ] {
+            let duty = Duty::of(&ended(kind, state, given_up));
+            assert_eq!(duty.map(|duty| (duty.opens, duty.closes_source)), expected, "{kind:?} {state:?}");
+        }
+    }
+
+    #[test]
+    fn a_reverse_is_repeated_a_few_times_unless_a_person_has_stopped_it() {
+        let (idle, later) = (CopyBack::default(), RETRY_AFTER_MS + 1);
+        let stopped = CopyBack { was_aborted_on_request: true, ..idle };
+        for (kind, state, copy_back, now_ms, expected) in [
+            (Failover, Done, idle, 0, true),
+            (Promote, Done, idle, later, false),
+            (Reverse, Aborted, idle, 1, false),
+            (Reverse, Aborted, idle, later, true),
+            (Reverse, Aborted, CopyBack { attempts: MOST_ATTEMPTS, ..idle }, later, false),
+            (Reverse, Aborted, stopped, later, false),
+            (Failback, Aborted, stopped, later, true),
+            (Failback, Aborted, CopyBack { is_running: true, ..idle }, later, false),
+        ] {
+            let last = ended(kind, state, Step::Check);
+            assert_eq!(copy_back.is_due(&last, now_ms), expected, "{kind:?} {state:?} {copy_back:?}");
+            assert!(!copy_back.is_due(&Operation { is_move: false, ..last }, now_ms));
+        }
+    }
+}
