@@ -252,6 +252,8 @@ pub(crate) struct Facts {
     pub(crate) rebuilt: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
     pub(crate) has_restarted_broker: bool,
+    /// A failover came before any flow had seen one of the topics, whose offsets therefore could not jump.
+    pub(crate) has_missed_topic: bool,
     /// The flows that select topics by a mistyped pattern, of which no answer has warned.
     pub(crate) mistyped: BTreeSet<Pair>,
     /// The source topics that the operator has taken out of a flow, because Strait refused a second path to their remote topic.
@@ -314,6 +316,7 @@ impl Facts {
             rebuilt: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,
+            has_missed_topic: false,
             mistyped: BTreeSet::new(),
             refused_paths: BTreeSet::new(),
         }
@@ -369,6 +372,8 @@ impl Facts {
     /// A failover cannot bring the ACLs, offsets and deletions from just before it.
     pub(crate) fn forget_unsynced(&mut self, topic: Topic) {
         let calm = self.calm;
+        let state = &self.topics[&topic];
+        self.has_missed_topic |= state.changed_at.is_some() && state.copied_at.is_none();
         self.topic(topic).deleted.take_if(|(_, at)| !calm.has_synced(*at));
         self.topic(topic).rights.retain(|_, right| calm.has_synced(right.changed_at));
         for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {

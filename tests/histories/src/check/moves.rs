@@ -181,7 +181,8 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
     // After each of these, a refusal or an incomplete result can be the truth.
     let has_excuse = [Damage, Days, Expiry, Oversized, AddedPartition, Edit, Recopy, StrayWrite, Graph]
         .into_iter()
-        .any(|one| facts.has(one));
+        .any(|one| facts.has(one))
+        || facts.has_missed_topic && facts.has(SameOffsets);
     is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
 }
 
