@@ -267,30 +267,34 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             // The daemon that runs the flow does it, with the flow's connections.
             let Some(handle) = context.synced_here(&id) else { continue };
             let Ok(leg) = Leg::new(context, flow.clone(), handle.source, handle.target) else { continue };
-            let Ok((permissions, needs)) = read_at_source(context, &leg).await else { continue };
-            // An operation may have closed the source meanwhile.
-            if context
-                .active_record(flow)
-                .is_ok_and(|record| record.is_some_and(|record| record.writes.is_none()))
-            {
-                continue;
+            // If this fails, the next round tries again.
+            if store_for_failover(context, &leg).await.is_ok() {
+                known.insert(id);
             }
-            // If a write fails, the next round tries again.
-            if context.control.document(&id, WITHHELD).map(Option::unwrap_or_default).as_ref()
-                != Ok(&permissions)
-            {
-                let _ = context.control.write_document(&id, WITHHELD, &permissions).await;
-            }
-            if context.control.document(&id, FOR_TARGET).map(Option::unwrap_or_default).as_ref() != Ok(&needs)
-            {
-                let _ = context.control.write_document(&id, FOR_TARGET, &needs).await;
-            }
-            let _ = deleted_topics::store_orphaned(context, &id).await;
-            known.insert(id);
         }
         let is_new = running().any(|flow| !known.contains(&flow.id()));
         tokio::time::sleep(if is_new { FIRST_INTERVAL } else { KEEP_INTERVAL }).await;
     }
+}
+
+/// Stores what a failover of this flow would need.
+pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
+    let (control, id) = (&context.control, leg.flow.id());
+    let (permissions, needs) = read_at_source(context, leg).await?;
+    // An operation may have closed the source meanwhile.
+    if context
+        .active_record(&leg.flow)
+        .is_ok_and(|record| record.is_some_and(|record| record.writes.is_none()))
+    {
+        return Err(NotDone::not_yet("the source is closed"));
+    }
+    if control.document(&id, WITHHELD).map(Option::unwrap_or_default).as_ref() != Ok(&permissions) {
+        control.write_document(&id, WITHHELD, &permissions).await.map_err(NotDone::not_yet)?;
+    }
+    if control.document(&id, FOR_TARGET).map(Option::unwrap_or_default).as_ref() != Ok(&needs) {
+        control.write_document(&id, FOR_TARGET, &needs).await.map_err(NotDone::not_yet)?;
+    }
+    deleted_topics::store_orphaned(context, &id).await.map_err(NotDone::not_yet)
 }
 
 async fn read_at_source(

@@ -15,7 +15,9 @@ use strait_replicator_flow::status::Subject;
 use tokio::time::Instant;
 
 use super::age_limits;
+use super::grants;
 use super::outcome::{Done, NotDone, Tried, unchanged};
+use super::progress::Leg;
 use super::resumption::pass_returned;
 use super::steps::Steps;
 use super::{deleted_topics, settle};
@@ -104,6 +106,15 @@ impl Steps {
                 self.carry_shifts_back().await
             };
             self.start_forward(prepare).await?;
+            if self.is_partial() {
+                // The stored permissions cover only the topics that the flow has copied until now.
+                let (source, target) = (self.cluster(Side::Source).await?, self.cluster(Side::Target).await?);
+                grants::store_for_failover(
+                    &self.context,
+                    &Leg::new(&self.context, self.configured_flow()?, source, target)?,
+                )
+                .await?;
+            }
             match self.await_copying(&self.id, Side::Target).await {
                 // With equal offsets, a recreated topic waits for the recopy that the report asks for.
                 Err(stopped)
