@@ -72,7 +72,11 @@ impl Repair {
 impl Steps {
     /// The repair that has begun and not ended.
     pub(super) fn pending_repair(&self) -> Result<Option<Repair>, NotDone> {
-        Ok(self.context.control.document(&self.id, REPAIR)?)
+        self.pending_repair_of(&self.id)
+    }
+
+    pub(super) fn pending_repair_of(&self, flow: &str) -> Result<Option<Repair>, NotDone> {
+        Ok(self.context.control.document(flow, REPAIR)?)
     }
 
     pub(super) async fn note_refill_begun(&self, repair: Repair) -> Result<(), NotDone> {

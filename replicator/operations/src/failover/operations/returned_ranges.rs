@@ -51,7 +51,7 @@ impl<'a> Ranges<'a> {
         let (stored, positions) = (stored(&steps.context, leg), leg.stored().await?);
         let (copies, log_ends, metadata) =
             (opposite.stored().await?, leg.ends_to_copy().await?, leg.source.metadata().await);
-        let repair = steps.pending_repair()?.filter(|_| leg.flow.id() == steps.id);
+        let repair = steps.pending_repair_of(&leg.flow.id())?;
         let partitions = copies.into_iter().filter_map(|((topic, partition), copied)| {
             let place = (opposite.remote_topic(&topic), partition);
             let topic_id = metadata.topics.get(&place.0)?.id;
@@ -199,7 +199,17 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
         {
             let id = writer.reversed().id();
             let role = context.control.role(&id);
-            let rests = context.applied_flow(&id).is_some() && (role.is_held || role.split().is_some());
+            // A derived flow may select only the topics of the last move, so the configured flow says which ones rest.
+            let (configured, direction) = if role.derived.is_some() {
+                (writer.id(), Direction::Back)
+            } else {
+                (id.clone(), Direction::Forward)
+            };
+            let split = context.control.role(&configured).split();
+            let rests = context.applied_flow(&id).is_some() && (role.is_held || split.is_some());
+            let topics = split.map_or(TopicSet::ALL, |moved| {
+                if direction == Direction::Back { moved.complement() } else { moved }
+            });
             if !rests
                 || context.synced_here(&writer.id()).is_none()
                 || context.is_away(&writer.source)
@@ -207,11 +217,18 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
             {
                 continue;
             }
-            let steps = before.remove(&(id.clone(), role.generation)).unwrap_or_else(|| {
-                // Ranges name their topic's id, so a rebuilt cluster does no harm.
-                Steps::watching(context.clone(), &id, &role.split().unwrap_or(TopicSet::ALL))
-            });
-            match timeout(ROUND_LIMIT, Box::pin(round(&steps))).await.map_err(NotDone::not_yet).flatten() {
+            let steps = before
+                .remove(&(id.clone(), role.generation))
+                .filter(|steps| steps.asked.moving() == topics)
+                .unwrap_or_else(|| {
+                    // Ranges name their topic's id, so a rebuilt cluster does no harm.
+                    Steps::watching(context.clone(), &configured, &topics)
+                });
+            match timeout(ROUND_LIMIT, Box::pin(round(&steps, direction)))
+                .await
+                .map_err(NotDone::not_yet)
+                .flatten()
+            {
                 Ok(partitions) => {
                     pause += INTERVAL_PER_PARTITION * u32::try_from(partitions).unwrap_or(u32::MAX);
                     failures.remove(&id);
@@ -234,9 +251,9 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
 }
 
 /// Returns the number of partitions that have a range.
-async fn round(steps: &Steps) -> Result<usize, NotDone> {
-    let leg = steps.leg(Direction::Forward).await?;
-    let mut ranges = Ranges::load(steps, &leg, &steps.leg(Direction::Back).await?).await?;
+async fn round(steps: &Steps, direction: Direction) -> Result<usize, NotDone> {
+    let leg = steps.leg(direction).await?;
+    let mut ranges = Ranges::load(steps, &leg, &steps.leg(direction.opposite()).await?).await?;
     ranges.examine().await?;
     ranges.store(&steps.context).await?;
     Ok(ranges.partitions.len())
