@@ -372,6 +372,20 @@ impl FailoverOperations {
         if let (WayBack::Unfit { reason }, true) = (reverse.way_back, needs_way_back) {
             return Err(OperationError::Unfit { reverse: reverse.flow.id(), reason });
         }
+        if needs_way_back
+            && reverse.is_derived
+            && asked.kind.leaves() == Side::Source
+            && let Some(topic) = Surroundings::of(self, flow, asked.kind).circling_topic(
+                flow,
+                copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic)),
+            )
+        {
+            return Err(OperationError::Undecided(format!(
+                "the flows form a ring that brings {topic} back to {}, so a reverse flow would be a second path for its records; take \
+                 the topic out of the flow that closes the ring first",
+                flow.source
+            )));
+        }
         if asked.kind.leaves() == Side::Source && !asked.is_emergency() && !asked.options.force {
             self.check_readiness(&id, asked).await?;
         }

@@ -88,6 +88,16 @@ format!("while clients work at {destination}, they do not get the records that {
 })
     }
 
+    /// One of a flow's `topics`, each with its remote name, whose records return to it by way of a third cluster.
+    pub(super) fn circling_topic<'t>(
+        &self,
+        flow: &Flow,
+        mut topics: impl Iterator<Item = (&'t String, &'t String)>,
+    ) -> Option<&'t String> {
+        let routes = Routes::new(&self.configured);
+        topics.find(|(topic, remote)| routes.hops_back(flow, topic, remote) > Some(1)).map(|(topic, _)| topic)
+    }
+
     /// Those of the origin's `topics` whose clients do not work there.
     pub(super) async fn elsewhere(&self, topics: Vec<&String>) -> Vec<Elsewhere> {
         let links = self.links();
