@@ -187,16 +187,18 @@ impl Steps {
                 continue;
             };
             let is_same_topic = opened.may_have_opened(&original.0, &copied.source_topic_id.to_string());
-            // A way back that has a position was started by a reverse, which refills what is missing.
-            if is_same_topic && end >= copied.source_offset || returned.contains_key(&place) {
-                continue;
-            }
+            let until = match returned.get(&place) {
+                // A way back that has a position was started by a reverse, which refills what was missing then.
+                Some(position) if end < position.target_offset => position.source_offset,
+                None if !is_same_topic || end < copied.source_offset => copied.target_offset,
+                _ => continue,
+            };
             let kept_until =
-                map.translate_one(ToTarget, &original, end).await?.exact().filter(|_| is_same_topic);
+                map.translate_one(ToTarget, &original, end).await?.offset().filter(|_| is_same_topic);
             let first = kept_until.unwrap_or(start).max(start);
-            if first < copied.target_offset {
-                lost.insert(place.clone(), copied.target_offset - first);
-                ranges.push((place, first, copied.target_offset - 1));
+            if first < until {
+                lost.insert(place.clone(), until - first);
+                ranges.push((place, first, until - 1));
             }
         }
         if !lost.is_empty() {
