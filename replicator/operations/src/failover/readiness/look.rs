@@ -123,6 +123,10 @@ impl Looker {
         };
         let is_shared =
             !context.control.configuration().worker_group.is_empty() || status.is_synced_elsewhere;
+        // If single topics have moved, one flow of the pair may have none left.
+        let is_split =
+            [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
+        let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         Some(Facts {
             flow: id.to_owned(),
@@ -151,7 +155,7 @@ impl Looker {
                 .filter(|_| status.is_resting())
                 .map(|inactive| inactive.next_step.clone()),
             copy: CopyFacts {
-                has_application_topics: !of_applications.is_empty(),
+                has_application_topics: !of_applications.is_empty() || has_handed_over,
                 own_topics,
                 is_shared,
                 open_at_target: self.writers.open_transactions(),
