@@ -41,6 +41,13 @@ impl MapAnswers {
         Self { own, opposite, following: None, preceding: None, own_end: None, is_own_copy: false }
     }
 
+    /// Whether the group's next record is a copy, or the group stands between the copies of two adjacent records, as at a marker.
+    fn is_at_copy(&self) -> bool {
+        let behind_preceding = self.preceding.and_then(Translated::exact).map(|original| original + 1);
+        self.following.and_then(Translated::offset) > self.opposite.offset()
+            || behind_preceding == self.opposite.offset()
+    }
+
     /// If the flow has copied nothing since clients came back, its map ends before all that they wrote at the target. A group that has read
     /// the copy of such a record continues behind the original: whatever follows that copy at the source reaches the target later.
     fn read_until(&self) -> Option<i64> {
@@ -52,7 +59,7 @@ impl MapAnswers {
 impl TargetRecords {
     /// The offset that the periodic sync commits.
     pub fn translate(self, answers: MapAnswers) -> Translated {
-        let MapAnswers { own, opposite, following, is_own_copy, .. } = answers;
+        let MapAnswers { own, opposite, is_own_copy, .. } = answers;
         let is_untraceable =
             self.come_around || self.is_opposite_at_work && opposite == Translated::NoMapping;
         if is_untraceable && !self.have_clients_moved && own.offset().is_some() {
@@ -64,9 +71,7 @@ impl TargetRecords {
         let evidence = Evidence {
             unmapped_original: Some(unread),
             is_unmapped_copy: Some(false),
-            is_copy: Some(
-                own == Translated::NoMapping && following.and_then(Translated::offset) > opposite.offset(),
-            ),
+            is_copy: Some(own == Translated::NoMapping && answers.is_at_copy()),
         };
         match Landing::of(own, opposite, evidence).map(|landing| landing.past(answers.read_until())) {
             Ok(Landing::At { offset, .. }) => Translated::Exact(offset),
@@ -153,6 +158,22 @@ mod tests {
                 expected,
                 "{translated:?} {from_target:?}"
             );
+        }
+    }
+
+    #[test]
+    fn a_group_that_is_further_behind_than_the_move_continues_at_the_original() {
+        use Translated::{Exact, NoMapping};
+        let moved = TargetRecords { have_clients_moved: true, ..TargetRecords::default() };
+        for (preceding, following, expected) in
+            [(5, 6, Exact(5)), (4, 5, Exact(5)), (5, 5, NoMapping), (2, 5, NoMapping)]
+        {
+            let answers = MapAnswers {
+                preceding: Some(Exact(preceding)),
+                following: Some(Exact(following)),
+                ..MapAnswers::new(NoMapping, Exact(5))
+            };
+            assert_eq!(moved.translate(answers), expected, "{preceding} {following}");
         }
     }
 }
