@@ -308,7 +308,14 @@ impl Planner {
             )
         };
         let (subject, text) = match error {
-            PlanError::Source(ClientError::OtherCluster { .. }) => (Subject::Source, replaced(&flow.source)),
+            PlanError::Source(ClientError::OtherCluster { .. }) => {
+                let advice = format!(
+                    "If it has lost its data, run `strait move {} --to {} --accept-loss` instead",
+                    flow.id(),
+                    flow.target
+                );
+                (Subject::Source, format!("{}. {advice}", replaced(&flow.source)))
+            }
             PlanError::Target(ClientError::OtherCluster { .. }) => (Subject::Target, replaced(&flow.target)),
             _ => (Subject::Topics, error.to_string()),
         };

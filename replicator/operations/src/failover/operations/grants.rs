@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use super::deleted_topics;
 use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
-use super::progress::{Leg, selection_of};
+use super::progress::{Leg, application_topics, selection_of};
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::cluster_acls::StoredAcl;
@@ -134,10 +134,10 @@ impl Steps {
     /// The Write permissions and other needs at the target: from the source if it answers at once, and otherwise as stored.
     pub(super) async fn needs_in_failover(&self) -> Result<(BTreeSet<TopicAcl>, Needs), NotDone> {
         let control = &self.context.control;
-        let asked = async { read_at_source(&self.context, &self.leg(Direction::Forward).await?).await };
+        let asked = async { read_unless_emptied(&self.context, &self.leg(Direction::Forward).await?).await };
         let read = match self.context.is_away(&self.alias(Side::Source)?) {
             true => None,
-            false => timeout(SOURCE_LIMIT, asked).await.ok().and_then(Result::ok),
+            false => timeout(SOURCE_LIMIT, asked).await.ok().and_then(Result::ok).flatten(),
         };
         let (permissions, needs) = match read {
             Some(read) => read,
@@ -280,7 +280,7 @@ pub(super) async fn keep_stored(context: &FailoverContext) {
 /// Stores what a failover of this flow would need.
 pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> Result<(), NotDone> {
     let (control, id) = (&context.control, leg.flow.id());
-    let (permissions, needs) = read_at_source(context, leg).await?;
+    let Some((permissions, needs)) = read_unless_emptied(context, leg).await? else { return Ok(()) };
     // An operation may have closed the source meanwhile.
     if context
         .active_record(&leg.flow)
@@ -295,6 +295,15 @@ pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> 
         control.write_document(&id, FOR_TARGET, &needs).await.map_err(NotDone::not_yet)?;
     }
     deleted_topics::store_orphaned(context, &id).await.map_err(NotDone::not_yet)
+}
+
+/// A source without any of the flow's topics may have lost its data, and with it the ACLs that a failover has to create.
+async fn read_unless_emptied(
+    context: &FailoverContext,
+    leg: &Leg,
+) -> Result<Option<(Vec<WritePermission>, Needs)>, NotDone> {
+    let read = read_at_source(context, leg).await?;
+    Ok((!application_topics(leg.selection(), &*leg.source.metadata().await).is_empty()).then_some(read))
 }
 
 async fn read_at_source(

@@ -350,3 +350,24 @@ fn clients_return_to_a_source_that_was_rebuilt_while_it_stood_by() -> Result<()>
     assert_eq!(pair.east.values("orders")?, pair.west.values("east.orders")?);
     Ok(())
 }
+
+#[test]
+fn applications_may_write_after_a_failover_from_an_emptied_source() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::Strict)?;
+    pair.east.kafka.kill()?;
+    std::fs::remove_dir_all(pair.east.kafka.folder()?.join("data"))?;
+    pair.east.kafka.restart()?;
+    pair.strait.kill()?;
+    pair.strait.restart()?;
+    pair.strait.wait_up()?;
+    // Each heartbeat takes a second, so the daemon has had time to read the empty list of ACLs.
+    let before = pair.west.read("heartbeats")?.len();
+    wait::until("heartbeats", HANG, || {
+        let sent = pair.west.read("heartbeats")?.len().saturating_sub(before);
+        Ok(if sent >= 4 { Attempt::Done(()) } else { Attempt::NotYet(format!("{sent} heartbeats")) })
+    })?;
+    refuse(&pair, "west", "east has a new cluster id")?;
+    pass(&pair, "west", "--accept-loss")?;
+    pair.west.write("east.orders", "b", 2, false)?;
+    await_records(&pair.west, "east.orders", 12)
+}
