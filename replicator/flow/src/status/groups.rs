@@ -142,7 +142,7 @@ impl GroupSnapshot {
     fn state(&self, group: &TranslatedGroup) -> (GroupState, &str) {
         match self.outcomes.get(&group.id) {
             Some(outcome) => (outcome.state, &outcome.reason),
-            None => (GroupState::NotSynced, "sync_group_offsets is off"),
+            None => (GroupState::NotSynced, "sync_group_offsets is off, or a move has suspended the sync"),
         }
     }
 

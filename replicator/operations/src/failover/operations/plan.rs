@@ -130,9 +130,15 @@ impl FailoverOperations {
             None => None,
         };
         let record = self.context.active_record(&known).ok().flatten();
-        let moving = match operation {
-            Some(operation) => operation.moving(),
-            None => self.scoped(&known, asked, record.as_ref(), &copied).await?.moving(),
+        let scoped = match operation {
+            Some(operation) => operation,
+            None => self.scoped(&known, asked, record.as_ref(), &copied).await?,
+        };
+        let moving = scoped.moving();
+        let afterwards = if asked.kind == OperationKind::Failback {
+            scoped.others_at_target()
+        } else {
+            scoped.all_at_target()
         };
         let moves = |topic: &str| moving.contains(topic);
         let reverse = self
@@ -187,7 +193,8 @@ impl FailoverOperations {
                 .partitions
                 .iter()
                 .map(|one| if reading == flow { &*one.topic } else { &*one.remote_topic });
-            topics.clone().any(moves) && !topics.clone().all(moves)
+            let is_at_target = |topic| afterwards.contains(topic);
+            topics.clone().any(moves) && topics.clone().any(is_at_target) && !topics.clone().all(is_at_target)
         });
         let split_groups = split.map(|group| group.id).collect();
         Ok(Plan {

@@ -355,11 +355,7 @@ impl FailoverOperations {
             .context
             .reverse_of(&with_moved_topics(flow.clone()), copied)
             .map_err(OperationError::Target)?;
-        if !topics.is_empty() && self.context.control.is_derived(&id) {
-            return Err(asked.wrong_topics(format!(
-                "no topics, because {id} is a reverse flow, whose topics move together"
-            )));
-        }
+
         if !topics.is_empty() && !reverse.is_derived {
             return Err(asked.wrong_topics(format!(
                 "no topics, because you have configured the reverse flow {} yourself; moving \

@@ -126,9 +126,21 @@ impl Steps {
             }
         }
         let has_settled = operation.kind == OperationKind::Failback;
+        let counts = self.context.control.role(&self.id).unsent_records.zip(findings.unsent_records());
+        let remaining = counts
+            .and_then(|(all, settled)| all.checked_sub(settled))
+            .filter(|records| has_settled && *records > 0);
+        if let Some(records) = remaining {
+            findings.note(format!(
+                "{records} records of other topics exist only at {} and still wait for a decision",
+                flow.source
+            ));
+        }
         self.change_role(&flow, |role| {
             role.has_unsent &= operation.others_at_target() != TopicSet::NONE;
-            role.unsent_records.take_if(|_| has_settled);
+            if has_settled {
+                role.unsent_records = remaining;
+            }
         })
         .await?;
         Ok(Done { found: format!("{} copies", self.id), has_changed: !operation.flow_ran })

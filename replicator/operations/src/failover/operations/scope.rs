@@ -38,6 +38,9 @@ impl FailoverOperations {
             }
             return Ok(operation);
         }
+        if !asked.topics.is_empty() && self.context.control.is_derived(&id) {
+            return Err(asked.wrong_topics(format!("no topics, because this operation belongs to the reverse flow {id}, whose topics move together")));
+        }
         let at_target =
             record.filter(|record| record.flow() == id).map_or(TopicSet::NONE, ActiveRecord::at_target);
         let mut known = BTreeSet::from_iter(copied.keys().chain(at_target.names()).cloned());
