@@ -95,7 +95,7 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
             "{} has {config}={ms}, so unless a move lifts that, it refuses older records that are copied back",
             topic.name
         );
-        findings.warning(found, "grant Strait AlterConfigs on it, so that a move lifts the limit; with flows in both directions, lift it yourself");
+        findings.warning(found, "grant Strait AlterConfigs on it; with flows in both directions, remove that config before a move");
     }
     for (setting, is_shorter) in [
         ("retention.ms", is_shorter(topic.retention.ms, remote.retention.ms)),
