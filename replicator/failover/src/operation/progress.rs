@@ -205,6 +205,17 @@ impl Operation {
         (Some(side), side)
     }
 
+    /// Whether a planned move has yet to finish its first attempt at opening this side. A producer that arrives during that attempt can
+    /// reorder its records. Later attempts may only be waiting for a Schema Registry.
+    pub fn is_yet_to_open(&self, side: Side) -> bool {
+        let has_tried = |begun: &StepRecord| {
+            begun.step.is_final() && (begun.ended_at_ms.is_some() || !self.waits_for.is_empty())
+        };
+        matches!(self.kind, OperationKind::Promote | OperationKind::Failback)
+            && side != self.kind.leaves()
+            && !self.steps.iter().any(has_tried)
+    }
+
     pub(crate) fn open_side(&self) -> Option<Side> {
         [Side::Source, Side::Target].into_iter().find(|side| self.is_open(*side))
     }

@@ -204,3 +204,12 @@ fn an_option_of_a_later_version_is_ignored_only_in_a_stored_operation() {
     assert!(serde_json::from_value::<Options>(stored["options"].clone()).is_err());
     assert_eq!(serde_json::from_value::<Operation>(stored).expect("read"), operation(OperationKind::Promote));
 }
+
+#[test]
+fn producers_are_sent_to_a_side_only_once_it_has_been_opened() {
+    let mut operation = Operation::new("east--west", OperationKind::Promote, Options::default(), 0);
+    operation.begin(Step::OpenTarget, 1);
+    assert!(operation.is_yet_to_open(Side::Target) && !operation.is_yet_to_open(Side::Source));
+    operation.finish(String::new(), true, 2);
+    assert!(!operation.is_yet_to_open(Side::Target));
+}

@@ -55,14 +55,19 @@ impl FailoverOperations {
             None => (Some(known.source.as_str()), known.source.as_str()),
             Some(_) if let Some(home) = &home => (Some(home.as_str()), home.as_str()),
             Some(record) => {
-                let (writes, groups) = match (&name, self.running_of(&known)) {
+                let running = self.running_of(&known).filter(|operation| operation.id == record.operation);
+                let (mut writes, groups) = match (&name, &running) {
                     // The record has only where topics are between operations, while producers and consumers move at different steps.
-                    (Some(name), Some(operation)) if operation.id == record.operation => {
-                        operation.sides_of(name)
-                    }
+                    (Some(name), Some(operation)) => operation.sides_of(name),
                     (Some(name), _) => record.sides_of(name),
                     (None, _) => (record.writes, record.groups),
                 };
+                if let Some(operation) = running {
+                    let moving = operation.moving();
+                    let is_moving =
+                        name.as_ref().map_or(moving.is_open_ended(), |name| moving.contains(name));
+                    writes.take_if(|side| is_moving && operation.is_yet_to_open(*side));
+                }
                 (writes.map(|side| record.cluster(side)), record.cluster(groups))
             }
         };
