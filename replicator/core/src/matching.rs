@@ -54,10 +54,6 @@ impl Likeness {
         }
         hasher.finish()
     }
-
-    pub fn holds(self, one: &Record, other: &Record) -> bool {
-        self.fingerprint(one) == self.fingerprint(other)
-    }
 }
 
 fn payload(bytes: &[u8]) -> &[u8] {

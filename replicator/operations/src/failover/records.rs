@@ -1,6 +1,5 @@
 //! Single records of both sides.
 
-use strait_replicator_core::matching::{Likeness, Timestamps};
 use strait_replicator_flow::partition_reader::{PartitionError, PartitionReader};
 use strait_wire::batch::Record;
 
@@ -29,5 +28,5 @@ pub(super) async fn first_at(
 
 /// Whether one is the copy of the other. The target may stamp its own time.
 pub(super) fn are_same(one: &Record, other: &Record) -> bool {
-    Likeness::Whole(Timestamps::Replaced).holds(one, other)
+    (&one.key, &one.value, &one.headers) == (&other.key, &other.value, &other.headers)
 }
