@@ -129,7 +129,7 @@ impl Control {
         found.into_iter().filter_map(|(id, document)| Some((id, self.unless_damaged(document)?))).collect()
     }
 
-    pub(crate) fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
+    fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
         if let Err(damaged @ DamagedDocument { owner, name, reason }) = &read
             && self.known().said.insert(format!("{owner}/{name}"), reason.clone()).is_none()
         {
@@ -161,6 +161,16 @@ impl Control {
         document: &Document<T>,
     ) -> Option<Result<Option<T>, DamagedDocument>> {
         Some(document.find(owner, self.known().changes.get(alias)?.get(owner).into_iter()))
+    }
+
+    /// The same for a caller that can do without the document. A damaged one is logged as an error.
+    pub(crate) fn intact_document_at<T: DeserializeOwned>(
+        &self,
+        alias: &str,
+        owner: &str,
+        document: &Document<T>,
+    ) -> Option<T> {
+        self.unless_damaged(self.document_at(alias, owner, document)?).flatten()
     }
 
     /// Writes a document of a flow that is known here, and waits until the target has it.

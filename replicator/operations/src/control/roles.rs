@@ -72,6 +72,11 @@ impl Control {
         self.role(id).derived.is_some() || self.has_document(id, STORED_AS_CREATED)
     }
 
+    /// Whether Strait has derived either flow of a pair.
+    pub(crate) fn has_derived_flow(&self, flow: &Flow) -> bool {
+        self.is_derived(&flow.id()) || self.is_derived(&flow.reversed().id())
+    }
+
     /// Changes a flow's role at one of its clusters. Nobody copies without reading the flow's target, so a role that is stored there binds
     /// every daemon.
     pub(crate) async fn change_role(

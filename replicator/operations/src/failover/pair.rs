@@ -57,12 +57,9 @@ impl FailoverContext {
     ) -> Result<(), ControlError> {
         let before = self.active_record(flow).ok().flatten();
         let mut record = ActiveRecord::of(operation, (&flow.source, &flow.target), before.as_ref());
-        let clusters = self
-            .status
-            .cluster_statuses()
-            .into_iter()
-            .filter(|one| [&flow.source, &flow.target].contains(&&one.alias));
-        record.cluster_ids.extend(clusters.filter_map(|one| Some((one.alias, one.cluster_id?))));
+        for alias in [&flow.source, &flow.target] {
+            record.cluster_ids.extend(self.status.cluster_id(alias).map(|id| (alias.clone(), id)));
+        }
         match self.stored_record(flow, &flow.target) {
             StoredRecord::Present(stored) if stored.agrees_with(&record) => Ok(()),
             _ => self.control.write_document_at(&flow.target, &flow.pair_id(), ACTIVE, &record).await,
@@ -116,8 +113,7 @@ impl FailoverContext {
 
     /// What remains of deleted topics at a flow's source. If the list is damaged, they are copied like other topics.
     pub(super) fn leftovers(&self, flow: &Flow) -> Leftovers {
-        let read = self.control.document_at(&flow.source, &flow.pair_id(), LEFTOVERS);
-        read.and_then(|read| self.control.unless_damaged(read)).flatten().unwrap_or_default()
+        self.control.intact_document_at(&flow.source, &flow.pair_id(), LEFTOVERS).unwrap_or_default()
     }
 
     fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {

@@ -121,7 +121,7 @@ pub(super) async fn note_departure(steps: &Steps, side: Side) -> Result<(), NotD
 
 /// If a user has configured both flows, each cluster has applications of its own.
 fn follows_changes(control: &Control, flow: &Flow) -> bool {
-    flow.sync_topic_acls && [flow.id(), flow.reversed().id()].iter().any(|id| control.is_derived(id))
+    flow.sync_topic_acls && control.has_derived_flow(flow)
 }
 
 /// What has changed at the source of a flow since clients arrived there.

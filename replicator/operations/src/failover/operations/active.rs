@@ -270,16 +270,11 @@ impl FailoverOperations {
             ),
             (true, false, false) => format!("when {source} is back, run `strait flow reverse {id}`"),
         };
-        let mut inactive = Inactive::new(
-            is_failed_over,
-            record.since_ms,
-            if is_failed_over && self.lacks_copy(flow) {
-                next_step + &self.last_failed_reverse(&id)
-            } else {
-                next_step
-            },
-        );
+        let mut inactive = Inactive::new(is_failed_over, record.since_ms, next_step);
         inactive.lacks_copy = is_failed_over && self.lacks_copy(flow);
+        if inactive.lacks_copy {
+            inactive.next_step += &self.last_failed_reverse(&id);
+        }
         Some(inactive)
     }
 }

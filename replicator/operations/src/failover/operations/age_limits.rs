@@ -41,7 +41,7 @@ pub(super) async fn lift(steps: &Steps, side: Side, findings: &mut Findings) -> 
 async fn try_lifting(steps: &Steps, side: Side) -> Result<usize, NotDone> {
     let (flow, cluster) = (steps.configured_flow()?, steps.cluster(side).await?);
     // If a user has configured both flows, each cluster has applications of its own.
-    if ![flow.id(), flow.reversed().id()].iter().any(|id| steps.context.control.is_derived(id)) {
+    if !steps.context.control.has_derived_flow(&flow) {
         return Ok(0);
     }
     let described = cluster

@@ -154,8 +154,7 @@ impl<'a> Ranges<'a> {
 
 /// Without the document the log is read instead, so one that is damaged is logged and replaced.
 fn stored(context: &FailoverContext, leg: &Leg) -> Stored {
-    let read = context.control.document_at(&leg.flow.source, &leg.flow.pair_id(), RANGES);
-    read.and_then(|read| context.control.unless_damaged(read)).flatten().unwrap_or_default()
+    context.control.intact_document_at(&leg.flow.source, &leg.flow.pair_id(), RANGES).unwrap_or_default()
 }
 
 /// The ranges that the source's logs confirm. A log loses records from its end, so the last batch of a range vouches for the others.

@@ -164,7 +164,7 @@ impl Steps {
             return unchanged(format!("{id} keeps copying the other topics that have moved"));
         }
         let is_two_way = self.context.flow_of_file(&id).is_some_and(|flow| !flow.paused)
-            && ![&id, &self.id].into_iter().any(|id| self.context.control.is_derived(id));
+            && !self.context.control.has_derived_flow(&reverse);
         if is_failback && is_two_way {
             return unchanged(format!("the reverse flow {id} keeps running as configured"));
         }
