@@ -4,11 +4,10 @@
 
 use serde::de::DeserializeOwned;
 use strait_replicator_core::state_record::{Key, Setting, State, Value};
-use tracing::error;
 
 use crate::clock::unix_ms;
 use crate::configuration::Flow;
-use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
+use crate::state_topic::{DamagedDocument, Isolation, StateError, StateTopic, StateView, parse_document};
 
 const PREFIX: &str = "document/";
 /// A document consists of numbered parts, and a note always fits into the first.
@@ -41,26 +40,36 @@ impl Notes {
     }
 
     /// The notes of a flow whose names begin with `prefix`.
-    pub(super) fn starting_with<T: DeserializeOwned>(&self, flow: &str, prefix: &str) -> Vec<T> {
-        Vec::from_iter(self.parse(Some(flow), prefix).into_iter().map(|(_, note)| note))
+    pub(super) fn starting_with<T: DeserializeOwned>(
+        &self,
+        flow: &str,
+        prefix: &str,
+    ) -> Result<Vec<T>, DamagedDocument> {
+        Ok(parse_all(&self.0, Some(flow), prefix)?.into_iter().map(|(_, note)| note).collect())
     }
 
     /// The same for all flows, each note with its flow.
-    pub(super) fn of_all_flows<T: DeserializeOwned>(&self, prefix: &str) -> Vec<(&str, T)> {
-        self.parse(None, prefix)
+    pub(super) fn of_all_flows<T: DeserializeOwned>(
+        &self,
+        prefix: &str,
+    ) -> Result<Vec<(&str, T)>, DamagedDocument> {
+        parse_all(&self.0, None, prefix)
     }
+}
 
-    /// A note that can't be parsed is logged and left out.
-    fn parse<T: DeserializeOwned>(&self, only_flow: Option<&str>, prefix: &str) -> Vec<(&str, T)> {
-        let notes = self.0.iter().filter_map(|record| {
-            let (Key::Setting { flow, name }, Value::Setting(setting)) = record else { return None };
-            if only_flow.is_some_and(|only| only != flow) || !name.strip_prefix(PREFIX)?.starts_with(prefix) {
-                return None;
-            }
-            Some((flow.as_str(), parse(flow, name, &setting.value)?))
-        });
-        notes.collect()
-    }
+/// The notes whose names begin with `prefix`, each with its flow.
+pub(super) fn parse_all<'a, T: DeserializeOwned>(
+    state: &'a State,
+    only_flow: Option<&str>,
+    prefix: &str,
+) -> Result<Vec<(&'a str, T)>, DamagedDocument> {
+    let notes = state.iter().filter_map(|record| {
+        let (Key::Setting { flow, name }, Value::Setting(setting)) = record else { return None };
+        let is_wanted =
+            only_flow.is_none_or(|only| only == flow) && name.strip_prefix(PREFIX)?.starts_with(prefix);
+        is_wanted.then(|| Ok((flow.as_str(), parse_document(flow, name, &setting.value)?)))
+    });
+    notes.collect()
 }
 
 /// Whether an operation has ever moved clients between the clusters of a flow, by the state topic of either cluster.
@@ -84,18 +93,17 @@ pub(super) fn record(flow: &str, name: &str, note: &serde_json::Value) -> (Key, 
     )
 }
 
-/// A document that an operation has stored, which can have several parts. One that cannot be parsed is logged and left out.
-pub(super) fn document<T: DeserializeOwned>(state: &State, owner: &str, name: &str) -> Option<T> {
+/// A document that an operation has stored, which can have several parts.
+pub(super) fn document<T: DeserializeOwned>(
+    state: &State,
+    owner: &str,
+    name: &str,
+) -> Result<Option<T>, DamagedDocument> {
     let part = |number: usize| match state
         .get(&Key::Setting { flow: owner.to_owned(), name: format!("{PREFIX}{name}#{number}") })?
     {
         Value::Setting(setting) => Some(setting.value.as_str()),
         _ => None,
     };
-    part(0)?;
-    parse(owner, name, &String::from_iter((0..).map_while(part)))
-}
-
-pub(super) fn parse<T: DeserializeOwned>(flow: &str, name: &str, text: &str) -> Option<T> {
-    serde_json::from_str(text).inspect_err(|error| error!(code = "damaged_state_record", flow, name, %error, "ignoring an unreadable record of the state topic")).ok()
+    part(0).map(|_| parse_document(owner, name, &String::from_iter((0..).map_while(part)))).transpose()
 }

@@ -194,8 +194,9 @@ impl Provenance {
     }
 
     /// The leftovers at the source, as its state topic was last read.
-    pub(super) fn leftovers(&self, flow: &Flow) -> Leftovers {
-        notes::document(&self.source_view.state, &flow.pair_id(), Leftovers::DOCUMENT).unwrap_or_default()
+    pub(super) fn leftovers(&self, flow: &Flow) -> Result<Leftovers, StateError> {
+        Ok(notes::document(&self.source_view.state, &flow.pair_id(), Leftovers::DOCUMENT)?
+            .unwrap_or_default())
     }
 
     /// Whether these offsets of a source partition never had records, because the flow that writes to it has padded them.

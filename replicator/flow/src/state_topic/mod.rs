@@ -3,6 +3,8 @@
 
 // The copy of it in the data folder.
 mod copy;
+// Parsing the JSON documents in it.
+mod document;
 // Reading what was written since the last look.
 mod read;
 // Writing lost records again.
@@ -31,6 +33,7 @@ use super::keyed_batches::BatchLimit;
 use super::store::Store;
 use super::topic_names::{CURRENT, KNOWN, TopicNames};
 
+pub use document::{DamagedDocument, parse_document};
 pub use read::{Isolation, StateView};
 
 pub(crate) const STATE_PARTITION: i32 = 0;
@@ -79,6 +82,8 @@ pub enum StateError {
     TooLarge { topic: &'static str, key: String, bytes: usize },
     #[error("failed to write to Strait's state topic within {deadline:?}: {reason}")]
     NotWritten { deadline: Duration, reason: String },
+    #[error(transparent)]
+    Document(#[from] DamagedDocument),
 }
 
 fn permission_advice(code: ErrorCode) -> &'static str {
@@ -103,6 +108,7 @@ impl StateError {
             | Self::Record { .. }
             | Self::Unreadable { .. }
             | Self::Lost { .. }
+            | Self::Document(_)
             | Self::Blocked { .. }
             | Self::TooLarge { .. }
             | Self::NotWritten { .. } => false,

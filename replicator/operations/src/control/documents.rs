@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use strait_replicator_core::state_record::Setting;
 use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::state_topic::{DamagedDocument, parse_document};
 use tracing::error;
 
 use super::desired::{DOCUMENT, Settings};
@@ -51,7 +52,7 @@ impl<T: DeserializeOwned> Document<T> {
     ) -> Result<Option<T>, DamagedDocument> {
         // The `#` leaves out the documents whose names only begin with this one.
         let text = joined(settings, &format!("{}#", self.name)).remove(&*self.name);
-        text.map(|text| parse(owner, &self.name, &text)).transpose()
+        text.map(|text| parse_document(owner, &self.name, &text)).transpose()
     }
 
     /// The documents of a series by their ids.
@@ -63,29 +64,10 @@ impl<T: DeserializeOwned> Document<T> {
         let texts = joined(settings, &self.name).into_iter();
         texts
             .filter_map(|(name, text)| {
-                Some((name.strip_prefix(&*self.name)?.to_owned(), parse(owner, &name, &text)))
+                Some((name.strip_prefix(&*self.name)?.to_owned(), parse_document(owner, &name, &text)))
             })
             .collect()
     }
-}
-
-fn parse<T: DeserializeOwned>(owner: &str, name: &str, text: &str) -> Result<T, DamagedDocument> {
-    serde_json::from_str(text).map_err(|error| DamagedDocument {
-        owner: owner.to_owned(),
-        name: name.to_owned(),
-        reason: error.to_string(),
-    })
-}
-
-/// A stored document does not have the form of its type.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "failed to parse the record `{name}` of {owner} in the state topic, which is damaged or was written by a later version of Strait: {reason}"
-)]
-pub struct DamagedDocument {
-    owner: String,
-    name: String,
-    reason: String,
 }
 
 impl From<DamagedDocument> for ControlError {
@@ -130,7 +112,7 @@ impl Control {
     }
 
     fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
-        if let Err(damaged @ DamagedDocument { owner, name, reason }) = &read
+        if let Err(damaged @ DamagedDocument { owner, name, reason, .. }) = &read
             && self.known().said.insert(format!("{owner}/{name}"), reason.clone()).is_none()
         {
             error!(code = "damaged_state_record", "{damaged}");

@@ -53,7 +53,7 @@ use tracing::warn;
 pub use audit::AuditLog;
 pub use desired::DesiredFlow;
 use desired::SettingsOfFlows;
-pub(crate) use documents::{DamagedDocument, Document};
+pub(crate) use documents::Document;
 pub use drift::{Drift, Override, OverrideKind};
 pub use edit::{Author, Edit, How, PartitionEdit, ResetTo, tag_of};
 pub use file_changes::{ChangedKey, Effect, values_outside_flows};

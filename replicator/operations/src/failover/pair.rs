@@ -7,6 +7,7 @@ use strait_failover::operation::Operation;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
+use strait_replicator_flow::state_topic::DamagedDocument;
 
 use super::FailoverContext;
 use crate::control::{ControlError, Document, OPERATION};
@@ -111,9 +112,14 @@ impl FailoverContext {
         }
     }
 
-    /// What remains of deleted topics at a flow's source. If the list is damaged, they are copied like other topics.
-    pub(super) fn leftovers(&self, flow: &Flow) -> Leftovers {
-        self.control.intact_document_at(&flow.source, &flow.pair_id(), LEFTOVERS).unwrap_or_default()
+    /// What remains of deleted topics at a flow's source.
+    pub(super) fn leftovers(&self, flow: &Flow) -> Result<Leftovers, DamagedDocument> {
+        Ok(self
+            .control
+            .document_at(&flow.source, &flow.pair_id(), LEFTOVERS)
+            .transpose()?
+            .flatten()
+            .unwrap_or_default())
     }
 
     fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {

@@ -142,7 +142,7 @@ impl PeerOffsets {
         self.read_chunks(&mut known).await;
         let Known { view, chunks, .. } = &*known;
         let mut losses = self.losses(&view.state);
-        let refills = Refill::ends(&view.state, &self.shard.flow);
+        let refills = Refill::ends(&view.state, &self.shard.flow)?;
         let mut copied = Vec::new();
         for (key, value) in view.state.iter() {
             let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =

@@ -15,6 +15,7 @@ use tracing::info;
 use super::{PlanError, Planner};
 use crate::clock::unix_ms;
 use crate::flow::notes::{self, Notes};
+use crate::state_topic::StateError;
 
 /// The notes with the ends of a topic are written before the one with their moment, which shows that they are complete.
 const ENDS: &str = "latest-ends/";
@@ -53,13 +54,13 @@ pub(super) struct LatestEnds {
 }
 
 impl LatestEnds {
-    pub(super) fn of(notes: &Notes, flow: &str) -> Self {
+    pub(super) fn of(notes: &Notes, flow: &str) -> Result<Self, StateError> {
         let mut stored = Self::default();
-        for Moment { setting, at_ms } in notes.starting_with(flow, MOMENT) {
+        for Moment { setting, at_ms } in notes.starting_with(flow, MOMENT)? {
             stored.moments.insert(setting, at_ms);
         }
-        notes.starting_with(flow, ENDS).into_iter().for_each(|ends| stored.insert(ends));
-        stored
+        notes.starting_with(flow, ENDS)?.into_iter().for_each(|ends| stored.insert(ends));
+        Ok(stored)
     }
 
     fn insert(&mut self, ends: TopicEnds) {
@@ -99,7 +100,7 @@ impl Planner {
         let mut new = self.context.flow.latest_settings();
         new.retain(|patterns| !self.latest.moments.contains_key(&name_of(patterns)));
         if !new.is_empty() && !self.context.shard.is_first() {
-            self.latest = LatestEnds::of(&Notes::read(&self.context.state).await?, &self.context.flow.id());
+            self.latest = LatestEnds::of(&Notes::read(&self.context.state).await?, &self.context.flow.id())?;
             return Ok(());
         }
         for patterns in new {

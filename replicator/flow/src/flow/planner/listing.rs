@@ -181,7 +181,8 @@ impl Lister {
         };
         let topics = source.topics.keys().cloned().collect();
         let is_new = known.read_at.is_none() || origins != known.origins;
-        let leftovers = context.provenance.lock().await.leftovers(&context.flow);
+        let leftovers =
+            context.provenance.lock().await.leftovers(&context.flow).map_err(PlanError::SourceState)?;
         self.origins = KnownOrigins { leftovers, origins, topics, read_at: Some(Instant::now()) };
         Ok(is_new)
     }

@@ -329,10 +329,10 @@ impl Planner {
         if !self.has_notes {
             let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
             self.has_operation = notes.has_operation(&flow);
-            self.refills = Refill::ends(notes.state(), &flow);
-            self.latest = LatestEnds::of(&notes, &flow);
-            self.succession = Succession::of(&notes, &flow);
-            self.tombstones = TombstoneWatches::of(&notes, &flow);
+            self.refills = Refill::ends(notes.state(), &flow).map_err(StateError::from)?;
+            self.latest = LatestEnds::of(&notes, &flow)?;
+            self.succession = Succession::of(&notes, &flow)?;
+            self.tombstones = TombstoneWatches::of(&notes, &flow)?;
             self.has_notes = true;
         }
         Ok(())

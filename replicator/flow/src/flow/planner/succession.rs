@@ -19,6 +19,7 @@ use tracing::warn;
 use super::{PlanError, Planner};
 use crate::flow::notes::{self, Notes};
 use crate::flow::restart::restart_record;
+use crate::state_topic::StateError;
 
 const NOTE: &str = "continued/";
 /// A predecessor reads its settings every second and then waits for its batches in flight. One that can't read the state
@@ -59,9 +60,9 @@ pub(super) struct Succession {
 }
 
 impl Succession {
-    pub(super) fn of(notes: &Notes, flow: &str) -> Self {
+    pub(super) fn of(notes: &Notes, flow: &str) -> Result<Self, StateError> {
         let mut succession = Self { stopped_at: Some(Instant::now() + STOPS_WITHIN), ..Self::default() };
-        for (predecessor, note) in notes.of_all_flows::<Continuation>(NOTE) {
+        for (predecessor, note) in notes.of_all_flows::<Continuation>(NOTE)? {
             let remote = (note.remote_topic, note.partition);
             if predecessor == flow {
                 let successor = Some(note.successor).filter(|successor| !notes.is_deleted(successor));
@@ -70,7 +71,7 @@ impl Succession {
                 succession.taken_over.entry(remote).or_default().insert(predecessor.to_owned());
             }
         }
-        succession
+        Ok(succession)
     }
 
     /// Whether a stored position says where the partition continues. One that was stored for an empty remote partition does not,

@@ -64,16 +64,16 @@ pub(super) struct TombstoneWatches {
 
 impl TombstoneWatches {
     /// Reads the notes of all shards, because a partition may have belonged to another one.
-    pub(super) fn of(notes: &Notes, flow: &str) -> Self {
+    pub(super) fn of(notes: &Notes, flow: &str) -> Result<Self, StateError> {
         let mut stored = BTreeMap::new();
-        let watches = notes.starting_with::<Vec<StoredWatch>>(flow, NOTE).into_iter().flatten();
+        let watches = notes.starting_with::<Vec<StoredWatch>>(flow, NOTE)?.into_iter().flatten();
         for (topic, partition, caught_up_at_ms, overdue_from, retention_ms) in watches {
             let watch = (caught_up_at_ms, overdue_from, retention_ms);
             let newest = stored.entry(TopicPartition { topic, partition }).or_insert(watch);
             *newest = watch.max(*newest);
         }
-        let reopened_at_ms = notes.starting_with::<(String, i64)>(flow, REOPENED).into_iter().collect();
-        Self { stored, reopened_at_ms, ..Self::default() }
+        let reopened_at_ms = notes.starting_with::<(String, i64)>(flow, REOPENED)?.into_iter().collect();
+        Ok(Self { stored, reopened_at_ms, ..Self::default() })
     }
 
     /// Begins to watch a partition if its topic is or was compacted. `has_copy` says that the target has earlier records of it.

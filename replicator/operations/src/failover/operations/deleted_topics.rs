@@ -105,7 +105,7 @@ fn flow_back(steps: &Steps) -> Result<Flow, NotDone> {
 /// Stores the leftovers at the side to which clients move. Applications must not have begun to write there.
 pub(super) async fn mark_leftovers(steps: &Steps, findings: &mut Findings) -> Result<(), NotDone> {
     let (back, found) = (flow_back(steps)?, find(steps).await?);
-    let mut leftovers = steps.context.leftovers(&back);
+    let mut leftovers = steps.context.leftovers(&back)?;
     if found.is_empty() && leftovers.is_empty() {
         return Ok(());
     }

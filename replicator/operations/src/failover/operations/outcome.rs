@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use crate::control::DamagedDocument;
+use strait_replicator_flow::state_topic::DamagedDocument;
 
 pub(super) use strait_failover::readiness::counted;
 

@@ -127,7 +127,7 @@ impl Steps {
             findings.note_gap(format!("{flow} had written to {} before the refill began, so the records at some offsets may be there twice: {}", back.flow.target, named(&copied_twice)));
         }
         let refills = refills.values().map(|refill| refill.record(&flow));
-        let outdated = Refill::cut(&*back.target_state().await?, &flow, &new_logs);
+        let outdated = Refill::cut(&*back.target_state().await?, &flow, &new_logs)?;
         back.write_state(outdated.into_iter().chain(refills).chain(records).collect(), &[]).await?;
         match repair {
             Some(repair) => self.note_refill_begun(repair).await,

@@ -52,7 +52,7 @@ impl Leg {
     ) -> Result<Self, NotDone> {
         let selection = selection_of(&flow)?;
         Ok(Self {
-            leftovers: context.leftovers(&flow),
+            leftovers: context.leftovers(&flow)?,
             flow,
             source,
             target,

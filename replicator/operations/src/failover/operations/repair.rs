@@ -160,7 +160,7 @@ impl Steps {
         let (mut ranges, mut lost) = (Vec::new(), Offsets::new());
         // A refill that the failover has interrupted must not continue later.
         let (refills, switched) =
-            (Refill::ends(&*leg.target_state().await?, &self.id), self.opposite_switch_point()?);
+            (Refill::ends(&*leg.target_state().await?, &self.id)?, self.opposite_switch_point()?);
         let mut refilled = Offsets::new();
         for (name, until) in refills {
             let until = switched
@@ -206,7 +206,7 @@ impl Steps {
                  newer records; `strait flow losses {}` lists their offsets: {}", leg.flow.target, leg.flow.source, self.id, named(&lost)));
         }
         leg.report_losses(&self.context, StateName::Truncated, ranges).await?;
-        let cut = Refill::cut(&*leg.target_state().await?, &self.id, &refilled);
+        let cut = Refill::cut(&*leg.target_state().await?, &self.id, &refilled)?;
         leg.write_state(cut, &[]).await
     }
 
@@ -216,7 +216,7 @@ impl Steps {
         let (alias, target) = (self.alias(Side::Target)?, self.cluster(Side::Target).await?);
         let known = self.state(&alias);
         // Reading committed positions can wait for a transaction, which a failover does only if it must.
-        if Refill::ends(&*known.read(&target, &alias, Isolation::OutsideTransactions).await?, &self.id)
+        if Refill::ends(&*known.read(&target, &alias, Isolation::OutsideTransactions).await?, &self.id)?
             .is_empty()
         {
             return Ok(());
@@ -224,7 +224,7 @@ impl Steps {
         let state = known.read(&target, &alias, Isolation::Committed).await?;
         let source_id = newest_source_id(&state, &self.id).unwrap_or_default();
         let missing =
-            Offsets::from_iter(Refill::ends(&state, &self.id).into_iter().filter_map(|(name, end)| {
+            Offsets::from_iter(Refill::ends(&state, &self.id)?.into_iter().filter_map(|(name, end)| {
                 let key = Key::Position {
                     flow: self.id.clone(),
                     source_cluster_id: source_id.clone(),
@@ -267,7 +267,7 @@ impl Steps {
         let is_moved = |topic: &str| leg.selection().selects(topic).is_selected();
         let returned = self.leg(Direction::Back).await?.stored().await?;
         let lost_from = repair.places().map(|(place, damage)| (place, damage.lost_from)).collect();
-        let mut written = Refill::cut(&*leg.target_state().await?, &self.id, &lost_from);
+        let mut written = Refill::cut(&*leg.target_state().await?, &self.id, &lost_from)?;
         let (earlier, mut removed) = (leg.stored().await?, Vec::new());
         for (place, damage) in repair.places().filter(|((topic, _), _)| is_moved(topic)) {
             let Some(topic) = metadata.topics.get(&place.0) else { continue };

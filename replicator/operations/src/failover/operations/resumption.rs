@@ -35,7 +35,7 @@ pub(super) async fn pass_returned(
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ranges.keys().cloned())).await?;
     let (refills, mut ledgers) = {
         let state = leg.target_state().await?;
-        (Refill::ends(&state, &flow), ledgers(&state, &flow, &source_cluster_id))
+        (Refill::ends(&state, &flow)?, ledgers(&state, &flow, &source_cluster_id))
     };
     let partitions = Vec::from_iter(ranges.into_iter().filter_map(|(place, returned)| {
         let (name, position) = (TopicPartition::new(&place.0, place.1), positions.remove(&place)?);

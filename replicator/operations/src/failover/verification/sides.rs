@@ -99,7 +99,7 @@ impl Sides {
             .filter(|back| !back.has_producer_id() && context.control.is_derived(&flow.id()))
             .and_then(|back| context.control.intact_document(&back.id(), SWITCH_POINT));
         Ok(Self {
-            leftovers: context.leftovers(&flow),
+            leftovers: context.leftovers(&flow).map_err(|damaged| VerifyError::Control(damaged.into()))?,
             source,
             target,
             copy,
