@@ -1,7 +1,7 @@
 //! Finds the records of one log in another, where no offset map says which belong together.
 //!
-//! A [`Likeness`] says what makes two records the same, and a [`Window`] looks one up among the records of the other log. Each caller
-//! decides for itself what a match or a miss proves.
+//! A [`Likeness`] says what makes two records the same, and a [`Window`] looks one up among the records of the other log. [`Runs`] follow
+//! several of them in their order. Each caller decides for itself what a match or a miss proves.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -101,6 +101,40 @@ impl FromIterator<Fingerprint> for Window {
     }
 }
 
+/// Reads one log, and finds the records of a short [`Window`] of the other log that follow each other there too.
+#[derive(Clone, Debug)]
+pub struct Runs {
+    window: Window,
+    /// How many other records may stand between two records of a run.
+    most_between: usize,
+    /// For each record of the window: the length of the last run that has ended with it, and the value of `read` at that time.
+    ends: Vec<(usize, usize)>,
+    read: usize,
+}
+
+impl Runs {
+    pub fn new(window: Window, most_between: usize) -> Self {
+        Self { ends: vec![(0, 0); window.end], window, most_between, read: 0 }
+    }
+
+    /// Takes in the next record. Returns its first number in the window, if it is there.
+    pub fn push(&mut self, record: Fingerprint) -> Option<usize> {
+        self.read += 1;
+        // Going backwards keeps one record from counting twice in a run of identical ones.
+        for &(_, number) in self.window.records.range((record, 0)..=(record, usize::MAX)).rev() {
+            let before =
+                self.ends[..number].last().filter(|(_, read)| self.read - read - 1 <= self.most_between);
+            self.ends[number] = (before.map_or(0, |(length, _)| *length) + 1, self.read);
+        }
+        self.window.find(record, 0)
+    }
+
+    /// The length of the last run that has ended with this record of the window. It is 0 if the log has not had that record.
+    pub fn length_at(&self, number: usize) -> usize {
+        self.ends.get(number).map_or(0, |(length, _)| *length)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -112,5 +146,21 @@ mod tests {
         assert_eq!([0, 1, 3].map(|from| window.find(7, from)), [Some(0), Some(2), None]);
         assert_eq!([7, 7, 7, 8].map(|record| window.take(record)), [true, true, false, true]);
         assert!(window.is_empty() && window.end() == 3);
+    }
+
+    #[test]
+    fn a_run_ends_at_too_many_other_records() {
+        for (window, log, most_between, length) in [
+            (&[1, 2, 3][..], &[1, 2, 3][..], 0, 3),
+            (&[1, 2, 3], &[1, 9, 2, 3], 0, 2),
+            (&[1, 2, 3], &[1, 9, 2, 3], 1, 3),
+            (&[1, 2, 3], &[3, 2, 1], 9, 1),
+            (&[1, 2, 3], &[1, 2], 0, 0),
+            (&[7, 7, 7], &[7, 7], 0, 2),
+        ] {
+            let mut runs = Runs::new(window.iter().copied().collect(), most_between);
+            log.iter().for_each(|record| _ = runs.push(*record));
+            assert_eq!(runs.length_at(2), length, "{window:?} in {log:?}");
+        }
     }
 }

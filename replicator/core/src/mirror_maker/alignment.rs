@@ -1,9 +1,9 @@
 //! Where a copy ends: the source's record that follows those which the copy ends with. What a copier has stored of its
 //! position is older than its copy if it was killed.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use crate::matching::Fingerprint;
+use crate::matching::{Fingerprint, Runs};
 
 /// Where to resume at the source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,10 +25,7 @@ const AMONG: usize = 64;
 pub struct Aligner {
     /// The copy's last records.
     tail: Vec<Fingerprint>,
-    /// Of these the source showed none yet.
-    unseen: BTreeSet<Fingerprint>,
-    /// The source's newest so far.
-    window: VecDeque<Fingerprint>,
+    runs: Runs,
     /// Behind the first match and behind the last, with the records between.
     found: Option<(i64, u64)>,
     since_first: u64,
@@ -37,21 +34,24 @@ pub struct Aligner {
 impl Aligner {
     /// With the last records of a copy, oldest first.
     pub fn new(tail: Vec<Fingerprint>) -> Self {
-        let unseen = tail.iter().copied().collect();
-        Self { window: VecDeque::new(), tail, unseen, found: None, since_first: 0 }
+        Self {
+            runs: Runs::new(tail.iter().copied().collect(), tail.len() * AMONG),
+            tail,
+            found: None,
+            since_first: 0,
+        }
     }
 
     /// The source's next record. `counts` is false before the stored position: the copy does not end there.
     pub fn push(&mut self, offset: i64, record: Fingerprint, counts: bool) {
-        if self.window.len() == self.tail.len() * AMONG {
-            self.window.pop_front();
-        }
-        self.window.push_back(record);
-        self.unseen.remove(&record);
+        self.runs.push(record);
         if self.found.is_some() {
             self.since_first += 1;
         }
-        if !counts || self.tail.last() != Some(&record) || !self.has_tail() {
+        if !counts
+            || self.tail.last() != Some(&record)
+            || self.runs.length_at(self.tail.len() - 1) < self.tail.len()
+        {
             return;
         }
         match &mut self.found {
@@ -60,19 +60,15 @@ impl Aligner {
         }
     }
 
-    /// The source's newest records hold those of the tail in their order.
-    fn has_tail(&self) -> bool {
-        let mut newest = self.window.iter().rev();
-        self.tail.iter().rev().all(|record| newest.any(|candidate| candidate == record))
-    }
-
     /// A shorter tail to look for where this one was not found; empty where there is none. What the source did not show others
     /// wrote, or it holds it no longer. A copier that was started again after a kill wrote its last records twice: what is
     /// before the second time is left out.
     pub fn reduced_tail(self) -> Vec<Fingerprint> {
         let length = self.tail.len();
-        let mut tail: Vec<Fingerprint> =
-            self.tail.into_iter().filter(|record| !self.unseen.contains(record)).collect();
+        let mut tail: Vec<Fingerprint> = (0..length)
+            .filter(|number| self.runs.length_at(*number) > 0)
+            .map(|number| self.tail[number])
+            .collect();
         if tail.len() == length {
             let mut met = BTreeSet::new();
             let distinct = tail.iter().rev().take_while(|record| met.insert(**record)).count();

@@ -1,6 +1,6 @@
 //! Finds some records of one log in the other, where no offset map says which belong together.
 
-use strait_replicator_core::matching::Window;
+use strait_replicator_core::matching::Runs;
 use strait_wire::batch::{BatchError, ClosedBatch, Decompressor, RecordView};
 
 use super::comparison::Rules;
@@ -38,30 +38,20 @@ pub fn marks(batch: &ClosedBatch, rules: &Rules) -> Result<Vec<Mark>, BatchError
 #[derive(Debug)]
 pub struct Search {
     wanted: Vec<Mark>,
-    /// Places among the wanted.
-    places: Window,
-    /// The last record that was wanted, and how many there were in a row.
-    last: Option<(usize, usize)>,
+    runs: Runs,
 }
 
 impl Search {
     pub fn new(wanted: Vec<Mark>) -> Self {
-        let places = wanted.iter().map(|wanted| wanted.mark).collect();
-        Self { wanted, places, last: None }
+        Self { runs: Runs::new(wanted.iter().map(|wanted| wanted.mark).collect(), 0), wanted }
     }
 
     /// The next record of the other side. Gives two offsets that belong together, first that of the wanted record, once some in a row
     /// are the same.
     pub fn push(&mut self, record: Mark) -> Option<(i64, i64)> {
-        let place = self.places.find(record.mark, 0);
-        let in_a_row = match (place, self.last) {
-            (Some(place), Some((last, count))) if place == last + 1 => count + 1,
-            _ => 1,
-        };
-        self.last = place.map(|place| (place, in_a_row));
-        let enough = IN_A_ROW.min(self.wanted.len());
-        let found = self.wanted.get(place?).filter(|_| in_a_row >= enough)?;
-        Some((found.offset, record.offset))
+        let number = self.runs.push(record.mark)?;
+        (self.runs.length_at(number) >= IN_A_ROW.min(self.wanted.len()))
+            .then(|| (self.wanted[number].offset, record.offset))
     }
 
     /// Whether there is anything to look for.
