@@ -18,6 +18,8 @@ pub mod duty;
 pub mod role;
 // The topics that move, or that have moved.
 pub mod topic_set;
+// Which offsets a move commits for each group.
+pub mod group_round;
 // Where a group continues if no offset map covers its offset.
 pub mod unread_search;
 // The topic names of the flow that copies back.
@@ -42,3 +44,8 @@ pub mod returned_range;
 pub mod unsent_range;
 // Whether both sides hold the same records.
 pub mod verification;
+
+/// A topic and a partition.
+pub type Place = (String, i32);
+/// An offset for each partition.
+pub type Offsets = std::collections::BTreeMap<Place, i64>;

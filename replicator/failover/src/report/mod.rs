@@ -8,12 +8,14 @@ mod markdown;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use strait_replicator_core::group::GroupState;
 use utoipa::ToSchema;
 
 use crate::drill::Measurements;
 use crate::operation::{Operation, OperationState, Step};
 use crate::readiness::Readiness;
 use crate::verification::VerificationResult;
+use crate::{Offsets, Place};
 
 pub use drill::{Drill, DrillStep};
 pub use markdown::Summary;
@@ -70,6 +72,42 @@ pub struct GroupMove {
     /// By topic and partition of the side that it left: the offset that was translated, next to read.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub offsets: BTreeMap<String, BTreeMap<i32, i64>>,
+}
+
+impl GroupMove {
+    /// None of its counts is known yet.
+    pub fn new(
+        group: &str,
+        state: GroupState,
+        reason: String,
+        offsets: impl IntoIterator<Item = (Place, i64)>,
+    ) -> Self {
+        let mut by_topic = BTreeMap::<String, BTreeMap<i32, i64>>::new();
+        for ((topic, partition), offset) in offsets {
+            by_topic.entry(topic).or_default().insert(partition, offset);
+        }
+        Self {
+            group: group.to_owned(),
+            state: state.as_str().to_owned(),
+            reason,
+            replayed: None,
+            skipped: None,
+            read_unsent: None,
+            offsets: by_topic,
+        }
+    }
+
+    pub fn is_synced(&self) -> bool {
+        self.state == GroupState::Synced.as_str()
+    }
+
+    pub fn has_offsets(&self, offsets: &Offsets) -> bool {
+        let own = self
+            .offsets
+            .iter()
+            .flat_map(|(topic, all)| all.iter().map(move |(partition, offset)| (topic, partition, offset)));
+        own.eq(offsets.iter().map(|((topic, partition), offset)| (topic, partition, offset)))
+    }
 }
 
 /// What became of the records of one partition of the side that clients left.

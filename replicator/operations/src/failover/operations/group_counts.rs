@@ -8,7 +8,6 @@ use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
-use super::group_sync::group_move;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_from};
 use super::steps::Steps;
@@ -67,12 +66,12 @@ impl Steps {
             let index = groups.iter().position(|moved| moved.group == reader.id).unwrap_or_else(|| {
                 let reason =
                     "it had no offsets at the target, so auto.offset.reset decided where it began".to_owned();
-                groups.push(group_move(&reader.id, GroupState::NoMapping, reason, BTreeMap::new()));
+                groups.push(GroupMove::new(&reader.id, GroupState::NoMapping, reason, BTreeMap::new()));
                 groups.len() - 1
             });
             for (place, last) in &reader.offsets {
                 if let Some(end) = copied_until.get(place) {
-                    unsent.entry(place.clone()).or_default().push((index, *end..last.offset));
+                    unsent.entry(place.clone()).or_default().push((index, *end..*last));
                 }
             }
             readers.push(index);
@@ -92,7 +91,7 @@ impl Steps {
                     continue;
                 };
 
-                let (began, last) = (end.min(*began), end.min(last.offset));
+                let (began, last) = (end.min(*began), end.min(last));
                 repeated.entry(place.clone()).or_default().push((index, began..last));
                 skipped.entry(place).or_default().push((index, last..began));
             }

@@ -3,10 +3,11 @@
 //! The operation commits them itself, so it works on any worker. Unlike a flow it also moves a group backwards: during a move,
 //! the side that clients leave knows what a group has read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
+use strait_failover::group_round::{Commits, Reader, Round};
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_failover::way_back::WayBack;
@@ -19,7 +20,7 @@ use tokio::time::timeout;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Offsets, Place, named};
-use super::reader::Reader;
+
 use super::rewinds;
 use super::steps::Steps;
 use super::translation::Translation;
@@ -29,24 +30,6 @@ use crate::failover::records::first_at;
 const KNOWN_LIMIT: Duration = Duration::from_secs(3);
 /// A group that is further behind than this is taken to have records left, without a look at the log.
 const MOST_MARKERS: i64 = 1_000;
-
-/// The offsets to commit, by group.
-type Commits = BTreeMap<String, CommittedOffsets>;
-
-/// One attempt to move all groups.
-#[derive(Default)]
-struct Round {
-    moves: Vec<GroupMove>,
-    commits: Commits,
-    /// By the group's place in `moves`: what it reads again.
-    repeats: Vec<(usize, Place, Repeats)>,
-    /// Why groups cannot get their offsets yet.
-    held: Vec<String>,
-    /// The last unsent offset of each partition at the side that clients move to.
-    last_unsent: Offsets,
-    /// By their places in `moves`: the groups that continue before such an offset.
-    before_unsent: BTreeSet<usize>,
-}
 
 impl Steps {
     /// Commits each group's offsets at the other side, and waits until the groups that still read have reached the end.
@@ -66,8 +49,7 @@ impl Steps {
         let leg = &translation.out;
         let ends = leg.ends_to_copy().await?;
         // A group may have committed an offset beyond the end.
-        let clamped =
-            |(place, at): (&Place, &CommittedOffset)| Some((place.clone(), at.offset.min(*ends.get(place)?)));
+        let clamped = |(place, at): (&Place, &i64)| Some((place.clone(), (*at).min(*ends.get(place)?)));
         let asked: Asked =
             readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(clamped)).collect();
         let mut landings = translation.landings(&asked).await?;
@@ -83,20 +65,22 @@ impl Steps {
             .flatten()
             .map(|one| ((one.topic.clone(), one.partition), one.last_offset))
             .collect();
-        let mut round = Round { last_unsent, ..Round::default() };
+        let mut round = Round::new(last_unsent);
         for reader in
             readers.iter().filter(|reader| !reader.offsets.is_empty() || reader.left_behind.is_some())
         {
             let there = arrived.get(reader.id.as_str()).copied();
             let mut wanted = Vec::new();
             for (place, committed) in &reader.offsets {
-                match (clamped((place, committed)), returning.get(&(place.clone(), committed.offset))) {
+                match (clamped((place, committed)), returning.get(&(place.clone(), *committed))) {
                     (Some(one), _) => {
                         let landing = landings.get(&one).cloned().unwrap_or(Landing::Unknown);
                         let landing = landing.past(read_until.get(&one).copied());
                         wanted.push((place, translation.arrival(place), landing));
                     }
-                    (None, Some((original, offset))) if offset_at(there, original) < Some(*offset) => {
+                    (None, Some((original, offset)))
+                        if there.and_then(|there| there.offsets.get(original)) < Some(offset) =>
+                    {
                         wanted.push((
                             place,
                             original.clone(),
@@ -121,9 +105,13 @@ impl Steps {
         if awaits_readers {
             self.await_end_of_reading(&translation, &readers, &ends).await?;
         }
-        findings.groups = round.counted(&translation).await?;
+        let mut counts = Vec::new();
+        for (place, repeats) in round.to_count() {
+            counts.push(translation.count(place, repeats).await?);
+        }
+        findings.groups = round.counted(&counts, translation.leaves_unsent_out);
         let (moved, left): (Vec<GroupMove>, Vec<GroupMove>) =
-            findings.groups.iter().cloned().partition(is_synced);
+            findings.groups.iter().cloned().partition(GroupMove::is_synced);
         for GroupMove { group, reason, .. } in left {
             findings.note_gap(format!("group {group} was not moved to {}: {reason}", leg.flow.target));
         }
@@ -141,8 +129,7 @@ impl Steps {
         ends: &Offsets,
     ) -> Result<(), NotDone> {
         let (leg, mut behind, mut read) = (&translation.out, Offsets::new(), 0_i64);
-        let is_behind =
-            |reader: &Reader| reader.offsets.iter().any(|(place, at)| ends.get(place) > Some(&at.offset));
+        let is_behind = |reader: &Reader| reader.offsets.iter().any(|(place, at)| ends.get(place) > Some(at));
         let asked = Vec::from_iter(
             readers
                 .iter()
@@ -162,7 +149,7 @@ impl Steps {
             .iter()
             .filter(|reader| reader.left_behind.is_none() && self.group_progress.is_reading(reader))
         {
-            for (place, CommittedOffset { offset, .. }) in &reader.offsets {
+            for (place, offset) in &reader.offsets {
                 if consumed.get(&reader.id).is_some_and(|topics| !topics.contains(&place.0)) {
                     continue;
                 }
@@ -198,16 +185,13 @@ impl Steps {
         let mut late = self.readers_at(side).await?;
         for reader in &mut late {
             let Some(moved) = moved.get(&reader.id) else { continue };
-            reader.offsets.retain(|(topic, partition), at| {
-                is_synced(moved)
-                    && moved.offsets.get(topic).and_then(|offsets| offsets.get(partition)) != Some(&at.offset)
-            });
+            reader.retain_late(moved);
         }
         late.retain(|reader| !reader.offsets.is_empty());
         if late.is_empty() {
             return Ok(());
         }
-        let wanted = Vec::from_iter(late.iter().map(|reader| (reader.id.clone(), offsets_of(reader))));
+        let wanted = Vec::from_iter(late.iter().map(|reader| (reader.id.clone(), reader.offsets.clone())));
         let (leg, arrived) = (self.leg(side.outgoing()).await?, self.readers_at(side.other()).await?);
         for reader in &mut late {
             let Some(there) = arrived.iter().find(|there| there.id == reader.id) else { continue };
@@ -222,7 +206,7 @@ impl Steps {
             let moved = found
                 .groups
                 .iter()
-                .find(|moved| moved.group == id && is_synced(moved) && moved.offsets == offsets);
+                .find(|moved| moved.group == id && moved.is_synced() && moved.has_offsets(&offsets));
             let reason = format!("committed at {} after its offsets were moved", leg.flow.source);
             match findings.groups.iter_mut().find(|earlier| earlier.group == id) {
                 Some(earlier) => (earlier.reason, earlier.replayed) = (format!("it {reason}"), None),
@@ -290,8 +274,8 @@ impl Steps {
         let copied = self.copied_by(&self.flow()?).await?;
         let originals: BTreeMap<&String, &String> =
             copied.iter().map(|(topic, remote)| (remote, topic)).collect();
-        let at_source = |((remote, partition), at): (&Place, &CommittedOffset)| {
-            Some((((*originals.get(remote)?).clone(), *partition), at.offset))
+        let at_source = |((remote, partition), at): (&Place, &i64)| {
+            Some((((*originals.get(remote)?).clone(), *partition), *at))
         };
         let readers = self.readers_at(Side::Target).await?;
         let asked = readers.iter().flat_map(|reader| reader.offsets.iter().filter_map(at_source)).collect();
@@ -302,8 +286,8 @@ impl Steps {
                 .iter()
                 .filter_map(at_source)
                 .filter_map(|one| Some((answers.get(&one)?.exact()?, one.0)));
-            let offsets = by_topic(translated.map(|(offset, place)| (place, offset)));
-            group_move(
+            let offsets = translated.map(|(offset, place)| (place, offset));
+            GroupMove::new(
                 &reader.id,
                 GroupState::Synced,
                 "it has the offsets of its last sync".to_owned(),
@@ -329,9 +313,7 @@ impl Translation {
             .flat_map(|reader| &reader.offsets)
             .filter(|(place, _)| !outgoing.contains_key(*place));
         let asked: Asked = copies
-            .filter_map(|((copy, partition), at)| {
-                Some((((*originals.get(copy)?).clone(), *partition), at.offset))
-            })
+            .filter_map(|((copy, partition), at)| Some((((*originals.get(copy)?).clone(), *partition), *at)))
             .collect();
         let answers = self.opposite_map.translate(ToSource, &asked).await?.into_iter();
         let found = answers.filter_map(|((original, offset), answer)| {
@@ -344,150 +326,16 @@ impl Translation {
     }
 }
 
-impl Round {
-    /// `wanted` has the group's partitions at both sides with where it lands, and `before` what an earlier attempt found.
-    fn add(
-        &mut self,
-        reader: &Reader,
-        there: Option<&Reader>,
-        wanted: Vec<(&Place, Place, Landing)>,
-        before: Option<&GroupMove>,
-    ) {
-        let offsets = offsets_of(reader);
-        if let Some(reason) = &reader.left_behind {
-            return self.moves.push(group_move(
-                &reader.id,
-                GroupState::NotSynced,
-                reason.to_string(),
-                offsets,
-            ));
-        }
-        let was_moved = before.is_some_and(|before| before.skipped == Some(0) && before.offsets == offsets);
-        let has_members = there.is_some_and(|there| there.has_members);
-        let (mut state, mut reason) = (GroupState::Synced, String::new());
-        for (place, arrival, landing) in wanted {
-            let (topic, partition) = place;
-            match landing {
-                Landing::At { offset, repeats } => {
-                    self.repeats.push((self.moves.len(), place.clone(), repeats));
-                    self.before_unsent.extend(
-                        (self.last_unsent.get(&arrival) >= Some(&offset)).then_some(self.moves.len()),
-                    );
-                    // Members that arrived after an earlier attempt have begun at the right offset.
-                    if offset_at(there, &arrival) == Some(offset) || has_members && was_moved {
-                        continue;
-                    }
-                    if has_members {
-                        (state, reason) = (GroupState::ActiveAtTarget, "it has members there".to_owned());
-                        continue;
-                    }
-                    let metadata =
-                        reader.offsets.get(place).map(|at| at.metadata.clone()).unwrap_or_default();
-                    let of_topic =
-                        self.commits.entry(reader.id.clone()).or_default().entry(arrival.0).or_default();
-                    of_topic.insert(arrival.1, CommittedOffset { offset, leader_epoch: -1, metadata });
-                }
-                Landing::NotYetCopied { .. } => {
-                    (state, reason) =
-                        (GroupState::NotYetCopied, format!("{topic}-{partition} is still being copied"))
-                }
-                Landing::Unknown if state == GroupState::Synced => {
-                    (state, reason) = (
-                        GroupState::NoMapping,
-                        format!(
-                            "the group's offset in {topic}-{partition} cannot be translated, because the offset map does not cover it"
-                        ),
-                    );
-                }
-                Landing::Unknown => {}
-            }
-        }
-        if matches!(state, GroupState::ActiveAtTarget | GroupState::NotYetCopied) {
-            self.held.push(format!("{} ({reason})", reader.id));
-        }
-        let skipped = (state == GroupState::Synced).then_some(0);
-        let read_unsent = before.and_then(|before| before.read_unsent);
-        self.moves.push(GroupMove { skipped, read_unsent, ..group_move(&reader.id, state, reason, offsets) });
-    }
-
-    /// The moves, with the records that each group reads again.
-    async fn counted(mut self, translation: &Translation) -> Result<Vec<GroupMove>, NotDone> {
-        // A count covers every group that had offsets at the source, so the others have read nothing there.
-        let is_known =
-            self.last_unsent.is_empty() || self.moves.iter().any(|moved| moved.read_unsent.is_some());
-        for (index, moved) in self.moves.iter_mut().enumerate() {
-            let read_unsent = moved.read_unsent.or(is_known.then_some(0));
-            moved.replayed = match translation.leaves_unsent_out {
-                _ if !is_synced(moved) => None,
-                false => read_unsent,
-                // Dropped records stay in the source's log, and `read_unsent` does not say in which partitions the group had read them.
-                true => (read_unsent == Some(0) || !self.before_unsent.contains(&index)).then_some(0),
-            };
-        }
-        let mut counts: Vec<(&Place, &Repeats, Option<u64>)> = Vec::new();
-        for (index, place, repeats) in
-            self.repeats.iter().filter(|(_, _, repeats)| *repeats != Repeats::Nothing)
-        {
-            let count = match counts.iter().find(|(at, same, _)| *at == place && *same == repeats) {
-                Some((_, _, count)) => *count,
-                None => translation.count(place, repeats).await?,
-            };
-            counts.push((place, repeats, count));
-            let moved = &mut self.moves[*index];
-            moved.replayed = moved.replayed.zip(count).map(|(sum, count)| sum + count);
-        }
-        Ok(self.moves)
-    }
-}
-
-fn is_synced(moved: &GroupMove) -> bool {
-    moved.state == GroupState::Synced.as_str()
-}
-
-fn offset_at(reader: Option<&Reader>, place: &Place) -> Option<i64> {
-    Some(reader?.offsets.get(place)?.offset)
-}
-
-fn offsets_of(reader: &Reader) -> BTreeMap<String, BTreeMap<i32, i64>> {
-    by_topic(reader.offsets.iter().map(|(place, committed)| (place.clone(), committed.offset)))
-}
-
-fn by_topic(offsets: impl Iterator<Item = (Place, i64)>) -> BTreeMap<String, BTreeMap<i32, i64>> {
-    let mut topics: BTreeMap<String, BTreeMap<i32, i64>> = BTreeMap::new();
-    for ((topic, partition), offset) in offsets {
-        topics.entry(topic).or_default().insert(partition, offset);
-    }
-    topics
-}
-
-pub(super) fn group_move(
-    id: &str,
-    state: GroupState,
-    reason: String,
-    offsets: BTreeMap<String, BTreeMap<i32, i64>>,
-) -> GroupMove {
-    GroupMove {
-        group: id.to_owned(),
-        state: state.as_str().to_owned(),
-        reason,
-        replayed: None,
-        skipped: None,
-        read_unsent: None,
-        offsets,
-    }
-}
-
 fn known_move(group: &GroupStatus) -> GroupMove {
-    let offsets =
-        by_topic(group.partitions.iter().map(|at| ((at.topic.to_string(), at.partition), at.source_offset)));
+    let offsets = group.partitions.iter().map(|at| ((at.topic.to_string(), at.partition), at.source_offset));
     match group.state {
-        GroupState::AheadAtTarget => group_move(
+        GroupState::AheadAtTarget => GroupMove::new(
             &group.id,
             GroupState::Synced,
             "the group's offsets were ahead at the target and were rewound".to_owned(),
             offsets,
         ),
-        state => group_move(&group.id, state, group.reason.clone(), offsets),
+        state => GroupMove::new(&group.id, state, group.reason.clone(), offsets),
     }
 }
 
@@ -495,9 +343,19 @@ async fn commit(cluster: &Cluster, alias: &str, commits: &Commits) -> Result<(),
     if commits.is_empty() {
         return Ok(());
     }
+    let mut requests = BTreeMap::<String, CommittedOffsets>::new();
+    for (group, offsets) in commits {
+        let request = requests.entry(group.clone()).or_default();
+        for ((topic, partition), (offset, metadata)) in offsets.clone() {
+            request
+                .entry(topic)
+                .or_default()
+                .insert(partition, CommittedOffset { offset, leader_epoch: -1, metadata });
+        }
+    }
     let answers = cluster
         .group_committer()
-        .commit(commits)
+        .commit(&requests)
         .await
         .map_err(|error| NotDone::at_cluster(alias, &error))?;
     for (group, answer) in answers {

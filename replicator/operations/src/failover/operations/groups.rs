@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strait_failover::group_round::Reader;
 use strait_failover::operation::{Direction, Side};
 use strait_replicator_core::group::{GroupChoice, GroupSelection, NotSyncedReason};
 use strait_replicator_flow::flow::{IDLE_STATES, group_kind};
 
 use super::outcome::{NotDone, Tried, unchanged};
-use super::reader::Reader;
+
 use super::steps::Steps;
 
 impl Steps {
@@ -28,7 +29,7 @@ impl Steps {
                 GroupChoice::Ignore => continue,
             };
             let (id, has_members) = (group.group_id, !IDLE_STATES.contains(&group.state.as_str()));
-            readers.insert(id.clone(), Reader { id, has_members, offsets: BTreeMap::new(), left_behind });
+            readers.insert(id.clone(), Reader::new(id, has_members, left_behind));
         }
         let with_offsets =
             readers.values().filter(|reader| reader.left_behind != Some(NotSyncedReason::ShareGroup));
@@ -39,10 +40,14 @@ impl Steps {
             let Some(reader) = readers.get_mut(&id) else { continue };
             let may_read_them = committed.is_empty() && reader.has_members && reader.left_behind.is_none();
             for (topic, partitions) in committed.into_iter().filter(|(topic, _)| topics.contains(topic)) {
-                let offsets = partitions.into_iter().filter(|(_, committed)| committed.offset >= 0);
-                reader
-                    .offsets
-                    .extend(offsets.map(|(partition, committed)| ((topic.clone(), partition), committed)));
+                for (partition, committed) in
+                    partitions.into_iter().filter(|(_, committed)| committed.offset >= 0)
+                {
+                    reader.offsets.insert((topic.clone(), partition), committed.offset);
+                    if !committed.metadata.is_empty() {
+                        reader.metadata.insert((topic.clone(), partition), committed.metadata);
+                    }
+                }
             }
             if reader.offsets.is_empty() && !may_read_them {
                 readers.remove(&id);

@@ -57,8 +57,8 @@ mod plan;
 mod producer_ids;
 // How far a flow has copied, and where its source ends.
 mod progress;
-// A group at one side.
-mod reader;
+// Whether a group is still reading.
+mod group_progress;
 // A source that has lost records.
 mod repair;
 // Beginning, approving and aborting.

@@ -27,10 +27,7 @@ use crate::failover::{FailoverContext, way_back};
 /// Partitions that are read at the same time. Each takes several round trips, and the memory of one fetch.
 pub(super) const READ_AT_ONCE: usize = 32;
 
-/// A topic and a partition.
-pub(super) type Place = (String, i32);
-/// An offset for each partition.
-pub(super) type Offsets = BTreeMap<Place, i64>;
+pub(super) use strait_failover::{Offsets, Place};
 
 /// One direction of copying, as an operation needs it.
 pub(in crate::failover) struct Leg {

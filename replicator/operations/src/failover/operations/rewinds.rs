@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use strait_client::{CommittedOffset, CommittedOffsets};
+use strait_failover::group_round::Commits;
 use strait_failover::operation::Side;
 use strait_replicator_core::group::PartitionSync;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -95,14 +95,10 @@ fn rewinds_of(status: &FlowStatus) -> Option<Rewinds> {
 }
 
 /// The offsets that a failover commits, by group. The stored rewinds count only for groups that are not `known`.
-pub(super) async fn to_commit(
-    steps: &Steps,
-    known: &[GroupStatus],
-) -> Result<BTreeMap<String, CommittedOffsets>, NotDone> {
-    let mut commits = BTreeMap::<String, CommittedOffsets>::new();
-    let mut add = |group: &str, (topic, partition): Place, offset| {
-        let of_topic = commits.entry(group.to_owned()).or_default().entry(topic).or_default();
-        of_topic.insert(partition, CommittedOffset { offset, leader_epoch: -1, metadata: String::new() });
+pub(super) async fn to_commit(steps: &Steps, known: &[GroupStatus]) -> Result<Commits, NotDone> {
+    let mut commits = Commits::new();
+    let mut add = |group: &str, place: Place, offset| {
+        commits.entry(group.to_owned()).or_default().insert(place, (offset, String::new()));
     };
     let mut stored = steps.context.control.document(&steps.id, REWINDS)?.unwrap_or_default();
     for group in known.iter().filter(|group| !group.partitions.is_empty()) {
@@ -116,7 +112,7 @@ pub(super) async fn to_commit(
     if !stored.is_empty() {
         for reader in steps.readers_at(Side::Target).await?.into_iter().filter(|reader| !reader.has_members) {
             for Rewind { remote, from, to } in stored.remove(&reader.id).unwrap_or_default() {
-                if reader.offsets.get(&remote).is_some_and(|committed| committed.offset == from) {
+                if reader.offsets.get(&remote) == Some(&from) {
                     add(&reader.id, remote, to);
                 }
             }

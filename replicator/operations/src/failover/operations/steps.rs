@@ -13,11 +13,11 @@ use strait_replicator_flow::flow::OwnerLiveness;
 use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::{Mutex, OnceCell};
 
+use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
 use super::progress::{Leg, application_topics, is_of_applications, selection_of};
-use super::reader::GroupProgress;
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;

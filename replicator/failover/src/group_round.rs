@@ -1,0 +1,227 @@
+//! Decides which offsets a planned move commits for each group, and what its report says about that group.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strait_replicator_core::group::landing::{Landing, Repeats};
+use strait_replicator_core::group::{GroupState, NotSyncedReason};
+
+use crate::report::GroupMove;
+use crate::{Offsets, Place};
+
+/// A group at one side.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Reader {
+    pub id: String,
+    pub has_members: bool,
+    /// Its offsets in the operation's topics.
+    pub offsets: Offsets,
+    /// The text that it has committed with an offset, if any.
+    pub metadata: BTreeMap<Place, String>,
+    /// Why Strait does not move its offsets.
+    pub left_behind: Option<NotSyncedReason>,
+}
+
+impl Reader {
+    pub fn new(id: String, has_members: bool, left_behind: Option<NotSyncedReason>) -> Self {
+        Self { id, has_members, left_behind, ..Self::default() }
+    }
+
+    /// Keeps the offsets that the group has committed since it was `moved`. If the move has left it behind, the report says so already.
+    pub fn retain_late(&mut self, moved: &GroupMove) {
+        self.offsets.retain(|(topic, partition), offset| {
+            moved.is_synced()
+                && moved.offsets.get(topic).and_then(|offsets| offsets.get(partition)) != Some(offset)
+        });
+    }
+}
+
+/// By group and partition: an offset with its metadata.
+pub type Commits = BTreeMap<String, BTreeMap<Place, (i64, String)>>;
+
+/// One attempt to move all groups.
+#[derive(Debug, Default)]
+pub struct Round {
+    pub moves: Vec<GroupMove>,
+    pub commits: Commits,
+    /// Why groups cannot get their offsets yet.
+    pub held: Vec<String>,
+    /// The records that are read again, each with the indexes in `moves` of the groups that read them.
+    repeats: BTreeMap<Place, Vec<(Repeats, Vec<usize>)>>,
+    /// The last unsent offset of each partition at the side that clients move to.
+    last_unsent: Offsets,
+    /// The indexes in `moves` of the groups that continue before such an offset.
+    before_unsent: BTreeSet<usize>,
+}
+
+impl Round {
+    pub fn new(last_unsent: Offsets) -> Self {
+        Self { last_unsent, ..Self::default() }
+    }
+
+    /// `there` is the group at the other side, and `before` what an earlier attempt found. `wanted` has each of its partitions under both
+    /// names, with where it lands.
+    pub fn add(
+        &mut self,
+        reader: &Reader,
+        there: Option<&Reader>,
+        wanted: Vec<(&Place, Place, Landing)>,
+        before: Option<&GroupMove>,
+    ) {
+        let as_moved = |state, reason| GroupMove::new(&reader.id, state, reason, reader.offsets.clone());
+        if let Some(reason) = &reader.left_behind {
+            return self.moves.push(as_moved(GroupState::NotSynced, reason.to_string()));
+        }
+        let was_moved =
+            before.is_some_and(|before| before.skipped == Some(0) && before.has_offsets(&reader.offsets));
+        let has_members = there.is_some_and(|there| there.has_members);
+        let (mut state, mut reason) = (GroupState::Synced, String::new());
+        for (place @ (topic, partition), arrival, landing) in wanted {
+            match landing {
+                Landing::At { offset, repeats } => {
+                    self.add_repeats(place, repeats);
+                    self.before_unsent.extend(
+                        (self.last_unsent.get(&arrival) >= Some(&offset)).then_some(self.moves.len()),
+                    );
+                    // Members that arrived after an earlier attempt have begun at the right offset.
+                    if there.and_then(|there| there.offsets.get(&arrival)) == Some(&offset)
+                        || has_members && was_moved
+                    {
+                        continue;
+                    }
+                    if has_members {
+                        (state, reason) = (GroupState::ActiveAtTarget, "it has members there".to_owned());
+                        continue;
+                    }
+                    let metadata = reader.metadata.get(place).cloned().unwrap_or_default();
+                    self.commits.entry(reader.id.clone()).or_default().insert(arrival, (offset, metadata));
+                }
+                Landing::NotYetCopied { .. } => {
+                    (state, reason) =
+                        (GroupState::NotYetCopied, format!("{topic}-{partition} is still being copied"))
+                }
+                Landing::Unknown if state == GroupState::Synced => {
+                    state = GroupState::NoMapping;
+                    reason = format!(
+                        "the group's offset in {topic}-{partition} cannot be translated, because the offset map does not cover it"
+                    );
+                }
+                Landing::Unknown => {}
+            }
+        }
+        if matches!(state, GroupState::ActiveAtTarget | GroupState::NotYetCopied) {
+            self.held.push(format!("{} ({reason})", reader.id));
+        }
+        let (skipped, read_unsent) =
+            ((state == GroupState::Synced).then_some(0), before.and_then(|before| before.read_unsent));
+        self.moves.push(GroupMove { skipped, read_unsent, ..as_moved(state, reason) });
+    }
+
+    fn add_repeats(&mut self, place: &Place, repeats: Repeats) {
+        if repeats == Repeats::Nothing {
+            return;
+        }
+        let known = self.repeats.entry(place.clone()).or_default();
+        match known.iter_mut().find(|(same, _)| *same == repeats) {
+            Some((_, groups)) => groups.push(self.moves.len()),
+            None => known.push((repeats, vec![self.moves.len()])),
+        }
+    }
+
+    /// The records that groups read again, which only the logs can count.
+    pub fn to_count(&self) -> Vec<(&Place, &Repeats)> {
+        self.repeats
+            .iter()
+            .flat_map(|(place, all)| all.iter().map(move |(repeats, _)| (place, repeats)))
+            .collect()
+    }
+
+    /// The moves, with the records that each group reads again. `counts` answers [`Self::to_count`] in its order.
+    pub fn counted(mut self, counts: &[Option<u64>], leaves_unsent_out: bool) -> Vec<GroupMove> {
+        // A count covers every group that had offsets at the source, so the others have read nothing there.
+        let is_known =
+            self.last_unsent.is_empty() || self.moves.iter().any(|moved| moved.read_unsent.is_some());
+        for (index, moved) in self.moves.iter_mut().enumerate() {
+            let read_unsent = moved.read_unsent.or(is_known.then_some(0));
+            moved.replayed = match leaves_unsent_out {
+                _ if !moved.is_synced() => None,
+                false => read_unsent,
+                // Dropped records stay in the source's log, and `read_unsent` does not say in which partitions the group had read them.
+                true => (read_unsent == Some(0) || !self.before_unsent.contains(&index)).then_some(0),
+            };
+        }
+        for ((_, groups), count) in self.repeats.values().flatten().zip(counts) {
+            for index in groups {
+                let moved = &mut self.moves[*index];
+                moved.replayed = moved.replayed.zip(*count).map(|(sum, count)| sum + count);
+            }
+        }
+        self.moves
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn place() -> Place {
+        ("orders".to_owned(), 0)
+    }
+
+    fn reader(offset: i64, has_members: bool) -> Reader {
+        Reader { offsets: [(place(), offset)].into(), ..Reader::new("billing".to_owned(), has_members, None) }
+    }
+
+    fn at(offset: i64) -> Landing {
+        Landing::At { offset, repeats: Repeats::Nothing }
+    }
+
+    fn add(mut round: Round, there: Option<Reader>, landing: Landing, before: Option<&GroupMove>) -> Round {
+        round.add(&reader(5, false), there.as_ref(), vec![(&place(), place(), landing)], before);
+        round
+    }
+
+    #[test]
+    fn an_offset_is_committed_only_where_the_group_has_no_members() {
+        for (there, landing, state, committed, is_held) in [
+            (None, at(7), "synced", Some(7), false),
+            (Some(reader(9, false)), at(7), "synced", Some(7), false),
+            (Some(reader(7, true)), at(7), "synced", None, false),
+            (Some(reader(9, true)), at(7), "active_at_target", None, true),
+            (None, Landing::NotYetCopied { meanwhile: 3 }, "not_yet_copied", None, true),
+            (None, Landing::Unknown, "no_mapping", None, false),
+        ] {
+            let round = add(Round::default(), there, landing, None);
+            let offset = round.commits.get("billing").map(|offsets| offsets[&place()].0);
+            assert_eq!(
+                (round.moves[0].state.as_str(), offset, !round.held.is_empty()),
+                (state, committed, is_held)
+            );
+        }
+    }
+
+    #[test]
+    fn members_that_arrive_after_an_attempt_keep_their_progress() {
+        let first = add(Round::default(), None, at(7), None);
+        let second = add(Round::default(), Some(reader(9, true)), at(7), first.moves.first());
+        assert!(second.moves[0].is_synced() && second.commits.is_empty());
+    }
+
+    #[test]
+    fn groups_share_a_count_and_an_unknown_one_stays_unknown() {
+        for count in [Some(4), None] {
+            let landing = || Landing::At { offset: 7, repeats: Repeats::Copies(7..20) };
+            let round = add(add(Round::default(), None, landing(), None), None, landing(), None);
+            assert_eq!(round.to_count().len(), 1);
+            assert!(round.counted(&[count], false).iter().all(|moved| moved.replayed == count));
+        }
+    }
+
+    #[test]
+    fn unsent_records_make_the_repeats_unknown_unless_the_group_passes_them() {
+        for (offset, leaves_unsent_out, replayed) in [(8, true, Some(0)), (7, true, None), (8, false, None)] {
+            let round = add(Round::new([(place(), 7)].into()), None, at(offset), None);
+            assert_eq!(round.counted(&[], leaves_unsent_out)[0].replayed, replayed);
+        }
+    }
+}
