@@ -34,6 +34,8 @@ pub mod jump;
 pub mod permissions;
 // What an operation or a drill did, for people and programs.
 pub mod report;
+// What a returning source has lost.
+pub mod repair;
 // Where the reverse flow begins in a partition.
 pub mod reverse_start;
 // Where the target was opened.

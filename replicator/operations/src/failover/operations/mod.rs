@@ -15,6 +15,8 @@ mod created_acls;
 mod clients_moved;
 // Waiting for the copy, and comparing it.
 mod copying;
+// The first record that a source has lost.
+mod damage_search;
 // Topics that were deleted at one side.
 mod deleted_topics;
 // What a drill adds to an operation.

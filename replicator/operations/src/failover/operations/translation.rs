@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Unsent};
+use strait_failover::repair::Repair;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::group::Translated;
 use strait_replicator_core::group::landing::{Evidence, Landing, Question, Repeats};
@@ -16,7 +17,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
 use super::progress::{Leg, Place, READ_AT_ONCE, ends_at, read_from};
-use super::repair::Repair;
+
 use super::steps::Steps;
 use crate::failover::records::first_at;
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, OperationKind};
+use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_core::copy::{StateName, UnansweredRequests};
 use strait_replicator_core::ownership::follows_clean_stop;
@@ -15,9 +16,9 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 
+use super::damage_search::pass;
 use super::outcome::{NotDone, Tried, unchanged};
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from, starts_at};
-use super::repair::{Repair, pass};
 use super::steps::Steps;
 use super::{returned_ranges, settle};
 
