@@ -16,7 +16,7 @@ pub struct Situation<'a> {
     pub is_operation_running: bool,
     /// A flow copies from the destination to the other cluster.
     pub is_destination_copied: bool,
-    /// Clients are back at the source of the configured flow, and nothing is left to settle from their last stay at its target.
+    /// Clients are back at the source of the configured flow, and no failback has to settle their last stay at its target.
     pub is_at_rest: bool,
 }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::operation::OperationKind;
+use crate::report::UnsentPartition;
 use crate::topic_set::TopicSet;
 use crate::way_back::is_moved_pattern;
 
@@ -28,6 +29,9 @@ pub struct Role {
     pub has_unsent: bool,
     /// How many these are, once they were counted. They wait for a decision.
     pub unsent_records: Option<u64>,
+    /// The topics of the source for which that decision was made when they moved there alone.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub settled_topics: BTreeSet<String>,
     /// Set if the flow exists only as the way back of another flow.
     pub derived: Option<DerivedFlow>,
 }
@@ -59,10 +63,28 @@ impl Role {
         let mut changed = self.clone();
         change(&mut changed);
         changed.unsent_records.take_if(|_| !changed.has_unsent);
+        changed.settled_topics.retain(|_| changed.unsent_records.is_some());
         if changed != *self {
             changed.generation = self.generation.saturating_add(1).max(now_ms);
         }
         changed
+    }
+
+    /// Those of the `counted` records of a way back that still wait for a decision.
+    pub fn waiting(&self, mut counted: Vec<UnsentPartition>) -> Vec<UnsentPartition> {
+        counted.retain(|one| {
+            self.derived.is_some()
+                && self.unsent_records.is_some()
+                && !self.settled_topics.contains(&one.topic)
+        });
+        counted
+    }
+
+    /// The flow begins to copy the topics of the `settled` records. Others may be `left` for a later move.
+    pub fn settle(&mut self, settled: &[UnsentPartition], left: &[UnsentPartition]) {
+        self.settled_topics.extend(settled.iter().map(|one| one.topic.clone()));
+        (self.has_unsent, self.unsent_records) =
+            (!left.is_empty(), Some(left.iter().map(|one| one.records).sum()));
     }
 
     /// Whether the flow is only a way back, and is known to have left no records behind.

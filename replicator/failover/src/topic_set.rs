@@ -37,6 +37,11 @@ impl TopicSet {
         self.names.contains(topic) != self.is_open_ended
     }
 
+    /// The same topics under their names at the other cluster.
+    pub fn renamed(&self, name: impl Fn(&String) -> String) -> Self {
+        Self { names: self.names.iter().map(name).collect(), ..*self }
+    }
+
     pub fn complement(self) -> Self {
         Self { is_open_ended: !self.is_open_ended, ..self }
     }

@@ -101,7 +101,7 @@ pub struct Options {
     pub quiet_ms: u64,
     /// A step that makes no progress for this long aborts the operation. If it is too late for that, the step is given up.
     pub step_timeout_ms: u64,
-    /// Of a failback.
+    /// Applies to the records that a failover has left at the cluster to which clients move.
     pub unsent: Unsent,
     /// Copies in the other direction afterwards.
     pub reverse: bool,
@@ -179,6 +179,9 @@ impl OperationKind {
                 CompareRecords,
             ],
         };
+        if self == Self::Promote && options.unsent != Unsent::Ask {
+            steps.insert(1, SettleUnsent);
+        }
         if !options.reverse && self == Self::Promote {
             steps.retain(|step| *step != RunReverse);
         }

@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
 use super::progress::{Offsets, Place, named};
+use super::waiting::Waiting;
 
 use super::rewinds;
 use super::steps::Steps;
@@ -59,12 +60,13 @@ impl Steps {
         let arrived = self.readers_at(from.other()).await?;
         let arrived: BTreeMap<&str, &Reader> =
             arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
-        let last_unsent = findings
-            .unsent
-            .iter()
-            .flatten()
-            .map(|one| ((one.topic.clone(), one.partition), one.last_offset))
-            .collect();
+        let unsent = if from == Side::Source {
+            Waiting::at(self)?.moving
+        } else {
+            findings.unsent.clone().unwrap_or_default()
+        };
+        let last_unsent =
+            unsent.iter().map(|one| ((one.topic.clone(), one.partition), one.last_offset)).collect();
         let mut round = Round::new(last_unsent);
         for reader in
             readers.iter().filter(|reader| !reader.offsets.is_empty() || reader.left_behind.is_some())

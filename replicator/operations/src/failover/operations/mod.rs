@@ -99,6 +99,8 @@ mod third_cluster;
 mod translation;
 // Counting unsent records.
 mod unsent;
+// Unsent records at the target.
+mod waiting;
 // Who may write.
 mod writes;
 

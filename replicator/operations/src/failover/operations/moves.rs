@@ -14,6 +14,7 @@ use tracing::info;
 
 use super::outcome::NotDone;
 use super::steps::Steps;
+use super::waiting::undecided;
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
 use crate::control::Author;
 use crate::failover::reports::REPORT;
@@ -87,7 +88,8 @@ impl FailoverOperations {
         situation.is_operation_running = self.running_of(&inbound).is_some();
         situation.is_destination_copied = self.is_copied_back(&inbound);
         let role = context.control.role(&outbound);
-        situation.is_at_rest = role.is_settled_way_back() && self.is_copied_back(&inbound.reversed());
+        situation.is_at_rest = (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
+            && self.is_copied_back(&inbound.reversed());
         let kind = situation.operation_to(&to);
         let kind = kind.ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
@@ -115,9 +117,7 @@ impl FailoverOperations {
             )),
             OperationKind::Failback if options.unsent == Unsent::Ask && topics.is_empty() => {
                 let unsent = role.unsent_records.filter(|records| *records > 0);
-                unsent.map(|records| {
-                    format!("{records} records exist only at {to}; add `--unsent drop`, `export` or `replay`")
-                })
+                unsent.map(|records| undecided(records, &to))
             }
             _ => None,
         };

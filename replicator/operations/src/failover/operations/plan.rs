@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use strait_failover::operation::{Operation, OperationKind, OperationState, Side, Step};
+use strait_failover::operation::{Operation, OperationKind, Side, Step};
 use strait_failover::readiness::Readiness;
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
@@ -18,7 +18,8 @@ use super::deleted_topics;
 use super::request::{Asked, OperationError};
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
-use crate::failover::reports::REPORT;
+use super::waiting::{Waiting, last_count};
+
 use crate::failover::way_back::with_moved_topics;
 
 /// How long a dry run waits for the lists of topics.
@@ -91,16 +92,6 @@ impl FailoverOperations {
         readiness.map_or_else(|| "not known".to_owned(), |readiness| readiness.loss.describe())
     }
 
-    /// What a reverse has found, if that was the last operation to finish.
-    pub(super) fn last_count(&self, flow: &str) -> Option<Findings> {
-        let last = self
-            .context
-            .reports(flow, REPORT)
-            .into_iter()
-            .find(|report| report.operation.state == OperationState::Done)?;
-        (last.operation.kind == OperationKind::Reverse).then_some(last.findings)
-    }
-
     async fn warning_of_deleted_topics(&self, operation: &Operation) -> Option<String> {
         let steps = Steps::new(self.context.clone(), operation);
         let warning = deleted_topics::warning(&steps);
@@ -146,9 +137,9 @@ impl FailoverOperations {
             .reverse_of(&with_moved_topics(known.clone()), &copied)
             .map_err(OperationError::Target)?;
         let steps = if asked.is_drill {
-            asked.kind.drill_steps(asked.options)
+            asked.kind.drill_steps(scoped.options)
         } else {
-            asked.kind.steps(asked.options)
+            asked.kind.steps(scoped.options)
         };
         let readiness = self.readiness.latest(flow);
         let mut warnings = Vec::from_iter(Surroundings::of(self, &known, asked.kind).doubts());
@@ -167,7 +158,18 @@ impl FailoverOperations {
             }
         }
         if asked.kind == OperationKind::Failback && self.context.control.role(flow).has_unsent {
-            warnings.extend(unsent_choices(&known, self.last_count(flow).as_ref()));
+            warnings.extend(unsent_choices(
+                &known,
+                last_count(&self.context, flow).map(|report| report.findings).as_ref(),
+            ));
+        }
+        if asked.kind == OperationKind::Promote
+            && let Ok(waiting) = Waiting::of(&self.context, &known, &moving)
+        {
+            warnings.extend(unsent_choices(
+                &reverse.flow,
+                Some(&Findings { unsent: Some(waiting.moving), ..Findings::default() }),
+            ));
         }
         if let WayBack::Unfit { reason } = &reverse.way_back {
             warnings.push(format!(

@@ -4,7 +4,9 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use strait_failover::active_side::{ActiveRecord, UnknownSide};
-use strait_failover::operation::{AbortError, Operation, OperationKind, OperationState, Options, Side};
+use strait_failover::operation::{
+    AbortError, Operation, OperationKind, OperationState, Options, Side, Unsent,
+};
 use strait_failover::readiness::Check;
 use strait_failover::role::DerivedFlow;
 use strait_failover::topic_set::TopicSet;
@@ -17,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use super::progress::application_topics;
 use super::steps::Steps;
 use super::third_cluster::{Elsewhere, Surroundings};
+use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION};
 use crate::failover::way_back::{derive, derive_for_role, narrowed, selection_of, with_moved_topics};
@@ -385,6 +388,19 @@ impl FailoverOperations {
         if asked.kind.leaves() == Side::Source && !asked.is_emergency() && !asked.options.force {
             self.check_readiness(&id, asked).await?;
         }
+        let mut options = asked.options;
+        if asked.kind == OperationKind::Promote {
+            match Waiting::of(&self.context, flow, &moving)
+                .map_err(|error| OperationError::Target(error.reason))?
+                .records()
+            {
+                0 => options.unsent = Unsent::Ask,
+                records if asked.is_move && options.unsent == Unsent::Ask => {
+                    return Err(OperationError::Undecided(undecided(records, &flow.target)));
+                }
+                _ => {}
+            }
+        }
         // The clocks of two daemons may differ, but the order of operations must not.
         let earlier = record
             .map(|record| record.operation_started_at_ms)
@@ -407,7 +423,7 @@ impl FailoverOperations {
             already_moved: scoped.already_moved,
             already_returned: scoped.already_returned,
             topics: scoped.topics,
-            ..Operation::new(&id, asked.kind, asked.options, now_ms)
+            ..Operation::new(&id, asked.kind, options, now_ms)
         })
     }
 

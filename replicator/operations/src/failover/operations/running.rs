@@ -20,6 +20,7 @@ use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Leg;
 use super::resumption::pass_returned;
 use super::steps::Steps;
+use super::waiting::Waiting;
 use super::{deleted_topics, settle};
 use crate::control::Edit;
 use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
@@ -154,6 +155,14 @@ impl Steps {
         };
         let is_failback = operation.kind == OperationKind::Failback;
         if self.is_partial()
+            && operation.kind == OperationKind::Promote
+            && operation.others_at_target() == TopicSet::NONE
+        {
+            // The reverse flow is about to be narrowed to the moving topics, and a repair needs the names of all.
+            self.halt(&reverse).await?;
+            self.finish_repair_of(&id).await?;
+        }
+        if self.is_partial()
             && operation.state == OperationState::Running
             && operation.others_at_target() != TopicSet::NONE
         {
@@ -254,9 +263,11 @@ impl Steps {
         }
         if let Some(findings) = findings {
             age_limits::lift(self, Side::Source, findings).await?;
+            let waiting = Waiting::at(self)?;
+            self.change_role(&reverse.flow, |role| role.settle(&waiting.moving, &waiting.others)).await?;
         }
         self.end_pause(&reverse.flow).await?;
-        self.change_role(&reverse.flow, |role| role.has_unsent = false).await?;
+
         self.release(&reverse.flow, &none).await
     }
 

@@ -39,7 +39,7 @@ impl FailoverOperations {
             return Ok(operation);
         }
         if !asked.topics.is_empty() && self.context.control.is_derived(&id) {
-            return Err(asked.wrong_topics(format!("no topics, because this operation belongs to the reverse flow {id}, whose topics move together")));
+            return Err(asked.wrong_topics(format!("no topics for an operation of the reverse flow {id}; `strait move` can move single topics once both clusters are up to date")));
         }
         let at_target =
             record.filter(|record| record.flow() == id).map_or(TopicSet::NONE, ActiveRecord::at_target);

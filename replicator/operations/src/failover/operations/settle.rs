@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use strait_failover::operation::{Direction, Unsent};
+use strait_failover::operation::{Direction, OperationKind, Unsent};
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_replicator_core::copy::StateName;
 
@@ -12,6 +12,7 @@ use super::outcome::{Done, NotDone, Tried, changed, unchanged};
 use super::progress::{Leg, Offsets, Place, places_of, read_from};
 use super::resumption::pass_returned;
 use super::steps::Steps;
+use super::waiting::Waiting;
 use crate::failover::pair::SWITCH_POINT;
 
 /// The most ranges that a replay leaves out because their keys have newer values. Each is an entry of the ledger.
@@ -44,21 +45,32 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
             let topics = export(steps, &leg, unsent).await?;
             unchanged(format!("{records} records are in {}", topics.join(", ")))
         }
-        Unsent::Replay if unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)) => {
-            Err(NotDone::lasting(
-                "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
-            ))
-        }
-        Unsent::Replay if replays_last(steps)? => {
-            // This fails if too many ranges are outdated, while the failback can still be aborted.
-            outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?;
-            unchanged(format!("{records} records will be copied when {} resumes", steps.id))
-        }
+        Unsent::Replay if let Err(refusal) = check_replayable(&leg, unsent) => Err(refusal),
+        Unsent::Replay if replays_last(steps)? => put_off_replay(steps, Direction::Forward, unsent).await,
         Unsent::Replay if !has_compacted(&leg, unsent).await? => replay(steps, &leg, findings).await,
         Unsent::Replay => changed(format!(
             "{records} records will be replayed after writes to the target are blocked, because some topics are compacted"
         )),
     }
+}
+
+pub(super) fn check_replayable(leg: &Leg, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
+    match unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)) {
+        true => Err(NotDone::lasting(
+            "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
+        )),
+        false => Ok(()),
+    }
+}
+
+/// Leaves the replay to the flow. This fails if too many ranges are outdated, while the move can still be aborted.
+pub(super) async fn put_off_replay(steps: &Steps, direction: Direction, unsent: &[UnsentPartition]) -> Tried {
+    outdated_ranges(steps, direction, ranges_of(unsent)).await?;
+    let records: u64 = unsent.iter().map(|one| one.records).sum();
+    unchanged(format!(
+        "{records} records will be copied when {} resumes",
+        steps.flow_of(direction).await?.id()
+    ))
 }
 
 /// Replays what `settle` has put off. Only while the target accepts no writes is it known which keys have newer values there.
@@ -152,11 +164,19 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
     })
 }
 
-/// Prepares a reverse flow that a failover once stopped. Its unsent records are at the active cluster now, so they are copied without a
-/// question, except for those whose keys have newer values at its target.
+/// Prepares a reverse flow that a failover once stopped. Its unsent records are at the active cluster now, so they are copied, except
+/// for those that the user has dropped and those whose keys have newer values at its target.
 pub(super) async fn skip_outdated_back(steps: &Steps, findings: &mut Findings) -> Result<(), NotDone> {
     let (back, point) = (steps.leg(Direction::Back).await?, steps.switch_point()?);
-    let (stored, places) = (back.stored().await?, places_of(&back.source, &back.topics().await?).await);
+    let (stored, mut places) = (back.stored().await?, places_of(&back.source, &back.topics().await?).await);
+    if steps.asked.kind == OperationKind::Promote
+        && matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
+    {
+        let dropped = Waiting::at(steps)?.moving;
+        let settled = BTreeSet::from_iter(dropped.iter().map(place_of));
+        places.retain(|place| !settled.contains(place));
+        skip(&back, ranges_of(&dropped)).await?;
+    }
     let unsent = places.into_iter().filter_map(|place| {
         let from = stored.get(&place).map_or(0, |position| position.source_offset);
         let reopened_at = point.end_of(&place.0, place.1).filter(|end| *end > from)?;

@@ -37,7 +37,7 @@ pub(super) struct Translation {
     recreated: BTreeSet<String>,
     /// Known once a promote has opened the target: producers may have written beyond it.
     opened_at: Option<SwitchPoint>,
-    /// A failback drops or exports the records that never reached the target, so no group has to read them.
+    /// The move drops or exports the records that a failover has left unsent, so no group has to read them.
     pub(super) leaves_unsent_out: bool,
 }
 
@@ -54,7 +54,7 @@ impl Translation {
                 .filter(|point| !is_back && point.operation == steps.asked.id),
             repair: steps.pending_repair()?.filter(|_| is_back),
             recreated: if is_back { steps.recreated_topics().await? } else { BTreeSet::new() },
-            leaves_unsent_out: is_back && matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
+            leaves_unsent_out: matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export),
         })
     }
 

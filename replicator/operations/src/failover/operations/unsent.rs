@@ -29,7 +29,8 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let (topics, producers) = (leg.topics().await?, Arc::new(leg.producers_at_source().await?));
     let ends = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
     await_transactions(leg, &topics, &ends, &producers).await?;
-    let late_batches = rule_out_late_batches(steps, leg).await;
+    let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
+    let late_batches = rule_out_late_batches(leg, record.map_or(0, |record| record.since_ms)).await;
     let repair = steps.find_damage(leg).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
     let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
@@ -104,13 +105,12 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
 
 /// Fails while a batch from before the failover may still reach the target. If its records were left out as unsent, the next records
 /// would get its sequence numbers, and the flow would take them for copied.
-async fn rule_out_late_batches(steps: &Steps, leg: &Leg) -> Result<(), NotDone> {
-    let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
-    let waited_ms = unix_ms().abs_diff(record.map_or(0, |record| record.since_ms));
+pub(super) async fn rule_out_late_batches(leg: &Leg, stopped_at_ms: i64) -> Result<(), NotDone> {
+    let waited_ms = unix_ms().abs_diff(stopped_at_ms);
     let state = leg.target_state().await?;
     let mut shards = state.all_lease_renewals().filter_map(|(shard, _)| shard.parse::<Shard>().ok());
     if waited_ms >= UnansweredRequests::LONGEST_DELAY_MS
-        || shards.all(|shard| shard.flow != steps.id || follows_clean_stop(&state, &shard))
+        || shards.all(|shard| shard.flow != leg.flow.id() || follows_clean_stop(&state, &shard))
     {
         return Ok(());
     }
