@@ -1,5 +1,7 @@
 //! A topic has one active cluster, however many flows copy it. So a move must begin at the cluster where the topic's clients work.
 
+use std::collections::BTreeSet;
+
 use crate::active_side::ActiveRecord;
 
 /// A configured flow that copies a topic to or from the cluster that a move is to leave, its *origin*.
@@ -54,6 +56,20 @@ pub fn towards_clients<'a>(links: &[Link<'a>], destination: &str) -> Option<Link
             && matches!(link.last_move, Some((false, since_ms)) if Some(since_ms) > arrived_at_ms)
     });
     departure.or_else(|| others.find(|link| link.kind == LinkKind::Inbound && arrived_at_ms.is_none()))
+}
+
+/// The other clusters that the records of a pair reach. `flows` has the source and the target of each flow.
+pub fn downstream<'a>(
+    pair: [&'a str; 2],
+    flows: impl Iterator<Item = (&'a str, &'a str)> + Clone,
+) -> BTreeSet<String> {
+    let (mut reached, mut unvisited) = (BTreeSet::new(), Vec::from(pair));
+    while let Some(cluster) = unvisited.pop() {
+        let targets = flows.clone().filter(|(source, _)| *source == cluster).map(|(_, target)| target);
+        unvisited
+            .extend(targets.filter(|target| !pair.contains(target) && reached.insert((*target).to_owned())));
+    }
+    reached
 }
 
 #[cfg(test)]
@@ -123,5 +139,11 @@ mod tests {
         assert_eq!(last_move(Inbound, "east", ("east.orders", "orders")), Some((true, 7)));
         assert_eq!(last_move(Inbound, "east", ("east.prices", "prices")), Some((false, 7)));
         assert_eq!(last_move(Outbound, "west", ("orders", "east.orders")), Some((false, 7)));
+    }
+
+    #[test]
+    fn the_records_of_a_pair_reach_the_end_of_a_chain() {
+        let flows = [("c", "d"), ("a", "b"), ("b", "c"), ("d", "a"), ("e", "a")];
+        assert_eq!(Vec::from_iter(downstream(["a", "b"], flows.into_iter())), ["c", "d"]);
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use strait_failover::active_side::{ActiveRecord, StoredRecord, UnknownSide};
 use strait_failover::operation::Operation;
 use strait_failover::switch_point::SwitchPoint;
+use strait_failover::third_cluster::downstream;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::state_topic::DamagedDocument;
@@ -87,15 +88,13 @@ impl FailoverContext {
         self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await
     }
 
-    /// The other clusters to which flows copy from either cluster of a pair.
+    /// The other clusters that get copies from either cluster of a pair, directly or along a chain.
     pub(super) fn third_clusters(&self, flow: &Flow) -> BTreeSet<String> {
-        let (pair, applied) = ([&flow.source, &flow.target], self.control.applied_flows());
-        applied
-            .flows
-            .iter()
-            .filter(|other| pair.contains(&&other.source) && !pair.contains(&&other.target))
-            .map(|other| other.target.clone())
-            .collect()
+        let applied = self.control.applied_flows();
+        downstream(
+            [&flow.source, &flow.target],
+            applied.flows.iter().map(|other| (&*other.source, &*other.target)),
+        )
     }
 
     /// Stores the record at a third cluster, for a daemon that reaches neither cluster of the pair.

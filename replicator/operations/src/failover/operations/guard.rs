@@ -72,12 +72,11 @@ impl FailoverOperations {
     }
 
     async fn tell_third_clusters(&self, flow: &Flow) -> Result<(), NotDone> {
+        let record = self.context.active_record(flow).ok().flatten();
+        let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0) else {
+            return Ok(());
+        };
         for alias in self.context.third_clusters(flow).iter().filter(|alias| !self.context.is_away(alias)) {
-            let record = self.context.active_record(flow).ok().flatten();
-            let Some(record) = record.filter(|record| record.flow() == flow.id() && record.since_ms > 0)
-            else {
-                break;
-            };
             let told = timeout(ATTEMPT_LIMIT, self.context.tell_third_cluster(alias, flow, &record)).await;
             told.map_err(|error| NotDone::at_cluster(alias, &error))?.map_err(NotDone::not_yet)?;
         }
