@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use strait_client::Cluster;
+use strait_failover::active_side::ActiveRecord;
 use strait_replicator_core::copy::{
     BatchProducer, CopiedTopic, Feed, FlowProducers, Identities, Identity, Origin, OtherWriters,
     ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of, padded_ranges,
@@ -62,7 +63,8 @@ pub(super) struct WritersBeside {
 pub(super) struct Returned {
     /// The topics that flows have copied to the source, by their names at the clusters that they came from.
     pub(super) topics: BTreeSet<String>,
-    pub(super) have_clients_moved: bool,
+    /// Clients have moved between the two clusters, and not all of them work at the target.
+    pub(super) is_target_standby: bool,
 }
 
 /// The ends of a flow that provenance looks at.
@@ -249,9 +251,11 @@ impl Provenance {
             Key::Position { topic, partition: 0, .. } => Some(topic.clone()),
             _ => None,
         });
+        let record: Option<ActiveRecord> = notes::document(source, &flow.pair_id(), "active")?;
+        let is_active = record.is_some_and(|record| record.has_all_at(&flow.target));
         Ok(Some(Returned {
             topics: topics.collect(),
-            have_clients_moved: has_operation_between(source, flow),
+            is_target_standby: has_operation_between(source, flow) && !is_active,
         }))
     }
 

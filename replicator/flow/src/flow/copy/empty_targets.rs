@@ -125,7 +125,7 @@ async fn answers(
         offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
             .await?;
     let until =
-        if returned.have_clients_moved { EmptiedTarget::RefillUntil } else { EmptiedTarget::ReportUntil };
+        if returned.is_target_standby { EmptiedTarget::RefillUntil } else { EmptiedTarget::ReportUntil };
     let answers = questions.iter().filter_map(|question| {
         let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);
         let is_empty = question.keeps_offsets || *target_ends.get(&question.target)? == 0;
