@@ -5,6 +5,7 @@
 //! earlier version can still read the record during a rolling upgrade or after a rollback.
 
 use super::{Alignment, EmptiedTarget, NoticedLoss, Origin, Position, Sequence};
+use crate::copy::LateRange;
 use crate::state_record::StoredPosition;
 
 const SEQUENCE_SHIFT: &str = "#shift";
@@ -87,7 +88,16 @@ impl StoredPosition {
     pub fn with_shifts_of(&self, reverse: &Self) -> Option<Self> {
         let before = self.alignment()?;
         let mut alignment = before.clone();
-        alignment.add_reversed(&reverse.alignment()?.late);
+        // A copy that was made before offsets had to be equal may never have been aligned.
+        let unaligned =
+            (reverse.source_offset != reverse.copy_end() && reverse.target_offset > 0).then(|| {
+                vec![LateRange {
+                    first_offset: 0,
+                    last_offset: reverse.source_offset.max(reverse.target_offset) - 1,
+                    shift: 0,
+                }]
+            });
+        alignment.add_reversed(&reverse.alignment().map(|alignment| alignment.late).or(unaligned)?);
         let old_names = Vec::from_iter(before.to_names());
         let others = self.sequences.iter().filter(|(name, _)| !old_names.contains(name)).cloned();
         let sequences = others.chain(alignment.to_names().map(|name| (name, 1))).collect();

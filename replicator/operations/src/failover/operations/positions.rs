@@ -116,6 +116,11 @@ impl Steps {
                     .unwrap_or_default(),
             }
             .replacing(begun.get(&remote));
+            // The flow that has reported a shift rests from now on. A complete refill repairs it.
+            let shifted = copied
+                .get(place)
+                .filter(|_| !facts.is_recreated && facts.lost.is_none_or(|lost| lost.home > 0));
+            let position = shifted.and_then(|copied| position.with_shifts_of(copied)).unwrap_or(position);
             let (flow, source_cluster_id, (topic, partition)) =
                 (flow.clone(), source_cluster_id.clone(), remote);
             records.push((
