@@ -39,14 +39,30 @@ impl Feed {
 
     /// The record that claims the feed. `source` is the source's state topic.
     pub fn claim(&self, route: &Route, source: &State) -> (Key, Value) {
-        let CopiedTopic { topic, remote_topic_id, .. } = self.of.clone();
-        (self.key(route), Value::Feed(StoredFeed { topic, remote_topic_id, path: self.path(route, source) }))
+        let CopiedTopic { topic, remote_topic, remote_topic_id } = self.of.clone();
+        let returned_from = match self.origin_cluster_id == route.source_cluster_id {
+            true => extends(&topic, &remote_topic).then(|| topic.clone()),
+            false => self.upstream(route, source).and_then(|feed| feed.returned_from.clone()),
+        };
+        (
+            self.key(route),
+            Value::Feed(StoredFeed { topic, remote_topic_id, path: self.path(route, source), returned_from }),
+        )
+    }
+
+    /// The claim of the flow that has brought the records to the source.
+    fn upstream<'a>(&'a self, route: &Route, source: &'a State) -> Option<&'a StoredFeed> {
+        let (_, feed) = feeds_of(source, &self.of.topic).find(|(key, _)| self.is_of_origin(key))?;
+        (self.origin_cluster_id != route.source_cluster_id).then_some(feed)
     }
 
     fn path(&self, route: &Route, source: &State) -> Vec<String> {
-        let upstream = feeds_of(source, &self.of.topic).find(|(key, _)| self.is_of_origin(key));
-        let upstream = upstream.filter(|_| self.origin_cluster_id != route.source_cluster_id);
-        upstream.iter().flat_map(|(_, feed)| &feed.path).chain([&route.flow]).cloned().collect()
+        self.upstream(route, source)
+            .iter()
+            .flat_map(|feed| &feed.path)
+            .chain([&route.flow])
+            .cloned()
+            .collect()
     }
 
     fn is_of_origin(&self, key: &Key) -> bool {
@@ -141,6 +157,27 @@ pub(super) fn circulated<'a>(
             .insert((flow.as_str(), origin_cluster_id.as_str()));
     }
     &passed - &others
+}
+
+/// The flows into the source whose records were produced to the target during a move, but to other topics than those that this flow writes.
+/// In a triangle, the target has a copy of a topic for each path, and clients write to only one of them.
+pub(super) fn from_sibling_topics<'a>(route: &Route, source: &'a State) -> BTreeSet<&'a str> {
+    let (mut siblings, mut others) = (BTreeSet::new(), BTreeSet::new());
+    for record in source.iter_from(first_key("")).take_while(|_| route.extends_names) {
+        let (Key::Feed { flow, origin_cluster_id, remote_topic: topic, .. }, Value::Feed(feed)) = record
+        else {
+            break;
+        };
+        if *origin_cluster_id == route.target_cluster_id {
+            let is_sibling = feed.returned_from.as_ref().is_some_and(|first| !extends(first, topic));
+            if is_sibling { &mut siblings } else { &mut others }.insert(flow.as_str());
+        }
+    }
+    &siblings - &others
+}
+
+fn extends(longer: &str, name: &str) -> bool {
+    longer.len() > name.len() && longer.contains(name)
 }
 
 /// The origins whose records a flow may, or must not, copy to one remote topic.

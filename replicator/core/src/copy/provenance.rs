@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::feeds::{circulated, claims, origins_of_replaced_sources};
+use super::feeds::{circulated, claims, from_sibling_topics, origins_of_replaced_sources};
 use super::identity::{Identities, Identity, Origin};
 use super::partition::Delivery;
 use super::route::Route;
@@ -147,11 +147,13 @@ impl FlowProducers {
         producers: &[BatchProducer],
     ) -> Result<Vec<(BatchProducer, Verdict)>, UnpublishedOrigin> {
         let is_returning = returning(&self.route, source, &self.earlier_origins);
-        let flows = published_at(source, &self.route.source_cluster_id).map(|published| {
-            let Published { identity, is_transactional, origin, .. } = published;
-            let origin = if is_returning(&published) { &self.route.target_cluster_id } else { origin };
-            (BatchProducer { producer_id: identity.producer_id, is_transactional }, origin)
-        });
+        let flows = published_at(source, &self.route.source_cluster_id)
+            .filter(|published| published.origin != self.route.target_cluster_id || is_returning(published))
+            .map(|published| {
+                let Published { identity, is_transactional, origin, .. } = published;
+                let origin = if is_returning(&published) { &self.route.target_cluster_id } else { origin };
+                (BatchProducer { producer_id: identity.producer_id, is_transactional }, origin)
+            });
         let flows: BTreeMap<BatchProducer, &str> = flows.collect();
         producers
             .iter()
@@ -224,7 +226,8 @@ fn returning<'a>(
     source: &'a State,
     earlier_origins: &'a BTreeSet<String>,
 ) -> impl Fn(&Published<'_>) -> bool + 'a {
-    let circulated = circulated(route, source, earlier_origins);
+    let (circulated, siblings) =
+        (circulated(route, source, earlier_origins), from_sibling_topics(route, source));
     let (claims, target) = (claims(source), route.target_cluster_id.as_str());
     move |published| {
         // Earlier versions claimed no feeds, but their positions name their source too.
@@ -233,7 +236,7 @@ fn returning<'a>(
         let has_position = source.iter_from(first).next().is_some_and(|(key, _)| {
             matches!(key, Key::Position { flow, source_cluster_id, .. } if flow == published.flow && source_cluster_id == target)
         });
-        published.origin == target
+        published.origin == target && !siblings.contains(published.flow)
             || has_position
             || claims.contains(&(published.flow, target, published.origin))
             || circulated.contains(&(published.flow, published.origin))
@@ -387,5 +390,35 @@ mod tests {
         assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), None));
         verdicts.learn(producers.classify(&source, &[flow]).expect("no third origin"));
         assert_eq!((verdicts.of(application), verdicts.of(flow)), (Some(OWN), Some(Verdict::Return)));
+    }
+
+    #[test]
+    fn records_of_a_move_return_to_their_cluster_only_for_another_topic() {
+        let pass = |route: Route, topic: &str, remote_topic: &str, source: &State| {
+            let of = crate::copy::CopiedTopic {
+                topic: topic.to_owned(),
+                remote_topic: remote_topic.to_owned(),
+                remote_topic_id: Default::default(),
+            };
+            let (key, claim) =
+                crate::copy::Feed { of, origin_cluster_id: "north".to_owned() }.claim(&route, source);
+            State::restored(vec![
+                route.producer_record("north", identity(4)),
+                (key, Value::decode(claim.encode()).unwrap()),
+            ])
+        };
+        for (produced_to, extends_names, verdict) in [
+            ("east.orders", true, OWN),
+            ("east.orders", false, Verdict::Return),
+            ("west.east.orders", true, Verdict::Return),
+            ("orders", true, Verdict::Return),
+        ] {
+            let east = pass(route("north", "east"), produced_to, "orders", &State::default());
+            let west = pass(route("east", "west"), "orders", "east.orders", &east);
+            let producers =
+                FlowProducers::new(Route { extends_names, ..route("west", "north") }, Delivery::Once);
+            let asked = BatchProducer { producer_id: 4, is_transactional: false };
+            assert_eq!(producers.classify(&west, &[asked]), Ok(vec![(asked, verdict)]), "{produced_to}");
+        }
     }
 }

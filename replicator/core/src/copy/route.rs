@@ -14,6 +14,8 @@ pub struct Route {
     pub flow: String,
     pub source_cluster_id: String,
     pub target_cluster_id: String,
+    /// Each remote topic has the name of its source topic with a prefix or a suffix.
+    pub extends_names: bool,
 }
 
 impl Route {

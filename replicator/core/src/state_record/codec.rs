@@ -130,6 +130,10 @@ impl<'a> Reader<'a> {
         Ok(bytes)
     }
 
+    pub(crate) fn has_more(&self) -> bool {
+        self.at < self.bytes.len()
+    }
+
     pub(crate) fn finish(self) -> Result<(), StateRecordError> {
         match self.bytes.len() - self.at {
             0 => Ok(()),

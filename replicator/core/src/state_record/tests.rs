@@ -255,7 +255,12 @@ fn earlier_releases_leave_remote_topics_out() {
 #[test]
 fn clean_stops_and_feeds_have_golden_bytes_that_earlier_releases_leave_out() {
     let text = |text: &str| text.to_owned();
-    let feed = StoredFeed { topic: text("t"), remote_topic_id: Uuid([0x11; 16]), path: vec![text("f")] };
+    let feed = StoredFeed {
+        topic: text("t"),
+        remote_topic_id: Uuid([0x11; 16]),
+        path: vec![text("f")],
+        returned_from: None,
+    };
     let table = [
         (
             (Key::CleanStop { flow: text("f") }, text("0d0166")),

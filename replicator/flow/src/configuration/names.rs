@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::copy;
+use strait_replicator_core::copy::Route;
 use strait_replicator_core::rename::ReplicationPolicy;
 use strait_replicator_core::selection::TopicFilter;
 
@@ -129,6 +130,14 @@ impl Flow {
     /// which records are copies.
     pub fn has_producer_id(&self) -> bool {
         self.delivery != Delivery::AtLeastOnce || kept_name(self).is_some()
+    }
+
+    /// The flow between the clusters that have these ids.
+    pub fn route(&self, source_cluster_id: String, target_cluster_id: String) -> Route {
+        let extends_names = matches!(self.rename, Rename::Default | Rename::Template)
+            && self.remote_topic_names.is_empty()
+            && kept_name(self).is_none();
+        Route { flow: self.id(), source_cluster_id, target_cluster_id, extends_names }
     }
 
     /// How the rules of the copy treat what the target holds beyond a position.

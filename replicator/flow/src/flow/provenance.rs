@@ -78,11 +78,7 @@ pub(super) struct FlowClusters {
 
 impl FlowClusters {
     pub(super) fn route(&self, flow: &Flow) -> Route {
-        Route {
-            flow: flow.id(),
-            source_cluster_id: self.source_cluster_id.clone(),
-            target_cluster_id: self.target_cluster_id.clone(),
-        }
+        flow.route(self.source_cluster_id.clone(), self.target_cluster_id.clone())
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::copy::{Beginning, Loss, Position, Route, StateName};
+use strait_replicator_core::copy::{Beginning, Loss, Position, StateName};
 use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
 use strait_wire::ids::Uuid;
@@ -253,11 +253,10 @@ impl Planner {
     }
 
     fn record(&self, name: &TopicPartition, position: &Position) -> (Key, Value) {
-        let route = Route {
-            flow: self.context.flow.id(),
-            source_cluster_id: self.context.source_cluster_id.clone(),
-            target_cluster_id: self.context.target_cluster_id.clone(),
-        };
+        let route = self
+            .context
+            .flow
+            .route(self.context.source_cluster_id.clone(), self.context.target_cluster_id.clone());
         let origins = std::slice::from_ref(&route.source_cluster_id);
         route.position_record(name, position, origins, self.context.generation)
     }

@@ -10,7 +10,7 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::Direction;
 use strait_failover::returned_range::{CopyEnd, ReturnedRange};
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_core::copy::{OtherWriters, Route};
+use strait_replicator_core::copy::OtherWriters;
 use strait_replicator_flow::configuration::Delivery;
 use strait_replicator_flow::last_failure::LastFailure;
 use strait_replicator_flow::partition_reader::{Leader, PartitionReader};
@@ -73,11 +73,7 @@ impl<'a> Ranges<'a> {
             (end.offset > position).then_some((place, (range, end)))
         });
         let partitions = partitions.collect();
-        let route = Route {
-            flow: leg.flow.id(),
-            source_cluster_id: leg.source_id().await?,
-            target_cluster_id: leg.target.cluster_id().unwrap_or_default(),
-        };
+        let route = leg.flow.route(leg.source_id().await?, leg.target.cluster_id().unwrap_or_default());
         // A flow publishes its producer id before it writes, so this is read after its positions.
         let returning =
             OtherWriters::of(&route, &*leg.source_state().await?, &*leg.target_state().await?).at_source;
