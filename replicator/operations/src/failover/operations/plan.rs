@@ -142,7 +142,13 @@ impl FailoverOperations {
             asked.kind.steps(scoped.options)
         };
         let readiness = self.readiness.latest(flow);
-        let mut warnings = Vec::from_iter(Surroundings::of(self, &known, asked.kind).doubts());
+        let surroundings = Surroundings::of(self, &known, asked.kind);
+        let mut warnings = Vec::from_iter(surroundings.doubts());
+        if refused.is_none() {
+            warnings.extend(
+                surroundings.moving_elsewhere(&scoped, &copied).await.first().map(|one| one.warning()),
+            );
+        }
         warnings.extend(deleted);
         if asked.kind == OperationKind::Failover {
             let loss = self.estimated_loss(flow);

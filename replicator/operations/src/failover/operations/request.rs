@@ -334,25 +334,19 @@ impl FailoverOperations {
         let scoped = self.scoped(flow, asked, record.as_ref(), copied).await?;
         let (topics, moving) = (&scoped.topics, scoped.moving());
         self.check_turn(flow, asked, &scoped, record.as_ref())?;
-        if asked.kind != OperationKind::Reverse {
-            let moving = copied.iter().filter(|(topic, _)| moving.contains(topic));
-            let moving = Vec::from_iter(
-                moving
-                    .map(|(topic, remote)| if asked.kind.leaves() == Side::Source { topic } else { remote }),
-            );
-            asked.check_origin(Surroundings::of(self, flow, asked.kind).elsewhere(moving).await)?;
-            if asked.kind == OperationKind::Promote && !asked.options.force {
-                // Another pair may have closed the destination, and only a move of that pair opens it again.
-                let arriving = copied
-                    .iter()
-                    .filter(|(topic, _)| topics.is_empty() || topics.contains(*topic))
-                    .map(|(_, remote)| remote)
-                    .collect();
-                let mut elsewhere =
-                    Surroundings::of(self, flow, OperationKind::Failback).elsewhere(arriving).await;
-                elsewhere.retain(|one| one.have_left);
-                asked.check_origin(elsewhere)?;
-            }
+        asked
+            .check_origin(Surroundings::of(self, flow, asked.kind).moving_elsewhere(&scoped, copied).await)?;
+        if asked.kind == OperationKind::Promote && !asked.options.force {
+            // Another pair may have closed the destination, and only a move of that pair opens it again.
+            let arriving = copied
+                .iter()
+                .filter(|(topic, _)| topics.is_empty() || topics.contains(*topic))
+                .map(|(_, remote)| remote)
+                .collect();
+            let mut elsewhere =
+                Surroundings::of(self, flow, OperationKind::Failback).elsewhere(arriving).await;
+            elsewhere.retain(|one| one.have_left);
+            asked.check_origin(elsewhere)?;
         }
         let reverse = self
             .context

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use strait_failover::operation::{OperationKind, Side};
+use strait_failover::operation::{Operation, OperationKind, Side};
 use strait_failover::third_cluster::{Link, LinkKind, towards_clients};
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::configuration::{Flow, Routes};
@@ -24,6 +24,16 @@ pub(super) struct Elsewhere {
     pub(super) have_left: bool,
     /// That cluster does not answer.
     pub(super) is_lost: bool,
+}
+
+impl Elsewhere {
+    /// For an operation that begins nevertheless.
+    pub(super) fn warning(&self) -> String {
+        let Self { topic, cluster, .. } = self;
+        format!(
+            "the producers of {topic} work at {cluster} or beyond it, so this operation opens a second cluster for that topic; move only consumers, unless {cluster} is lost"
+        )
+    }
 }
 
 /// The flows around the cluster that an operation leaves.
@@ -96,6 +106,23 @@ format!("while clients work at {destination}, they do not get the records that {
     ) -> Option<&'t String> {
         let routes = Routes::new(&self.configured);
         topics.find(|(topic, remote)| routes.hops_back(flow, topic, remote) > Some(1)).map(|(topic, _)| topic)
+    }
+
+    /// The topics of an operation whose clients do not work at the origin.
+    pub(super) async fn moving_elsewhere(
+        &self,
+        operation: &Operation,
+        copied: &CopiedTopics,
+    ) -> Vec<Elsewhere> {
+        if operation.kind == OperationKind::Reverse {
+            return Vec::new();
+        }
+        let moving = operation.moving();
+        let names = copied.iter().filter(|(topic, _)| moving.contains(topic));
+        let at_origin = Vec::from_iter(
+            names.map(|(topic, remote)| if operation.kind.leaves() == Side::Source { topic } else { remote }),
+        );
+        self.elsewhere(at_origin).await
     }
 
     /// Those of the origin's `topics` whose clients do not work there.
