@@ -62,13 +62,7 @@ impl Observer {
     }
 
     pub(super) fn watch_move(&mut self, facts: &mut Facts, asked: Move, id: String) {
-        let moved = facts.topics.iter().filter(|(topic, _)| asked.only.is_none_or(|only| only == **topic));
-        let third_cluster = moved.map(|(_, topic)| topic.producers_at).find(|site| !asked.flow.has(*site));
-        self.running = Some(RunningMove {
-            asked,
-            id,
-            third_cluster: third_cluster.filter(|_| asked.operation != Operation::Reverse),
-        });
+        self.running = Some(RunningMove { asked, id, third_cluster: facts.third_cluster(asked) });
         self.last_report = None;
         facts.moved.extend(
             [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),

@@ -26,6 +26,10 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
         },
         false => asked,
     };
+    if is_warned_of_second_cluster(stage, asked).await {
+        stage.tell_result("(not confirmed, because Strait warns that clients work at a third cluster)");
+        return Ok(());
+    }
     // "If it prints `you must stop the producers yourself` ..."
     if asked.operation != Operation::Failover && stage.facts().setup.authorizer != Authorizer::Standard {
         applications.finish_writing().await?;
@@ -35,6 +39,29 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
         await_cleaner(stage, asked.flow).await?;
     }
     operate(stage, applications, asked).await
+}
+
+/// The command shows the warnings of a dry run before it asks for confirmation. The operator heeds this one only if it is true.
+async fn is_warned_of_second_cluster(stage: &mut Stage, asked: Move) -> bool {
+    if stage.facts().third_cluster(asked).is_none() {
+        return false;
+    }
+    let plan = stage
+        .post(&format!("flows/{}/{}?dry_run=true", asked.flow, asked.operation), options_of(asked))
+        .await;
+    plan.is_ok_and(|plan| plan["warnings"].to_string().contains("opens a second cluster"))
+}
+
+fn options_of(asked: Move) -> Value {
+    // Apache Kafka cannot send clients away, and the broker is to be a model of it.
+    let mut options = json!({ "force": asked.force, "send_clients_away": "never" });
+    if let Some(unsent) = asked.unsent {
+        options["unsent"] = json!(unsent);
+    }
+    if let Some(topic) = asked.only {
+        options["topics"] = json!([format!(".*{topic}.*")]);
+    }
+    options
 }
 
 /// The runbook says to repeat the check of readiness until it passes.
@@ -77,18 +104,11 @@ fn as_answered(asked: Move, answer: &Value) -> Option<Move> {
 
 /// Starts an operation, and checks its report if nothing else happens meanwhile.
 async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) -> Result<()> {
-    let Move { operation, flow, only, unsent, force, is_drill, waits, names_cluster } = asked;
+    let Move { operation, flow, is_drill, waits, names_cluster, .. } = asked;
     let is_alone =
         waits && !is_drill && !applications.are_at_work() && stage.observer.running_move().is_none();
     let before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
-    // Apache Kafka cannot send clients away, and the broker is to be a model of it.
-    let mut options = json!({ "force": force, "send_clients_away": "never" });
-    if let Some(unsent) = unsent {
-        options["unsent"] = json!(unsent);
-    }
-    if let Some(topic) = only {
-        options["topics"] = json!([format!(".*{topic}.*")]);
-    }
+    let options = options_of(asked);
     let mode = if operation == Operation::Promote { json!("switchover") } else { json!(operation) };
     let answer = match is_drill {
         true => {

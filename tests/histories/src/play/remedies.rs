@@ -75,6 +75,18 @@ impl Remedies {
         Ok(has_tried)
     }
 
+    /// A report has warned that a third cluster's records do not arrive while clients are away. They must arrive after the failback.
+    pub(super) async fn end_interruption(
+        &mut self,
+        stage: &mut Stage,
+        applications: &mut Applications,
+    ) -> Result<bool> {
+        let was_warned =
+            stage.facts().notes.iter().any(|note| note.contains("they do not get the records that"));
+        self.needs_failback = was_warned && self.attempt("end the interruption".to_owned()).is_some();
+        self.fail_back(stage, applications).await
+    }
+
     /// Accepts a cluster that was rebuilt with a new id.
     async fn restart_flow(&mut self, stage: &mut Stage) -> bool {
         let is_advised = |flow: &FlowStatus| {

@@ -54,7 +54,9 @@ pub(super) async fn settle(
     let mut has_written_again = false;
     loop {
         let is_overdue = stage.now() > changed_at + PATIENCE;
-        if remedies.try_next(stage, applications).await? {
+        if remedies.try_next(stage, applications).await?
+            || is_overdue && remedies.end_interruption(stage, applications).await?
+        {
             changed_at = stage.now();
         } else if is_overdue && awaits_next_record(stage) && !std::mem::replace(&mut has_written_again, true)
         {
