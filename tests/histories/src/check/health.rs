@@ -153,7 +153,16 @@ pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Opt
 
 /// Whether the partition says that another flow brings the same records, and the flows do have two paths to its remote topic.
 pub(crate) fn is_second_path(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -> bool {
-    let (flows, says) = (&facts.setup.flows, |text| stopped.detail.contains(text));
+    let (mut flows, says) = (facts.setup.flows.clone(), |text| stopped.detail.contains(text));
+    let moved = facts
+        .setup
+        .flows
+        .iter()
+        .filter(|one| facts.moved.contains(&one.pair) && !facts.setup.is_two_way(one.pair));
+    flows.extend(moved.cloned().map(|mut back| {
+        back.pair = back.pair.reversed();
+        back
+    }));
     // The clusters whose records come through a flow, without passing its target first. For a target with a new id, the records that
     // passed its predecessor are new.
     let upstream = |last: Pair| {
