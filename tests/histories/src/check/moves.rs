@@ -15,6 +15,8 @@ const READY_TIME: Duration = Duration::from_secs(20);
 pub(crate) struct BeforeMove {
     asked: Move,
     should_pass: bool,
+    /// Both clusters are up to date, so `strait move --topics` has to work in either direction.
+    should_take_topics: bool,
     /// For each group and topic, the records that it was going to read again anyway.
     rereads: BTreeMap<(Group, Topic), usize>,
     /// The records that the flow's source has accepted, and that Strait has neither copied nor named.
@@ -43,13 +45,18 @@ impl BeforeMove {
         Self {
             asked,
             should_pass: should_pass(facts, asked),
+            should_take_topics: asked.names_cluster
+                && asked.operation != Operation::Failover
+                && !facts.has(Circumstance::TwoWay)
+                && facts.calm.has_lasted(READY_TIME, facts.now)
+                && facts.status.flows.iter().all(|(_, flow)| flow.next_operation().is_none()),
             rereads: facts.readers.keys().map(at_home).collect(),
             unsent,
         }
     }
 
     pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
-        self.should_pass.then(|| {
+        (self.should_pass || self.should_take_topics && reason.contains("expected no topics")).then(|| {
             Failure::new(
                 Symptom::HealthyMoveFailed,
                 format!("the {} was refused: {reason}", self.asked.operation),

@@ -98,7 +98,8 @@ async fn chosen_by_strait(stage: &mut Stage, asked: Move) -> Option<Move> {
 
 fn as_answered(asked: Move, answer: &Value) -> Option<Move> {
     let (operation, flow) = (answer["kind"].as_str()?.parse().ok()?, Pair::parse(answer["flow"].as_str()?)?);
-    let unsent = (operation == Operation::Failback).then(|| asked.unsent.unwrap_or(Unsent::Export));
+    let unsent = matches!(operation, Operation::Failback | Operation::Promote)
+        .then(|| asked.unsent.unwrap_or(Unsent::Export));
     Some(Move { operation, flow, unsent, ..asked })
 }
 
@@ -107,7 +108,7 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
     let Move { operation, flow, is_drill, waits, names_cluster, .. } = asked;
     let is_alone =
         waits && !is_drill && !applications.are_at_work() && stage.observer.running_move().is_none();
-    let before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
+    let mut before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
     let options = options_of(asked);
     let mode = if operation == Operation::Promote { json!("switchover") } else { json!(operation) };
     let answer = match is_drill {
@@ -124,6 +125,8 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
         Ok(started) => {
             let id = started["id"].as_str().unwrap_or_default().to_owned();
             let asked = as_answered(asked, &started).unwrap_or(asked);
+            // Single topics can move by another operation than all of them would.
+            before = before.map(|_| BeforeMove::new(&stage.facts(), asked));
             stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
         }
         Err(problem) => return stage.fail(before.and_then(|before| before.check_refusal(&problem))),
