@@ -41,6 +41,11 @@ impl<'a> Link<'a> {
         });
         Self { cluster, kind, last_move }
     }
+
+    /// The same link while an operation is taking the topic's clients from the origin to its cluster.
+    pub fn departing(self) -> Self {
+        Self { last_move: Some((false, i64::MAX)), ..self }
+    }
 }
 
 /// The link that leads to the topic's clients, if they do not work at the origin of a move to `destination`.

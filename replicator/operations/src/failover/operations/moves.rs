@@ -94,6 +94,12 @@ impl FailoverOperations {
         let kind = kind.ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
         })?;
+        if let Some(Operation { flow, kind, .. }) = self
+            .running_of(&inbound)
+            .filter(|_| kind == OperationKind::Promote && context.applied_flow(&inbound.id()).is_none())
+        {
+            return Err(OperationError::Running { flow, kind });
+        }
         let flow = if kind == OperationKind::Failback { outbound } else { inbound.id() };
         // Only a reverse looks for records that the source has lost, and a promote would start the reverse flow behind them.
         let leaving = context.control.role(&inbound.id());

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::third_cluster::{Link, LinkKind, towards_clients};
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::configuration::{Flow, Routes};
@@ -134,10 +134,18 @@ format!("while clients work at {destination}, they do not get the records that {
         let names = join_all(Vec::from_iter(links.iter().map(|(flow, _)| self.names(flow, &topics)))).await;
         let records =
             Vec::from_iter(links.iter().map(|(flow, _)| self.operations.context.active_record(flow)));
+        let running = Vec::from_iter(links.iter().map(|(flow, _)| {
+            self.operations
+                .running_of(flow)
+                .filter(|operation| {
+                    operation.state == OperationState::Running && operation.kind != OperationKind::Reverse
+                })
+                .map(|operation| (operation.moving(), operation))
+        }));
         let routes = Routes::new(&self.configured);
         let found = topics.into_iter().filter_map(|topic| {
-            let of_topic =
-                links.iter().zip(&names).zip(&records).filter_map(|(((flow, cluster), names), record)| {
+            let of_topic = links.iter().zip(&names).zip(records.iter().zip(&running)).filter_map(
+                |(((flow, cluster), names), (record, running))| {
                     let (name, record) = (names.get(topic)?, record.as_ref().ok()?);
                     let kind = if flow.source == self.origin {
                         LinkKind::Outbound
@@ -146,8 +154,18 @@ format!("while clients work at {destination}, they do not get the records that {
                     } else {
                         LinkKind::Inbound
                     };
-                    Some(Link::new(kind, cluster, (topic, name), record.as_ref()))
-                });
+                    let is_departing = running.as_ref().filter(|_| *cluster != self.destination).is_some_and(
+                        |(moving, operation)| {
+                            let is_from_origin =
+                                (operation.flow == flow.id()) == (flow.source == self.origin);
+                            (operation.kind.leaves() == Side::Source) == is_from_origin
+                                && moving.contains(if is_from_origin { topic } else { name })
+                        },
+                    );
+                    let link = Link::new(kind, cluster, (topic, name), record.as_ref());
+                    Some(if is_departing { link.departing() } else { link })
+                },
+            );
             let link = towards_clients(&Vec::from_iter(of_topic), self.destination)?;
             Some(Elsewhere {
                 topic: topic.clone(),
