@@ -201,6 +201,10 @@ impl Steps {
                 } else {
                     let (write_permissions, needs) =
                         read_at_source(&self.context, &self.leg(leaves.outgoing()).await?).await?;
+                    if leaves == Side::Source && !self.is_partial() {
+                        // A failover that replaces this operation must not grant a right that was revoked just before it.
+                        self.store(WITHHELD, &write_permissions).await?;
+                    }
                     Needs { write_permissions, ..needs }
                 };
                 self.store(FOR_DESTINATION, &(self.asked.id.clone(), needs.clone())).await?;
