@@ -11,6 +11,7 @@ use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
+use tracing::debug;
 
 use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
@@ -127,20 +128,28 @@ impl<'a> Search<'a> {
             self.leg.source_reader(place).offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?;
         let mut search = Bisection::new(start..until);
         while let Some(offset) = search.question() {
-            search.answer(offset, self.probe(place, offset, until).await?);
+            let probe = self.probe(place, offset, until).await?;
+            debug!(
+                topic = place.0,
+                partition = place.1,
+                offset,
+                ?probe,
+                "compared a record of the source with its copy"
+            );
+            search.answer(offset, probe);
         }
         Ok(search.first_replaced())
     }
 
     async fn probe(&self, place: &Place, offset: i64, until: i64) -> Result<Probe, NotDone> {
-        let all = self.leg.copied_reader(place).committed();
-        // A record that the opposite flow has brought counts only at an offset from which this flow has copied one.
+        let all = self.leg.copied_reader(place);
+        // An aborted record, or one that the opposite flow has brought, counts only at an offset from which this flow has copied one.
         let mut record = first_at(&all, offset).await.map_err(NotDone::not_yet)?;
         if let Some(first) = &record
             && (self.leg.flow.keeps_offsets(&place.0)
                 || self.behind_last_kept(place, first.offset).await?.is_none())
         {
-            record = first_at(&all.without(self.copies_at_source.clone()), offset)
+            record = first_at(&all.committed().without(self.copies_at_source.clone()), offset)
                 .await
                 .map_err(NotDone::not_yet)?;
         }
