@@ -211,13 +211,14 @@ impl Steps {
         let mut written = Refill::cut(&*leg.target_state().await?, &self.id, &lost_from)?;
         let (earlier, mut removed) = (leg.stored().await?, Vec::new());
         for (place, damage) in repair.places().filter(|((topic, _), _)| is_moved(topic)) {
-            let Some(topic) = metadata.topics.get(&place.0) else { continue };
-            let position = StoredPosition {
-                generation,
-                source_topic_id: topic.id,
-                leader_epoch: -1,
-                ..StoredPosition::default()
+            let topic_id = metadata.topics.get(&place.0).map(|topic| topic.id);
+            let Some(source_topic_id) =
+                topic_id.or(earlier.get(&place).map(|earlier| earlier.source_topic_id))
+            else {
+                continue;
             };
+            let position =
+                StoredPosition { generation, source_topic_id, leader_epoch: -1, ..StoredPosition::default() };
             // With equal offsets nothing is replayed, and the two logs agree as far as the refill has got.
             let refilled = returned
                 .get(&(leg.remote_topic(&place.0), place.1))
