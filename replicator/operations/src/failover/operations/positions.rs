@@ -199,9 +199,11 @@ impl Steps {
         for name in topics.into_iter().filter(|topic| forward.flow.keeps_offsets(topic)) {
             let Some(topic) = metadata.topics.get(&name) else { continue };
             let remote = forward.remote_topic(&name);
-            for &partition in
-                topic.partitions.keys().filter(|index| !begun.contains_key(&(name.clone(), **index)))
-            {
+            for &partition in topic.partitions.keys().filter(|index| {
+                begun
+                    .get(&(name.clone(), **index))
+                    .is_none_or(|known| !has_begun(known, known.source_topic_id))
+            }) {
                 let copied =
                     returned.get(&(remote.clone(), partition)).filter(|copied| copied.alignment().is_some());
                 let Some(copied) = copied else { continue };
