@@ -31,6 +31,9 @@ impl Steps {
     ) -> Tried {
         use Direction::{Back, Forward};
         let left = operation.kind.leaves();
+        if step == Step::CloseSource && operation.kind != OperationKind::Failover {
+            self.restore_selection().await?;
+        }
         match step {
             Step::Check => self.check(with, findings),
             Step::CloseSource => self.close(Side::Source, operation, findings).await,

@@ -80,6 +80,18 @@ impl Steps {
         Ok(Done { found, has_changed: self.asked.flow_ran })
     }
 
+    /// Takes back what a user has changed in the selection of a derived flow. Its operations move all topics, so they must see them all.
+    pub(super) async fn restore_selection(&self) -> Result<(), NotDone> {
+        let flow = self.configured_flow()?;
+        let changed =
+            ["topics", "topics_exclude"].into_iter().filter(|key| self.change_of(&flow, key).is_some());
+        let unset = Map::from_iter(changed.map(|key| (key.to_owned(), json!(null))));
+        if unset.is_empty() || self.context.control.role(&self.id).derived.is_none() {
+            return Ok(());
+        }
+        self.edit(&self.id, Edit::Change(unset)).await
+    }
+
     /// Lets the flow copy the operation's topics. `prepare` runs first, while nobody writes for the flow.
     pub(super) async fn start_forward(
         &self,
