@@ -49,10 +49,10 @@ impl Identity {
     ///
     /// Clusters count their producer ids from 0, and a producer keeps its id when its client bootstraps at another cluster (KIP-899).
     /// With the id of a flow there, its records would be taken for copies. So the ids of flows are far from all that clusters allocate;
-    /// brokers take any id from a producer without transactions.
-    pub fn set_apart(self, cluster_id: &str) -> Self {
+    /// brokers take any id from a producer without transactions. `owner` names the cluster and the user of the id.
+    pub fn set_apart(self, owner: &str) -> Self {
         let mut hasher = DefaultHasher::new();
-        cluster_id.hash(&mut hasher);
+        owner.hash(&mut hasher);
         let above = i64::try_from(hasher.finish() % ABOVE_ALLOCATED).unwrap_or(0) + 1;
         Self { producer_id: (above << ALLOCATED_BITS) | self.producer_id, ..self }
     }

@@ -288,7 +288,9 @@ pub(super) async fn publish_producer_id(
 ) -> Result<(), StateError> {
     let new = target.init_producer_id().await?;
     let allocated = Identity { producer_id: new.producer_id, producer_epoch: new.producer_epoch };
-    let identity = allocated.set_apart(&route.target_cluster_id);
+    // A cluster that was formatted again under its old id counts from 0 again, while other flows keep their ids.
+    let identity =
+        allocated.set_apart(&format!("{} {} {origin_cluster_id}", route.target_cluster_id, route.flow));
     state.write(vec![route.producer_record(origin_cluster_id, identity)]).await?;
     debug!(flow = %route.flow, producer_id = identity.producer_id, origin_cluster_id, "stored the flow's producer id in the state topic");
     state.catch_up(view, isolation).await?;

@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex as StdMutex, PoisonError};
 use std::time::Duration;
 
+use strait_replicator_core::copy::Identity;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::lease::{self, LeaseTerms};
 use strait_replicator_core::ownership::{TakeOver, follows_clean_stop, living_owner};
 use strait_replicator_core::shares::Shard;
-use strait_replicator_core::state_record::{Key, Owner, State};
+use strait_replicator_core::state_record::{Key, Owner, State, Value};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
@@ -332,7 +333,9 @@ impl Renewed {
         );
         let (is_rebuilt, mut known) = (state.is_rebuilt(&self.view.state).await?, self.view.state.clone());
         if is_rebuilt {
-            known.retain(|key| !matches!(key, Key::Producer { .. } | Key::Feed { .. }));
+            // The flow may already have written to the new topics, and must recognize those batches. No cluster gives out an id that is set apart.
+            let is_set_apart = |key: &Key| matches!(self.view.state.get(key), Some(Value::Producer { producer_id, .. }) if Identity::is_set_apart(*producer_id));
+            known.retain(|key| !matches!(key, Key::Producer { .. } | Key::Feed { .. }) || is_set_apart(key));
         }
         self.view = state.restore(&known, &parts).await?;
         self.restored += 1;
