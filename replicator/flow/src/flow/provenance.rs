@@ -191,6 +191,11 @@ impl Provenance {
         Ok(TopicOrigins::of_state(&self.source_view.state))
     }
 
+    /// Where clients work, as the source's state topic was last read.
+    pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, StateError> {
+        Ok(notes::document(&self.source_view.state, &flow.pair_id(), "active")?)
+    }
+
     /// The leftovers at the source, as its state topic was last read.
     pub(super) fn leftovers(&self, flow: &Flow) -> Result<Leftovers, StateError> {
         Ok(notes::document(&self.source_view.state, &flow.pair_id(), Leftovers::DOCUMENT)?
@@ -247,8 +252,7 @@ impl Provenance {
             Key::Position { topic, partition: 0, .. } => Some(topic.clone()),
             _ => None,
         });
-        let record: Option<ActiveRecord> = notes::document(source, &flow.pair_id(), "active")?;
-        let is_active = record.is_some_and(|record| record.has_all_at(&flow.target));
+        let is_active = self.active_record(flow)?.is_some_and(|record| record.has_all_at(&flow.target));
         Ok(Some(Returned {
             topics: topics.collect(),
             is_target_standby: has_operation_between(source, flow) && !is_active,

@@ -260,6 +260,11 @@ impl Remedies {
                     drop(stage.post(&format!("flows/{flow}/topics/{name}/remove"), Value::Null).await);
                     stage.facts().refused_paths.insert((flow, name.clone()));
                 }
+                (Some(topic), _) if partition.detail.contains("--to-latest`") => {
+                    let command = TopicCommand::ResetToLatest;
+                    stage.tell(Command::Topic { flow, topic, command });
+                    drop(change_topic(stage, flow, topic, command).await);
+                }
                 (_, "refused") => update(stage, &flow.to_string(), &[("on_refused", "skip")]).await,
                 (Some(topic), _) if is_second || state == "shifted" => {
                     let advice =

@@ -130,11 +130,24 @@ impl Planner {
             comparisons.iter().for_each(|comparison| _ = fresh.remove(&comparison.name));
             return Ok(found);
         }
+        // A replay, which belongs to an operation of this flow, leaves outdated values out itself.
+        let flow = &self.context.flow;
+        let record =
+            self.context.provenance.lock().await.active_record(flow).map_err(PlanError::SourceState)?;
+        let is_target_active = record.is_some_and(|record| {
+            record.has_all_at(&flow.target) && record.term > 0 && record.flow() != flow.id()
+        });
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
             let Comparison { name, log, end, predecessors, .. } = comparison;
             let begin = match unsettled {
                 Some(_) => Err(PartitionState::Waiting),
+                None if is_target_active
+                    && matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
+                    && self.would_replace_values(listing, &name).await? =>
+                {
+                    Err(self.outdated_state(&name))
+                }
                 None => self.begins_at(&name, end.map(|(end, _)| end), &predecessors),
             };
             match begin {
@@ -256,6 +269,32 @@ impl Planner {
             name.topic,
             name.partition
         )
+    }
+
+    /// Whether a compacted partition has records that would land among those of the target's own applications.
+    async fn would_replace_values(
+        &self,
+        listing: &Listing,
+        name: &TopicPartition,
+    ) -> Result<bool, PlanError> {
+        if self.remote(name).0 != name.topic || listing.settings.delete_retention_ms(&name.topic).is_none() {
+            return Ok(false);
+        }
+        let returning = self.context.provenance.lock().await.writers_beside().await?.at_source;
+        let source = PartitionReader::new(self.context.source.clone(), name.topic.clone(), name.partition)
+            .committed()
+            .without(returning);
+        Ok(RemoteLog::read(&source).await.ok().is_none_or(|log| log.has_records()))
+    }
+
+    fn outdated_state(&self, name: &TopicPartition) -> PartitionState {
+        let (target, reset) = (&self.context.flow.target, self.reset_command(name));
+        PartitionState::Diverged {
+            detail: format!(
+                "the partition is held because its topic is compacted, and the source's older values would replace those that clients have \
+                 written at {target}. To leave the older values out, run `{reset} --to-latest`"
+            ),
+        }
     }
 
     fn continued_state(&self, name: &TopicPartition, successor: &str) -> PartitionState {
