@@ -66,6 +66,9 @@ impl Looker {
         returning.retain(|topic, _| of_applications.contains(topic.as_str()));
         let way_back = self.way_back.of(context, flow, returning.clone());
         let (writers, copies_back) = (&mut self.writers, reverse::copies_back(way_back));
+        writers.is_watched = context.active_record(flow).is_ok_and(|record| {
+            record.is_some_and(|record| record.source == target && record.has_all_at(source))
+        });
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
         let (
             source_topics,

@@ -36,6 +36,9 @@ pub(super) struct RemotePartition {
 
 #[derive(Default)]
 pub(super) struct Writers {
+    /// Another task reads the target's records to detect a split brain. A producer whose last write is a marker is left to it, because a
+    /// coordinator writes one long after the producer has gone.
+    pub(super) is_watched: bool,
     flows: Option<StateView>,
     /// Producer ids of flows, also of before.
     own: Arc<BTreeSet<i64>>,
@@ -111,7 +114,9 @@ impl Writers {
             known.retain(|producer_id, _| *producer_id < 0);
             let is_ours =
                 |producer_id| self.own.contains(&producer_id) || Identity::is_of_markers(producer_id);
-            for producer in producers.iter().filter(|producer| !is_ours(producer.producer_id)) {
+            for producer in producers.iter().filter(|producer| {
+                !is_ours(producer.producer_id) && (producer.last_sequence >= 0 || !self.is_watched)
+            }) {
                 let at_ms = if producer.last_timestamp < 0 { unix_ms() } else { producer.last_timestamp };
                 known.insert(producer.producer_id, writer(&place, Some(producer.producer_id), at_ms));
             }
