@@ -197,6 +197,10 @@ impl Copied {
         for (origin, sequence) in tail.sequences.iter() {
             self.position.sequences.set(origin, sequence);
         }
+        if delivery == Delivery::Once && self.position.sequences.is_empty() {
+            // Otherwise every start would take the target's end over again, and so overlook a loss.
+            self.position.sequences = Sequences::beginning_at(0);
+        }
         self.position.target_offset = tail.log_end;
         (self.is_changed, self.adopts_sequences) = (true, false);
         // A map that reaches beyond the log's end is of a remote partition that has been deleted since.
