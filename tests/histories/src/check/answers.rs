@@ -115,6 +115,7 @@ pub(crate) struct Report {
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct ReportedOperation {
     pub(crate) kind: Operation,
+    pub(crate) flow: String,
     pub(crate) state: String,
     pub(crate) aborted_because: Option<String>,
     pub(crate) options: Options,

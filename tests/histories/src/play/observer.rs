@@ -112,7 +112,9 @@ impl Observer {
         for flow in self.awaiting_reverse.clone() {
             let report: Option<Report> = rest.get(&format!("flows/{flow}/reports/latest"), "").await?;
             if let Some(report) = report.filter(|report| {
-                report.operation.kind == Operation::Reverse && report.operation.state == "done"
+                report.operation.kind == Operation::Reverse
+                    && report.operation.flow == flow.to_string()
+                    && report.operation.state == "done"
             }) {
                 facts
                     .borrow_mut()
