@@ -240,7 +240,7 @@ pub(crate) struct Facts {
 
     pub(crate) status: Status,
     pub(crate) named: BTreeSet<Named>,
-    /// The notes of all reports.
+    /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
     /// The logs from which records were deleted before Strait had had time to look at them.
     pub(super) hastily_deleted: BTreeSet<LogId>,
@@ -363,6 +363,11 @@ impl Facts {
         let state = self.topic(topic);
         (state.changed_at, state.deleted) = (None, Some((state.producers_at, now)));
         self.each_record(Some(topic), |record| (record.is_optional, record.may_repeat) = (true, true));
+        // Kafka deletes the offsets of groups with their topic.
+        self.readers
+            .iter_mut()
+            .filter(|((_, of), _)| *of == topic)
+            .for_each(|(_, reader)| reader.committed = None);
         self.stay += 1;
     }
 
@@ -384,6 +389,11 @@ impl Facts {
         self.has_missed_topic |= state.changed_at.is_some() && state.copied_at.is_none();
         self.topic(topic).deleted.take_if(|(_, at)| !calm.has_synced(*at));
         self.topic(topic).rights.retain(|_, right| calm.has_synced(right.changed_at));
+        self.forget_unsynced_offsets(topic);
+    }
+
+    pub(crate) fn forget_unsynced_offsets(&mut self, topic: Topic) {
+        let calm = self.calm;
         for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.committed.take_if(|(at, _)| !calm.has_synced(*at));
         }

@@ -52,6 +52,14 @@ pub(crate) fn check_start_of_read(
                 (true, _) if !facts.has(Circumstance::Failover) => {
                     (Symptom::GroupSentEarly, "was sent there before its offset")
                 }
+                // Kafka accepts no offset from outside for a group that has members, so a move can only name a commit that comes this late.
+                (false, false)
+                    if facts.notes.iter().any(|gap| {
+                        gap.starts_with(&format!("group {group} committed at {committed_site} after"))
+                    }) =>
+                {
+                    return None;
+                }
                 (false, false) => (Symptom::GroupLostOffset, "has no offset there"),
                 _ => return None,
             };

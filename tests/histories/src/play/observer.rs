@@ -120,6 +120,7 @@ impl Observer {
                     .borrow_mut()
                     .named
                     .extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+                facts.borrow_mut().notes.extend(report.findings.gaps);
                 self.awaiting_reverse.retain(|other| *other != flow);
             }
         }
@@ -143,7 +144,7 @@ impl Observer {
         let (Some(report), true) = (report, is_answered) else { return Ok(None) };
         let is_done = report.operation.state == "done";
         let facts = &mut *facts.borrow_mut();
-        facts.notes.extend(report.findings.not_covered.iter().cloned());
+        facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         if is_done
             && report.operation.options.unsent.as_deref() == Some("replay")
@@ -265,6 +266,13 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
             return Ok(false);
         };
         let facts = &mut *facts.borrow_mut();
+        // A promote that the failover has replaced may have moved only the producers.
+        if asked.operation == Operation::Failover
+            && active.groups_side != "source"
+            && facts.topics[&topic].consumers_at == flow.source
+        {
+            facts.forget_unsynced_offsets(topic);
+        }
         let state = facts.topic(topic);
         state.is_closed = active.cluster.is_none();
         state.consumers_at = if active.groups_side == "source" { flow.source } else { flow.target };
