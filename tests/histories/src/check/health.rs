@@ -188,6 +188,10 @@ pub(crate) fn check_stop(facts: &Facts, flow: Pair, stopped: &PartitionStatus) -
     use Circumstance::*;
     let causes: &[Circumstance] = match stopped.state.as_str() {
         _ if is_second_path(facts, flow, stopped) => return None,
+        // In a two-way pair, the limits of each cluster are meant for its own applications, and a move leaves them alone.
+        "refused" if stopped.detail.contains("INVALID_TIMESTAMP") && facts.setup.is_two_way(flow) => {
+            &[TimestampLimit]
+        }
         "refused" => &[Oversized],
         // "When retention overtakes a crashed flow" in docs/concepts.md.
         "diverged"
