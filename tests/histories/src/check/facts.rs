@@ -83,6 +83,8 @@ pub(crate) struct Written {
     pub(crate) is_optional: bool,
     /// It may have been destroyed where Strait could not see it.
     pub(crate) may_vanish: bool,
+    /// A daemon has had time to ask for the end of its log.
+    pub(crate) was_measurable: bool,
     /// An operator has asked for it to be copied again.
     pub(crate) may_repeat: bool,
     /// The clusters that have lost it, and that nothing is meant to refill.
@@ -102,6 +104,7 @@ impl Written {
             log,
             offset,
             fate: Fate::Unknown,
+            was_measurable: false,
             at,
             stay,
             key,
@@ -218,6 +221,8 @@ pub(crate) struct Facts {
     /// Like `calm`, but not ended by the trouble of `troubled_topics`.
     pub(crate) calm_elsewhere: Calm,
     pub(crate) troubled_topics: BTreeSet<Topic>,
+    /// Like `calm`, but not ended by a pause or a stopped partition.
+    pub(crate) reachable: Calm,
 
     pub(crate) records: Vec<Written>,
     /// Counts the moves and the damage, after each of which offsets say nothing about the order of records.
@@ -291,6 +296,7 @@ impl Facts {
                 .map(|(one, _)| one)
                 .collect(),
             calm: Calm::default(),
+            reachable: Calm::default(),
             calm_elsewhere: Calm::default(),
             troubled_topics: BTreeSet::new(),
             records: Vec::new(),
@@ -341,6 +347,17 @@ impl Facts {
     pub(crate) fn disturb(&mut self) {
         self.calm.note(false, self.now);
         self.calm_elsewhere.note(false, self.now);
+    }
+
+    /// Notes whether the daemons can ask all clusters for their ends.
+    pub(crate) fn note_reachable(&mut self, is_reachable: bool) {
+        let (now, stay) = (self.now, self.stay);
+        self.reachable.note(is_reachable, now);
+        if self.reachable.has_lasted(SYNC_TIME, now) {
+            self.each_record(None, |record| {
+                record.was_measurable |= record.stay == stay && record.at + SYNC_TIME <= now
+            });
+        }
     }
 
     pub(crate) fn set_right(

@@ -52,6 +52,9 @@ fn reused(facts: &Facts) -> Option<Failure> {
     if !facts.setup.flows.iter().all(|flow| flow.keeps_offsets()) || facts.has(Circumstance::StrayWrite) {
         return None;
     }
+    // No jump can cover a burst that nobody has seen. The reverse must then say that it was too short.
+    let is_reported =
+        facts.notes.iter().any(|gap| gap.contains("did not advance the target's offsets far enough"));
     let mut highest = BTreeMap::new();
     for (id, record) in facts.records.iter().enumerate() {
         if record.fate != Fate::Acknowledged || record.is_optional || record.may_vanish {
@@ -60,7 +63,9 @@ fn reused(facts: &Facts) -> Option<Failure> {
         let earlier: &mut usize = highest.entry((record.topic, record.log.partition)).or_insert(id);
         if facts.records[*earlier].offset < record.offset {
             *earlier = id;
-        } else if facts.records[*earlier].log.site != record.log.site {
+        } else if facts.records[*earlier].log.site != record.log.site
+            && (facts.records[*earlier].was_measurable || !is_reported)
+        {
             let detail = format!("{} does not follow {}", facts.describe(id), facts.describe(*earlier));
             return Some(Failure::new(Symptom::OffsetReused, detail));
         }

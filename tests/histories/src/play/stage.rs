@@ -175,10 +175,11 @@ impl Stage {
 
     fn note_calm(&self) {
         let (now, refusals, mut facts) = (self.now(), self.world.lines.refusals(), self.facts());
-        let is_disturbed = self.is_held_by_operator
-            || self.observer.running_move().is_some()
+        let is_interrupted = self.observer.running_move().is_some()
             || !self.world.stopped().is_empty()
-            || self.world.lines.are_disturbed()
+            || self.world.lines.are_disturbed();
+        let is_disturbed = self.is_held_by_operator
+            || is_interrupted
             || refusals.iter().any(|refusal| refusal.topic.is_none());
         let is_copying = |flow: &check::FlowStatus| {
             ["running", "standby"].contains(&flow.state.as_str()) || flow.is_resting()
@@ -196,6 +197,7 @@ impl Stage {
             facts.topic(topic).copied_at = Some(now);
         }
         facts.calm.note(is_calm, now);
+        facts.note_reachable(!is_interrupted && refusals.is_empty());
         facts.calm_elsewhere.note(!is_disturbed, now);
     }
 
