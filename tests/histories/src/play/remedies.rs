@@ -83,7 +83,9 @@ impl Remedies {
     ) -> Result<bool> {
         let was_warned =
             stage.facts().notes.iter().any(|note| note.contains("they do not get the records that"));
-        self.needs_failback = was_warned && self.attempt("end the interruption".to_owned()).is_some();
+        self.needs_failback = was_warned
+            && stage.facts().refused_paths.is_empty()
+            && self.attempt("end the interruption".to_owned()).is_some();
         self.fail_back(stage, applications).await
     }
 
