@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use strait_replicator_core::copy::{Feed, Route};
 
 use crate::operation::{Operation, OperationState, Side, Superseded};
 use crate::topic_set::TopicSet;
@@ -198,6 +199,17 @@ impl ActiveRecord {
     /// Whether the clients of any topic work at the target.
     pub fn is_away(&self) -> bool {
         self.writes == Some(Side::Target) || !self.moved_topics.is_empty()
+    }
+
+    /// The reverse flow of this pair, if it is to bring the records of a feed to the cluster that clients have left. In a ring, the `route`
+    /// of another flow would bring them too, but a failback depends on the reverse flow.
+    pub fn way_back_of(&self, feed: &Feed, route: &Route) -> Option<String> {
+        let ids = [&self.source, &self.target].map(|alias| self.cluster_ids.get(alias));
+        let is_detour = ids == [Some(&route.target_cluster_id), Some(&feed.origin_cluster_id)]
+            && route.source_cluster_id != feed.origin_cluster_id;
+        let has_moved =
+            feed.of.topic == feed.of.remote_topic && self.sides_of(&feed.of.topic).0 != Some(Side::Source);
+        (is_detour && has_moved).then(|| format!("{}--{}", self.target, self.source))
     }
 
     /// Lets a failover begin where this record has left the clients.

@@ -93,17 +93,22 @@ impl Feed {
 
     /// Why the flow must not copy these records, if another one does.
     pub fn conflict(&self, route: &Route, source: &State, target: &State) -> Option<String> {
-        let (key, rival) = self.rivals(route, target).next()?;
+        let (_, rival) = self.rivals(route, target).next()?;
+        Some(self.second_path(route, source, &rival.path))
+    }
+
+    /// The reason for a refusal, if the flows in `first_path` bring the same records.
+    pub fn second_path(&self, route: &Route, source: &State, first_path: &[String]) -> String {
         let (CopiedTopic { topic, remote_topic, .. }, flow) = (&self.of, &route.flow);
-        Some(format!(
+        format!(
             "the records that were first produced to the cluster {} would reach {remote_topic} twice: through {}, and through {}. \
              Exclude {topic} from {flow}, or give it another remote name. To replace {} instead, name for each partition the offset from which the target \
              lacks records with `strait flow topic reset {flow} {topic} --partition N --to-offset OFFSET`",
             self.origin_cluster_id,
-            rival.path.join(" and then "),
+            first_path.join(" and then "),
             self.path(route, source).join(" and then "),
-            key.flow(),
-        ))
+            first_path.last().map_or("", String::as_str)
+        )
     }
 }
 

@@ -12,6 +12,8 @@ use crate::state_topic::{DamagedDocument, Isolation, StateError, StateTopic, Sta
 const PREFIX: &str = "document/";
 /// A document consists of numbered parts, and a note always fits into the first.
 const SUFFIX: &str = "#0";
+/// The document of a pair that says where its clients work.
+pub(super) const ACTIVE: &str = "active";
 
 /// The settings and documents of all flows at the target, as they were when the planner started.
 #[derive(Default)]
@@ -74,11 +76,8 @@ pub(super) fn parse_all<'a, T: DeserializeOwned>(
 
 /// Whether an operation has ever moved clients between the clusters of a flow, by the state topic of either cluster.
 pub(super) fn has_operation_between(state: &State, flow: &Flow) -> bool {
-    let documents = [
-        key(&flow.pair_id(), "active"),
-        key(&flow.id(), "operation"),
-        key(&flow.reversed().id(), "operation"),
-    ];
+    let documents =
+        [key(&flow.pair_id(), ACTIVE), key(&flow.id(), "operation"), key(&flow.reversed().id(), "operation")];
     documents.iter().any(|document| state.get(document).is_some())
 }
 
@@ -106,4 +105,13 @@ pub(super) fn document<T: DeserializeOwned>(
         _ => None,
     };
     part(0).map(|_| parse_document(owner, name, &String::from_iter((0..).map_while(part)))).transpose()
+}
+
+/// The flows and pairs that have a document of this name.
+pub(super) fn owners<'a>(state: &'a State, name: &str) -> impl Iterator<Item = &'a str> {
+    let first_part = format!("{PREFIX}{name}{SUFFIX}");
+    state
+        .iter()
+        .filter(move |(key, _)| matches!(key, Key::Setting { name, .. } if *name == first_part))
+        .map(|(key, _)| key.flow())
 }

@@ -11,11 +11,12 @@ use strait_replicator_core::copy::{
     ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of, padded_ranges,
 };
 use strait_replicator_core::state_record::Key;
+use strait_replicator_core::state_record::State;
 use strait_replicator_core::topic_origin::TopicOrigins;
 use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::{debug, warn};
 
-use super::notes::has_operation_between;
+use super::notes::{ACTIVE, has_operation_between};
 use super::restart::restart_record;
 use super::{Leftovers, notes};
 use crate::configuration::Flow;
@@ -147,19 +148,50 @@ impl Provenance {
     ) -> Result<Vec<Option<String>>, StateError> {
         let route = self.producers.route().clone();
         let target = &self.target_view.state;
-        let is_free =
-            |feed: &&Feed| !feed.is_claimed(&route, target) && feed.rivals(&route, target).next().is_none();
+        let moves = self.moves_elsewhere(feeds.clone())?;
+        let way_back = |feed: &Feed, target: &State| {
+            moves
+                .iter()
+                .filter(|_| !feed.is_claimed(&route, target))
+                .find_map(|record| record.way_back_of(feed, &route))
+        };
+        let is_free = |feed: &&Feed| {
+            !feed.is_claimed(&route, target)
+                && way_back(feed, target).is_none()
+                && feed.rivals(&route, target).next().is_none()
+        };
         let free = Vec::from_iter(feeds.clone().filter(is_free));
         if !free.is_empty() {
             let claims = free.iter().map(|feed| feed.claim(&route, &self.source_view.state));
             self.target_state.write(claims.collect()).await?;
             self.read_target().await?;
         }
-        let conflict = |feed: &Feed| feed.conflict(&route, &self.source_view.state, &self.target_view.state);
+        let conflict = |feed: &Feed| {
+            let (source, target) = (&self.source_view.state, &self.target_view.state);
+            feed.conflict(&route, source, target)
+                .or_else(|| Some(feed.second_path(&route, source, &[way_back(feed, target)?])))
+        };
         // Another flow claimed these at the same moment, and may already be copying.
         let lost = free.into_iter().filter(|feed| conflict(feed).is_some());
         self.target_state.remove(&Vec::from_iter(lost.map(|feed| feed.key(&route)))).await?;
         Ok(feeds.map(conflict).collect())
+    }
+
+    /// The records of the active side that the source stores, if one of these feeds is new and has passed another cluster.
+    fn moves_elsewhere<'a>(
+        &self,
+        mut feeds: impl Iterator<Item = &'a Feed>,
+    ) -> Result<Vec<ActiveRecord>, StateError> {
+        let (route, source) = (self.producers.route(), &self.source_view.state);
+        if feeds.all(|feed| {
+            feed.origin_cluster_id == route.source_cluster_id
+                || feed.is_claimed(route, &self.target_view.state)
+        }) {
+            return Ok(Vec::new());
+        }
+        let records = notes::owners(source, ACTIVE)
+            .filter_map(|pair| notes::document(source, pair, ACTIVE).transpose());
+        Ok(records.collect::<Result<_, _>>()?)
     }
 
     /// The other flows restart, and find that they are the second path now.
@@ -193,7 +225,7 @@ impl Provenance {
 
     /// Where clients work, as the source's state topic was last read.
     pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, StateError> {
-        Ok(notes::document(&self.source_view.state, &flow.pair_id(), "active")?)
+        Ok(notes::document(&self.source_view.state, &flow.pair_id(), ACTIVE)?)
     }
 
     /// The leftovers at the source, as its state topic was last read.
