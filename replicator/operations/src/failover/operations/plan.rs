@@ -145,9 +145,11 @@ impl FailoverOperations {
         let surroundings = Surroundings::of(self, &known, asked.kind);
         let mut warnings = Vec::from_iter(surroundings.doubts());
         if refused.is_none() {
-            warnings.extend(
-                surroundings.moving_elsewhere(&scoped, &copied).await.first().map(|one| one.warning()),
+            let (origin, destination) = tokio::join!(
+                surroundings.moving_elsewhere(&scoped, &copied),
+                surroundings.closed_at_destination(&scoped, &copied)
             );
+            warnings.extend(origin.first().or(destination.first()).map(|one| one.warning()));
         }
         warnings.extend(deleted);
         if asked.kind == OperationKind::Failover {

@@ -337,16 +337,9 @@ impl FailoverOperations {
         asked
             .check_origin(Surroundings::of(self, flow, asked.kind).moving_elsewhere(&scoped, copied).await)?;
         if asked.kind == OperationKind::Promote && !asked.options.force {
-            // Another pair may have closed the destination, and only a move of that pair opens it again.
-            let arriving = copied
-                .iter()
-                .filter(|(topic, _)| topics.is_empty() || topics.contains(*topic))
-                .map(|(_, remote)| remote)
-                .collect();
-            let mut elsewhere =
-                Surroundings::of(self, flow, OperationKind::Failback).elsewhere(arriving).await;
-            elsewhere.retain(|one| one.have_left);
-            asked.check_origin(elsewhere)?;
+            asked.check_origin(
+                Surroundings::of(self, flow, asked.kind).closed_at_destination(&scoped, copied).await,
+            )?;
         }
         let reverse = self
             .context

@@ -125,6 +125,40 @@ format!("while clients work at {destination}, they do not get the records that {
         self.elsewhere(at_origin).await
     }
 
+    /// The topics of an operation whose clients have left its destination. Only a move of that other pair opens it for them again.
+    pub(super) async fn closed_at_destination(
+        &self,
+        operation: &Operation,
+        copied: &CopiedTopics,
+    ) -> Vec<Elsewhere> {
+        if operation.kind.leaves() == Side::Target {
+            return Vec::new();
+        }
+        let (moving, there) = (
+            operation.moving(),
+            Self {
+                origin: self.destination,
+                destination: self.origin,
+                configured: self.configured.clone(),
+                ..*self
+            },
+        );
+        let arriving = Vec::from_iter(
+            copied
+                .iter()
+                .filter(|(topic, _)| moving.contains(topic))
+                .flat_map(|(topic, remote)| [remote].into_iter().chain(self.is_two_way().then_some(topic))),
+        );
+        let mut found = there.elsewhere(arriving).await;
+        found.retain(|one| one.have_left);
+        found
+    }
+
+    /// Whether producers keep the names of their topics, because both flows of the pair are configured.
+    fn is_two_way(&self) -> bool {
+        self.links().iter().filter(|(_, cluster)| *cluster == self.destination).count() > 1
+    }
+
     /// Those of the origin's `topics` whose clients do not work there.
     pub(super) async fn elsewhere(&self, topics: Vec<&String>) -> Vec<Elsewhere> {
         let links = self.links();
