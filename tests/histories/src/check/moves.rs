@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::answers::PartitionAccount;
 use super::groups::rereads;
+use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Group, Move, Operation, Topic, Unsent};
 
@@ -66,7 +67,10 @@ impl BeforeMove {
 
     pub(crate) fn check_report(&self, facts: &Facts, report: &Report) -> Vec<Failure> {
         let has_passed = report.result == "passed";
-        let failed = (self.should_pass && !has_passed).then(|| {
+        // `offsets.rs` judges whether the jump could have been longer.
+        let is_short_jump = matches!(&report.findings.gaps[..], [gap] if gap.contains(SHORT_JUMP))
+            && report.result == "incomplete";
+        let failed = (self.should_pass && !has_passed && !is_short_jump).then(|| {
             Failure::new(
                 Symptom::HealthyMoveFailed,
                 format!("the {} ended as {}", self.asked.operation, report.summary()),

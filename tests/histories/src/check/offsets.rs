@@ -6,6 +6,9 @@ use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Symptom};
 use crate::history::Topic;
 
+/// A report says this if the source had more offsets than the failover has skipped.
+pub(super) const SHORT_JUMP: &str = "did not advance the target's offsets far enough";
+
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
     let routes = routes(facts);
     let mut unreported =
@@ -53,8 +56,7 @@ fn reused(facts: &Facts) -> Option<Failure> {
         return None;
     }
     // No jump can cover a burst that nobody has seen. The reverse must then say that it was too short.
-    let is_reported =
-        facts.notes.iter().any(|gap| gap.contains("did not advance the target's offsets far enough"));
+    let is_reported = facts.notes.iter().any(|gap| gap.contains(SHORT_JUMP));
     let mut highest = BTreeMap::new();
     for (id, record) in facts.records.iter().enumerate() {
         if record.fate != Fate::Acknowledged || record.is_optional || record.may_vanish {
