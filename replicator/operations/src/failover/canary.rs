@@ -16,7 +16,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::FailoverContext;
-use super::records::first_at;
+use super::records::first_in;
 
 /// The topic and the group of canaries that stay on their side.
 const LOCAL: &str = "__strait_drill";
@@ -122,7 +122,7 @@ async fn commit(cluster: &Cluster, offset: i64) -> Result<(), CanaryError> {
 /// Reads from an offset on until a record has this value. The caller limits the time.
 async fn await_value(reader: &PartitionReader, mut from: i64, value: &str) -> Result<(), CanaryError> {
     loop {
-        match first_at(reader, from).await.map_err(failed)? {
+        match first_in(reader, from..i64::MAX).await.map_err(failed)? {
             Some(record) if record.value.as_deref() == Some(value.as_bytes()) => return Ok(()),
             Some(record) => from = record.offset + 1,
             None => sleep(LOOK_INTERVAL).await,

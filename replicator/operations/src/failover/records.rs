@@ -1,27 +1,40 @@
 //! Single records of both sides.
 
+use std::ops::Range;
+
 use strait_replicator_flow::partition_reader::{PartitionError, PartitionReader};
 use strait_wire::batch::Record;
 
 /// The configs by which a topic refuses old records. Kafka 4.0 has removed the second one.
 pub(super) const AGE_LIMITS: [&str; 2] =
     ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
-/// Batches that are looked through for a record: markers and aborted ones have none.
-const MOST_BATCHES: usize = 20;
+/// So many offsets are read batch by batch.
+const NEAR_OFFSETS: i64 = 4;
 
-/// The first record at an offset or after it; none at the end.
-pub(super) async fn first_at(
+/// The first record in a range of offsets, however many batches without records come before it.
+pub(super) async fn first_in(
     reader: &PartitionReader,
-    offset: i64,
+    offsets: Range<i64>,
 ) -> Result<Option<Record>, PartitionError> {
     let Some(leader) = reader.leader().await? else { return Ok(None) };
-    let mut from = offset;
-    for _ in 0..MOST_BATCHES {
-        let Some(batch) = reader.batch_at(&leader, from).await? else { return Ok(None) };
-        if let Some(found) = batch.records.into_iter().find(|record| record.offset >= offset) {
+    let mut from = offsets.start;
+    while from < offsets.end {
+        // Mostly the record is near, and a whole fetch would be wasted.
+        let batches = match from - offsets.start < NEAR_OFFSETS {
+            true => Vec::from_iter(reader.batch_at(&leader, from).await?),
+            false => reader.batches(&leader, from).await?,
+        };
+        let Some(next) = batches.last().map(|batch| batch.next_offset).filter(|next| *next > from) else {
+            break;
+        };
+        if let Some(found) = batches
+            .into_iter()
+            .flat_map(|batch| batch.records)
+            .find(|record| offsets.contains(&record.offset))
+        {
             return Ok(Some(found));
         }
-        from = batch.next_offset;
+        from = next;
     }
     Ok(None)
 }

@@ -17,7 +17,7 @@ use super::step::{Found, add, told};
 use crate::failover::FailoverContext;
 use crate::failover::canary::{self, CanaryError};
 use crate::failover::readiness::Evaluations;
-use crate::failover::records::{are_same, first_at};
+use crate::failover::records::{are_same, first_in};
 use crate::failover::verification::Verifications;
 
 /// For each step.
@@ -121,15 +121,19 @@ async fn compare(handle: &FlowHandle, flow: &Flow, place: &GroupPartitionStatus)
         PartitionReader::new(cluster.clone(), topic.to_owned(), place.partition).committed()
     };
     let rules = flow.record_rules(&place.topic);
-    let source =
-        first_at(&reader(&handle.source, &place.topic).with_record_rules(rules.clone()), place.source_offset)
-            .await
-            .map_err(told)?;
+    let source = first_in(
+        &reader(&handle.source, &place.topic).with_record_rules(rules.clone()),
+        place.source_offset..i64::MAX,
+    )
+    .await
+    .map_err(told)?;
     let Some(source) = source else { return Ok(false) };
-    let target =
-        first_at(&reader(&handle.target, &place.remote_topic).without_schema_ids(&rules), target_offset)
-            .await
-            .map_err(told)?;
+    let target = first_in(
+        &reader(&handle.target, &place.remote_topic).without_schema_ids(&rules),
+        target_offset..i64::MAX,
+    )
+    .await
+    .map_err(told)?;
     match target {
         Some(target) if are_same(&source, &target) => Ok(true),
         // It was written since and is not copied yet.

@@ -17,7 +17,7 @@ use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_from};
 use super::steps::Steps;
-use crate::failover::records::{are_same, first_at};
+use crate::failover::records::{are_same, first_in};
 
 /// How many offsets from its timestamp on are searched for the original of a record.
 const SEARCHED_OFFSETS: i64 = 100_000;
@@ -144,16 +144,16 @@ impl<'a> Search<'a> {
     async fn probe(&self, place: &Place, offset: i64, until: i64) -> Result<Probe, NotDone> {
         let all = self.leg.copied_reader(place);
         // An aborted record, or one that the opposite flow has brought, counts only at an offset from which this flow has copied one.
-        let mut record = first_at(&all, offset).await.map_err(NotDone::not_yet)?;
+        let mut record = first_in(&all, offset..until).await.map_err(NotDone::not_yet)?;
         if let Some(first) = &record
             && (self.leg.flow.keeps_offsets(&place.0)
                 || self.behind_last_kept(place, first.offset).await?.is_none())
         {
-            record = first_at(&all.committed().without(self.copies_at_source.clone()), offset)
+            record = first_in(&all.committed().without(self.copies_at_source.clone()), offset..until)
                 .await
                 .map_err(NotDone::not_yet)?;
         }
-        let Some(record) = record.filter(|record| record.offset < until) else { return Ok(Probe::Unknown) };
+        let Some(record) = record else { return Ok(Probe::Unknown) };
         let unknown = if self.switch_point.at_ms.is_some_and(|at_ms| record.timestamp > at_ms) {
             Probe::Newer
         } else {
@@ -175,11 +175,10 @@ impl<'a> Search<'a> {
         if !(self.target_start(place).await?..target_end).contains(&at) {
             return Ok(unknown);
         }
-        let copy =
-            first_at(&self.leg.target_reader(place).committed(), at).await.map_err(NotDone::not_yet)?;
-        Ok(copy
-            .filter(|copy| copy.offset == at)
-            .map_or(unknown, |copy| if are_same(&record, &copy) { Probe::Same } else { Probe::Differs }))
+        let copy = first_in(&self.leg.target_reader(place).committed(), at..at + 1)
+            .await
+            .map_err(NotDone::not_yet)?;
+        Ok(copy.map_or(unknown, |copy| if are_same(&record, &copy) { Probe::Same } else { Probe::Differs }))
     }
 
     /// Whether an application's record has an offset to which the opposite flow has copied another record. A way back begins behind
@@ -200,8 +199,8 @@ impl<'a> Search<'a> {
         {
             return Ok(false);
         }
-        let original = first_at(&reader, at).await.map_err(NotDone::not_yet)?;
-        Ok(original.is_some_and(|original| original.offset == at && !are_same(record, &original)))
+        let original = first_in(&reader, at..at + 1).await.map_err(NotDone::not_yet)?;
+        Ok(original.is_some_and(|original| !are_same(record, &original)))
     }
 
     /// A daemon that was killed has copied more than its stored position says, and the source may have lost just these records.

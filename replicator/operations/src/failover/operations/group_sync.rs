@@ -25,7 +25,7 @@ use super::waiting::Waiting;
 use super::rewinds;
 use super::steps::Steps;
 use super::translation::Translation;
-use crate::failover::records::first_at;
+use crate::failover::records::first_in;
 
 /// How long an operation waits for facts about groups that it can do without.
 const KNOWN_LIMIT: Duration = Duration::from_secs(3);
@@ -161,7 +161,7 @@ impl Steps {
                 let has_records = left > MOST_MARKERS
                     || left > 0
                         && !matches!(
-                            first_at(&leg.source_reader(place).committed(), *offset).await,
+                            first_in(&leg.source_reader(place).committed(), *offset..offset + left).await,
                             Ok(None)
                         );
                 if has_records {

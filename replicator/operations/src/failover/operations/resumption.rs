@@ -15,7 +15,7 @@ use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, starts_at};
 use super::returned_ranges;
 use super::steps::Steps;
-use crate::failover::records::first_at;
+use crate::failover::records::first_in;
 
 /// Moves each position over its returned range, unless a record before that range has yet to be copied. The flow must be held.
 pub(super) async fn pass_returned(
@@ -95,7 +95,8 @@ impl Resting {
             return Ok(false);
         }
         let Some(first) = self.unsent.first_kept() else { return Ok(true) };
-        let record = first_at(&leg.source_reader(&self.place), first).await.map_err(NotDone::not_yet)?;
+        let record =
+            first_in(&leg.source_reader(&self.place), first..i64::MAX).await.map_err(NotDone::not_yet)?;
         Ok(record.is_some_and(|record| self.unsent.is_dropped_from(record.offset)))
     }
 }

@@ -19,7 +19,7 @@ use super::outcome::NotDone;
 use super::progress::{Leg, Place, READ_AT_ONCE, ends_at, read_from};
 
 use super::steps::Steps;
-use crate::failover::records::first_at;
+use crate::failover::records::first_in;
 
 /// Records that are read again are counted only in a range of at most this many offsets.
 const MOST_COUNTED_OFFSETS: i64 = 5_000_000;
@@ -171,7 +171,7 @@ impl Translation {
         };
         let next_copy = self.out_map.translate_one(Way::ToTarget, place, original).await?.exact();
         let Some(next_copy) = next_copy.filter(|next_copy| *next_copy > end) else { return Ok(None) };
-        Ok(self.next_offset(self.out.target_reader(place), end).await?.filter(|next| *next < next_copy))
+        self.next_offset(self.out.target_reader(place), end..next_copy).await
     }
 
     /// Whether the next record is a copy that a killed daemon wrote after it had last stored its map.
@@ -180,9 +180,11 @@ impl Translation {
         if switched_at.is_none_or(|switched_at| offset >= switched_at) {
             return Ok(false);
         }
-        let next = self.next_offset(self.out.source_reader(place), offset).await?;
+        let Some(next) = self.next_offset(self.out.source_reader(place), offset..i64::MAX).await? else {
+            return Ok(false);
+        };
         let copies = Arc::new(self.out.producers_at_source().await?);
-        Ok(next != self.next_offset(self.out.source_reader(place).without(copies), offset).await?)
+        Ok(self.next_offset(self.out.source_reader(place).without(copies), next..next + 1).await?.is_none())
     }
 
     /// Whether the first record at or after `offset` is the copy of `original`, so that nothing lies in between.
@@ -191,13 +193,20 @@ impl Translation {
         let Some(copy) = copy.exact() else { return Ok(false) };
         Ok(copy <= offset
             || self
-                .next_offset(self.out.source_reader(place), offset)
+                .next_offset(self.out.source_reader(place), offset..i64::MAX)
                 .await?
                 .is_some_and(|next| next >= copy))
     }
 
-    async fn next_offset(&self, reader: PartitionReader, offset: i64) -> Result<Option<i64>, NotDone> {
-        Ok(first_at(&reader.committed(), offset).await.map_err(NotDone::not_yet)?.map(|record| record.offset))
+    async fn next_offset(
+        &self,
+        reader: PartitionReader,
+        offsets: Range<i64>,
+    ) -> Result<Option<i64>, NotDone> {
+        Ok(first_in(&reader.committed(), offsets)
+            .await
+            .map_err(NotDone::not_yet)?
+            .map(|record| record.offset))
     }
 
     /// Counts the records that a group reads again in a partition; `None` if that is not known or would take too long.
