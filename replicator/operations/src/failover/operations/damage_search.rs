@@ -167,8 +167,13 @@ impl<'a> Search<'a> {
             return Ok(unknown);
         };
         if copied != record.offset {
-            // Unless the ledger explains it, the offset held a marker or an aborted record when the flow passed it.
-            return Ok(if self.is_left_out(place, record.offset) { unknown } else { Probe::Differs });
+            // Unless the ledger explains it, the offset held a marker or an aborted record when the flow passed it. A flow also
+            // passes the copies of an opposite flow that has no producer id, which look like the records of applications.
+            return Ok(if self.is_left_out(place, record.offset) || !self.back_leg.flow.has_producer_id() {
+                unknown
+            } else {
+                Probe::Differs
+            });
         }
         // The target may have lost records too.
         let target_end = self.leg.target_reader(place).uncommitted_end().await.map_err(NotDone::not_yet)?;
