@@ -104,6 +104,12 @@ impl StoredPosition {
         (alignment != before).then(|| Self { sequences, ..self.clone() })
     }
 
+    /// The target offset from which the copy is lost, if the partition has stopped at such a loss.
+    pub fn lost_at_target(&self) -> Option<i64> {
+        let loss = NoticedLoss::from_names(self.sequences.iter().map(|(name, _)| name.as_str()));
+        loss.lost_from.into_iter().chain(loss.short_end).min()
+    }
+
     /// The sum of the sequences of all origins. `None` if the position has none.
     pub fn total_sequence(&self) -> Option<Sequence> {
         let sequences = self.sequences.iter().filter(|(name, _)| !name.starts_with('#'));

@@ -13,7 +13,7 @@ use strait_failover::operation::{Operation, OperationKind, Options, Side};
 use strait_failover::report::Findings;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, StoredPosition, Value};
-use strait_replicator_flow::flow::Direction::ToTarget;
+use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::flow::Refill;
 
@@ -81,7 +81,7 @@ impl Steps {
         Ok(Some(repair))
     }
 
-    /// A failover of the way back may have opened a cluster that had lost records, and was never refilled. Their copies then exist only at
+    /// A failover may have opened a cluster that had lost records, and was never refilled. Their copies then exist only at
     /// the flow's source. Copying them now would put them behind newer records, so they are entered into the ledger.
     pub(super) async fn report_unrepaired_target(
         &self,
@@ -90,7 +90,8 @@ impl Steps {
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
         let (control, opened) = (&self.context.control, self.switch_point()?);
-        if !opened.is_unplanned || !control.is_derived(&self.id) {
+        let is_way_back = control.is_derived(&self.id);
+        if !opened.is_unplanned {
             return Ok(());
         }
         let (opposite, returned) = (self.leg(Direction::Back).await?, leg.stored().await?);
@@ -100,7 +101,7 @@ impl Steps {
         let (refills, switched) =
             (Refill::ends(&*leg.target_state().await?, &self.id)?, self.opposite_switch_point()?);
         let mut refilled = Offsets::new();
-        for (name, until) in refills {
+        for (name, until) in refills.into_iter().filter(|_| is_way_back) {
             let until = switched
                 .as_ref()
                 .and_then(|point| point.end_of(&name.topic, name.partition))
@@ -118,7 +119,17 @@ impl Steps {
             lost.insert(place.clone(), until - first);
             ranges.push((place, first, until - 1));
         }
-        for (original, copied) in opposite.stored().await? {
+        for (place, position) in returned.iter().filter(|_| !is_way_back) {
+            let Some((end, &start)) = position.lost_at_target().zip(starts.get(place)) else { continue };
+            let kept_until =
+                self.offset_map(Direction::Forward).await?.translate_one(ToSource, place, end).await?.exact();
+            let first = kept_until.filter(|_| end > 0).unwrap_or(start).max(start);
+            if first < position.source_offset {
+                lost.insert(place.clone(), position.source_offset - first);
+                ranges.push((place.clone(), first, position.source_offset - 1));
+            }
+        }
+        for (original, copied) in opposite.stored().await?.into_iter().filter(|_| is_way_back) {
             let place = (opposite.remote_topic(&original.0), original.1);
             let (Some(&start), Some(end)) = (starts.get(&place), opened.end_of(&original.0, original.1))
             else {
