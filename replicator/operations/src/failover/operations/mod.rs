@@ -41,6 +41,8 @@ mod identity;
 mod jump;
 // The state topics of both clusters.
 mod known_state;
+// Batches that arrive after a failover.
+mod late_batches;
 // The daemon that carries an operation out.
 mod lease;
 // Whether closing a side has kept Strait itself out.

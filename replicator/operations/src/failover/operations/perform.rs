@@ -13,7 +13,7 @@ use super::progress::Offsets;
 use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
-use super::waiting::Waiting;
+
 use super::{FailoverOperations, acl_changes, settle, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
@@ -75,7 +75,7 @@ impl Steps {
             Step::WriteCanary => self.write_canary(left.other(), findings).await,
             Step::AwaitClients => self.await_clients(left.other(), findings).await,
             Step::CountUnsent => unsent::count(self, findings).await,
-            Step::SettleUnsent if left == Side::Source => Waiting::at(self)?.settle(self).await,
+            Step::SettleUnsent if left == Side::Source => settle::settle_waiting(self).await,
             Step::SettleUnsent => settle::settle(self, findings).await,
         }
     }

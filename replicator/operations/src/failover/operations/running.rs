@@ -50,7 +50,7 @@ impl Steps {
         let flow = self.configured_flow()?;
         let is_failover = self.asked.kind == OperationKind::Failover;
         if is_failover {
-            // A failover goes on even if the rest of this step fails, so the hold comes first.
+            // A failover continues even if the rest of this step fails, so the hold comes first.
             let holds = self.asked.all_at_target() == TopicSet::ALL;
             self.change_role(&flow, |role| {
                 (role.is_held, role.has_unsent, role.unsent_records) = (role.is_held || holds, true, None)

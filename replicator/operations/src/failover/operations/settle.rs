@@ -8,6 +8,7 @@ use strait_failover::report::{Findings, UnsentPartition};
 use strait_replicator_core::copy::StateName;
 
 use super::export::export;
+use super::late_batches::rule_out_late_batches;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
 use super::progress::{Leg, Offsets, Place, places_of, read_from};
 use super::resumption::pass_returned;
@@ -54,7 +55,28 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
     }
 }
 
-pub(super) fn check_replayable(leg: &Leg, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
+/// The same in a promote, for the records that are [`Waiting`] at the target. The way back does the rest when it starts.
+pub(super) async fn settle_waiting(steps: &Steps) -> Tried {
+    let waiting = Waiting::at(steps)?;
+    let (back, choice, records) =
+        (steps.leg(Direction::Back).await?, steps.asked.options.unsent, waiting.records());
+    if leaves_records_out(steps, &back, &waiting.moving).await? {
+        rule_out_late_batches(&back, waiting.counted_at_ms).await?;
+    }
+    match choice {
+        Unsent::Export if records > 0 => unchanged(format!(
+            "{records} records are in {}",
+            export(steps, &back, &waiting.moving).await?.join(", ")
+        )),
+        Unsent::Drop | Unsent::Export => unchanged(format!("{records} records will not be copied")),
+        Unsent::Ask | Unsent::Replay => {
+            check_replayable(&back, &waiting.moving)?;
+            put_off_replay(steps, Direction::Back, &waiting.moving).await
+        }
+    }
+}
+
+fn check_replayable(leg: &Leg, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
     match unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)) {
         true => Err(NotDone::lasting(
             "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
@@ -64,7 +86,7 @@ pub(super) fn check_replayable(leg: &Leg, unsent: &[UnsentPartition]) -> Result<
 }
 
 /// Leaves the replay to the flow. This fails if too many ranges are outdated, while the move can still be aborted.
-pub(super) async fn put_off_replay(steps: &Steps, direction: Direction, unsent: &[UnsentPartition]) -> Tried {
+async fn put_off_replay(steps: &Steps, direction: Direction, unsent: &[UnsentPartition]) -> Tried {
     outdated_ranges(steps, direction, ranges_of(unsent)).await?;
     let records: u64 = unsent.iter().map(|one| one.records).sum();
     unchanged(format!(

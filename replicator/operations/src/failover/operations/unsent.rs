@@ -9,14 +9,12 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
-use strait_replicator_core::copy::{StateName, UnansweredRequests};
-use strait_replicator_core::ownership::follows_clean_stop;
-use strait_replicator_core::shares::Shard;
-use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 
 use super::damage_search::pass;
+use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from, starts_at};
 use super::steps::Steps;
@@ -101,23 +99,6 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions and is refilled from {target}, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
-}
-
-/// Fails while a batch from before the failover may still reach the target. If its records were left out as unsent, the next records
-/// would get its sequence numbers, and the flow would take them for copied.
-pub(super) async fn rule_out_late_batches(leg: &Leg, stopped_at_ms: i64) -> Result<(), NotDone> {
-    let waited_ms = unix_ms().abs_diff(stopped_at_ms);
-    let state = leg.target_state().await?;
-    let mut shards = state.all_lease_renewals().filter_map(|(shard, _)| shard.parse::<Shard>().ok());
-    if waited_ms >= UnansweredRequests::LONGEST_DELAY_MS
-        || shards.all(|shard| shard.flow != leg.flow.id() || follows_clean_stop(&state, &shard))
-    {
-        return Ok(());
-    }
-    let seconds = UnansweredRequests::LONGEST_DELAY_MS / 1_000;
-    let reason =
-        format!("batches may still reach {} for up to {seconds} s after the failover", leg.flow.target);
-    Err(NotDone::not_yet(reason).at(unix_ms()))
 }
 
 /// Copies without a producer id look like the records of applications. They end where the opposite flow's target was opened, and a

@@ -3,16 +3,15 @@
 //! Single topics always move by an operation of the configured flow, so a promote applies `--unsent` to these records. It relies on the count
 //! of the last reverse.
 
-use strait_failover::operation::{Direction, OperationKind, OperationState, Unsent};
+use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::report::{Report, UnsentPartition};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::configuration::Flow;
 
-use super::export::export;
-use super::outcome::{NotDone, Tried, unchanged};
+use super::outcome::NotDone;
 use super::progress::selection_of;
 use super::steps::Steps;
-use super::{settle, unsent};
+
 use crate::failover::FailoverContext;
 use crate::failover::reports::REPORT;
 
@@ -22,7 +21,7 @@ pub(super) struct Waiting {
     pub(super) moving: Vec<UnsentPartition>,
     pub(super) others: Vec<UnsentPartition>,
     /// The way back had stopped by then.
-    counted_at_ms: i64,
+    pub(super) counted_at_ms: i64,
 }
 
 impl Waiting {
@@ -48,26 +47,6 @@ impl Waiting {
 
     pub(super) fn records(&self) -> u64 {
         self.moving.iter().map(|one| one.records).sum()
-    }
-
-    /// Does what `--unsent` says, as far as an abort can still take it back. The way back does the rest when it starts.
-    pub(super) async fn settle(self, steps: &Steps) -> Tried {
-        let (back, choice, records) =
-            (steps.leg(Direction::Back).await?, steps.asked.options.unsent, self.records());
-        if settle::leaves_records_out(steps, &back, &self.moving).await? {
-            unsent::rule_out_late_batches(&back, self.counted_at_ms).await?;
-        }
-        match choice {
-            Unsent::Export if records > 0 => unchanged(format!(
-                "{records} records are in {}",
-                export(steps, &back, &self.moving).await?.join(", ")
-            )),
-            Unsent::Drop | Unsent::Export => unchanged(format!("{records} records will not be copied")),
-            Unsent::Ask | Unsent::Replay => {
-                settle::check_replayable(&back, &self.moving)?;
-                settle::put_off_replay(steps, Direction::Back, &self.moving).await
-            }
-        }
     }
 }
 
