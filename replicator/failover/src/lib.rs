@@ -36,6 +36,8 @@ pub mod permissions;
 pub mod report;
 // What a returning source has lost.
 pub mod repair;
+// Which cluster has which offsets of that source.
+pub mod stretches;
 // Where the reverse flow begins in a partition.
 pub mod reverse_start;
 // Where the target was opened.

@@ -6,7 +6,6 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use crate::Place;
-use crate::reverse_start::Point;
 
 /// How many offsets before the position are tried to find a record that was copied. The others are markers or aborted records.
 pub const PROBED_OFFSETS: i64 = 4;
@@ -157,21 +156,6 @@ impl Bisection {
     }
 }
 
-/// Clients have failed over to their home cluster while its partition ended at `opened_at`. If that partition had lost records, this is the
-/// remote offset at which their copies end. `copied` and `returned` are the positions of the flows from and to home.
-pub fn end_of_unrepaired(
-    copied: Point,
-    returned: Option<Point>,
-    opened_at: i64,
-    is_same_topic: bool,
-) -> Option<i64> {
-    match returned {
-        // A way back that has a position was started by a reverse, which refills what was missing then.
-        Some(returned) => (opened_at < returned.home).then_some(returned.remote),
-        None => (!is_same_topic || opened_at < copied.home).then_some(copied.remote),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -214,20 +198,6 @@ mod tests {
                 search.answer(offset, probe);
             }
             assert_eq!(search.first_replaced(), expected, "{log}");
-        }
-    }
-
-    #[test]
-    fn a_partition_that_ends_before_its_last_position_was_not_repaired() {
-        let (copied, returned) = (Point::new(10, 12), Some(Point::new(20, 25)));
-        for (returned, opened_at, is_same_topic, end) in [
-            (None, 10, true, None),
-            (None, 9, true, Some(12)),
-            (None, 10, false, Some(12)),
-            (returned, 20, false, None),
-            (returned, 19, true, Some(25)),
-        ] {
-            assert_eq!(end_of_unrepaired(copied, returned, opened_at, is_same_topic), end);
         }
     }
 }

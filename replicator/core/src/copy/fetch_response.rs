@@ -114,7 +114,7 @@ pub struct Intake<'a> {
     pub source_end: i64,
     /// The largest batch that a request to the target can carry, if the target has reported its limit.
     pub largest_batch: Option<usize>,
-    /// Batches below this offset are copied whoever wrote them, to refill a target that has lost its own records.
+    /// The end of a refill that version 0.3.0 has stored beside the position, or 0.
     pub refills_until: i64,
 }
 
@@ -127,6 +127,7 @@ impl Intake<'_> {
         rewriter: &mut Rewriter,
         replicator: &mut PartitionReplicator,
     ) -> Result<(), IntakeError> {
+        let emptied = replicator.position().emptied.or(Some(EmptiedTarget::RefillUntil(self.refills_until)));
         let mut read = Ok(());
         let mut entries = Vec::new();
         for entry in entries_of(data) {
@@ -136,7 +137,7 @@ impl Intake<'_> {
                     let verdict = self.verdict_on(&entry).ok_or(IntakeError::UnknownProducers)?;
                     let verdict = match self.obstacle(&entry, verdict, rewriter.rules()) {
                         Some(obstacle) => Err(obstacle),
-                        None => unless_lost(&entry, verdict, replicator.position().emptied),
+                        None => unless_lost(&entry, verdict, emptied),
                     };
                     match verdict {
                         Ok(verdict) => entries.push((entry, verdict)),
@@ -191,20 +192,13 @@ impl Intake<'_> {
     }
 
     fn verdict_on(&self, entry: &Entry) -> Option<Verdict> {
-        match entry {
-            Entry::Closed(batch) if batch.header().next_offset() <= self.refills_until => {
-                Some(Verdict::Copy(Origin::SOURCE))
-            }
-            _ => self.verdicts.of(producer_of(entry)).filter(|verdict| match verdict {
-                Verdict::Copy(origin) => self.admissions.of(*origin).is_some(),
-                Verdict::Return => true,
-            }),
-        }
+        self.verdicts
+            .of(producer_of(entry))
+            .filter(|verdict| verdict.origin().is_none_or(|origin| self.admissions.of(origin).is_some()))
     }
 
     fn obstacle(&self, entry: &Entry, verdict: Verdict, rules: &RewriteRules) -> Option<IntakeError> {
-        let Verdict::Copy(origin) = verdict else { return None };
-        match (self.admissions.of(origin), entry) {
+        match (self.admissions.of(verdict.origin()?), entry) {
             (Some(Err(conflict)), _) => Some(IntakeError::SecondPath(conflict.clone())),
             (_, Entry::Closed(batch)) if is_filler_batch(batch, rules.decompression_limit) => {
                 Some(IntakeError::Fillers { offset: batch.header().base_offset })
@@ -214,18 +208,23 @@ impl Intake<'_> {
     }
 }
 
-/// A batch that came from the target is dropped in silence only if the target can still have it.
+/// A batch that came from the target is dropped in silence only if the target can still have it. A refill copies it as one of the source's
+/// own, because only those can be written in a transaction, which old records need.
 fn unless_lost(
     entry: &Entry,
     verdict: Verdict,
     emptied: Option<EmptiedTarget>,
 ) -> Result<Verdict, IntakeError> {
-    let (Verdict::Return, Entry::Closed(batch)) = (verdict, entry) else { return Ok(verdict) };
+    let (Verdict::Return | Verdict::OfFormerTarget(_), Entry::Closed(batch)) = (verdict, entry) else {
+        return Ok(verdict);
+    };
     let first_offset = batch.header().base_offset;
     match emptied {
         Some(EmptiedTarget::RefillUntil(end)) if first_offset < end => Ok(Verdict::Copy(Origin::SOURCE)),
         Some(EmptiedTarget::ReportUntil(end))
-            if first_offset < end && !batch.header().attributes.is_control() =>
+            if verdict == Verdict::Return
+                && first_offset < end
+                && !batch.header().attributes.is_control() =>
         {
             Err(IntakeError::LostAtOrigin { first_offset, last_offset: end - 1 })
         }
@@ -243,7 +242,7 @@ fn prepare(
     let origin = match (verdict, &entry) {
         (Verdict::Return, Entry::Closed(batch)) => return rewriter.skip_returning(batch, position, out),
         (Verdict::Return, Entry::Legacy(_)) => Origin::SOURCE,
-        (Verdict::Copy(origin), _) => origin,
+        (Verdict::Copy(origin) | Verdict::OfFormerTarget(origin), _) => origin,
     };
     let begin = out.len();
     let rewritten = rewriter.rewrite(entry, position, out);

@@ -21,6 +21,18 @@ pub enum Verdict {
     Copy(Origin),
     /// They were first produced to the target, or came to the source from there, and are dropped.
     Return,
+    /// They came from an earlier cluster at the target's address. They are copied under this origin, except in a refill.
+    OfFormerTarget(Origin),
+}
+
+impl Verdict {
+    /// `None` if the batches are dropped.
+    pub fn origin(self) -> Option<Origin> {
+        match self {
+            Self::Copy(origin) | Self::OfFormerTarget(origin) => Some(origin),
+            Self::Return => None,
+        }
+    }
 }
 
 /// Who wrote a batch, as far as its header tells.
@@ -152,13 +164,25 @@ impl FlowProducers {
             .map(|published| {
                 let Published { identity, is_transactional, origin, .. } = published;
                 let origin = if is_returning(&published) { &self.route.target_cluster_id } else { origin };
-                (BatchProducer { producer_id: identity.producer_id, is_transactional }, origin)
+                (
+                    BatchProducer { producer_id: identity.producer_id, is_transactional },
+                    (origin, published.flow),
+                )
             });
-        let flows: BTreeMap<BatchProducer, &str> = flows.collect();
-        producers
-            .iter()
-            .map(|producer| Ok((*producer, self.verdict(flows.get(producer).copied())?)))
-            .collect()
+        let flows: BTreeMap<BatchProducer, (&str, &str)> = flows.collect();
+        let is_opposite = |shard: &str| {
+            shard.parse::<Shard>().is_ok_and(|shard| shard.flow.rsplit("--").eq(self.route.flow.split("--")))
+        };
+        let verdicts = producers.iter().map(|producer| {
+            let (origin, writer) = flows.get(producer).copied().unzip();
+            Ok(match self.verdict(origin)? {
+                Verdict::Copy(origin) if writer.is_some_and(is_opposite) => {
+                    (*producer, Verdict::OfFormerTarget(origin))
+                }
+                verdict => (*producer, verdict),
+            })
+        });
+        verdicts.collect()
     }
 
     fn verdict(&self, origin: Option<&str>) -> Result<Verdict, UnpublishedOrigin> {

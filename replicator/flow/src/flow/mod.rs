@@ -36,8 +36,8 @@ mod principals;
 mod provenance;
 // Running flows, for questions of REST.
 mod registry;
-// Records that a flow copies back to the cluster that lost them.
-mod refill;
+// Refills that version 0.3.0 has stored.
+mod refill_notes;
 // What remains of deleted topics.
 mod leftovers;
 // The flow's records in the state topic, read at a start.
@@ -69,7 +69,7 @@ pub use offsets::stored::StoredOffsets;
 pub use ownership::Renewals;
 pub use ownership::liveness::OwnerLiveness;
 pub use planner::{Listings, reopened_record};
-pub use refill::Refill;
+pub use refill_notes::RefillNote;
 pub use registry::{AskError, FlowHandle, FlowRegistry};
 pub use selected_topics::selected_topics;
 pub use settings::{FlowSettings, Request, RequestKind, Requests, Unreadable};

@@ -112,7 +112,7 @@ impl Provenance {
         let mut feeds = BTreeMap::new();
         for (topic, Unclassified { producers, takes_over }) in asked {
             for producer in producers {
-                if let Some(&Verdict::Copy(origin)) = verdicts.get(producer) {
+                if let Some(origin) = verdicts.get(producer).and_then(|verdict| verdict.origin()) {
                     let origin_cluster_id = origins[usize::from(origin.0)].clone();
                     feeds.insert(Feed { of: topic.clone(), origin_cluster_id }, (origin, *takes_over));
                 }

@@ -1,4 +1,7 @@
 //! A remote partition that was seen empty has none of the records that once came from it, whoever wrote them to the source.
+//!
+//! A recopy, a rebuilt target and the repair of a cluster after a failover are all the same job: a flow that runs from a position
+//! with [`EmptiedTarget::RefillUntil`].
 
 const REFILLS: &str = "#refill:";
 const REPORTS: &str = "#unreturned:";

@@ -161,6 +161,13 @@ impl StoredPosition {
         if let Some(EmptiedTarget::RefillUntil(end)) = self.emptied() { end } else { 0 }
     }
 
+    /// This position with another [`Self::refills_until`].
+    pub fn refilling_until(mut self, end: i64) -> Self {
+        self.sequences.retain(|(name, _)| EmptiedTarget::from_name(name).is_none());
+        self.sequences.extend((end > 0).then(|| (EmptiedTarget::RefillUntil(end).to_name(), 1)));
+        self
+    }
+
     /// See [`Position::remote_topic`].
     pub fn remote_topic(&self) -> Option<&str> {
         self.sequences.iter().find_map(|(name, _)| name.strip_prefix(REMOTE_TOPIC))

@@ -23,7 +23,7 @@ use crate::configuration::Flow;
 use crate::flow::notes::has_operation_between;
 use crate::flow::ownership::liveness::OwnerLiveness;
 use crate::flow::provenance::FlowClusters;
-use crate::flow::refill::Refill;
+use crate::flow::refill_notes::RefillNote;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::MISSED_TOMBSTONES;
 
@@ -142,7 +142,7 @@ impl PeerOffsets {
         self.read_chunks(&mut known).await;
         let Known { view, chunks, .. } = &*known;
         let mut losses = self.losses(&view.state);
-        let refills = Refill::ends(&view.state, &self.shard.flow)?;
+        let refills = RefillNote::ends(&view.state, &self.shard.flow)?;
         let mut copied = Vec::new();
         for (key, value) in view.state.iter() {
             let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =

@@ -63,7 +63,7 @@ use super::provenance::Provenance;
 use crate::clock::unix_ms;
 use crate::configuration::Flow;
 use crate::flow::mm2::take_over::TakeOver;
-use crate::flow::refill::Refill;
+use crate::flow::refill_notes::RefillNote;
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, ErrorKind as _, Subject, TopicNotCopied, TopicState};
 use copies::TopicsWithCopies;
@@ -329,7 +329,7 @@ impl Planner {
         if !self.has_notes {
             let (notes, flow) = (Notes::read(&self.context.state).await?, self.context.flow.id());
             self.has_operation = notes.has_operation(&flow);
-            self.refills = Refill::ends(notes.state(), &flow).map_err(StateError::from)?;
+            self.refills = RefillNote::ends(notes.state(), &flow).map_err(StateError::from)?;
             self.latest = LatestEnds::of(&notes, &flow)?;
             self.succession = Succession::of(&notes, &flow)?;
             self.tombstones = TombstoneWatches::of(&notes, &flow)?;

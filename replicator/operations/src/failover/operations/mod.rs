@@ -87,6 +87,8 @@ mod scope;
 mod source_growth;
 // What the steps work with.
 mod steps;
+// Which cluster has which offsets of the source.
+mod stretches;
 // Offsets of groups that no map covers.
 mod unmapped;
 // Writes at the side that clients have left.

@@ -1,18 +1,18 @@
 //! Gives a flow the positions at which it continues after a move.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strait_client::IsolationLevel;
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_failover::way_back::WayBack;
-use strait_replicator_core::state_record::{Key, StoredPosition, Value};
-use strait_replicator_flow::flow::{Refill, reopened_record};
+use strait_replicator_core::state_record::StoredPosition;
+use strait_replicator_flow::flow::reopened_record;
 use strait_wire::ids::Uuid;
 
 use super::outcome::NotDone;
-use super::progress::{Offsets, equal_offsets, named, places_of, starts_at};
+use super::progress::{Offsets, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle::compacted_topics;
 use super::steps::Steps;
 
@@ -38,8 +38,7 @@ impl Steps {
         let remote_ends = back.ends(&back.topics().await?, IsolationLevel::ReadUncommitted).await?;
         let (metadata, point, begun) =
             (back.source.metadata().await, self.switch_point()?, back.stored().await?);
-        let (flow, generation) = (back.flow.id(), back.next_generation().await?);
-        let source_cluster_id = back.source.cluster_id().unwrap_or_default();
+        let flow = back.flow.id();
         let copied = forward.newest_stored().await?;
         let kept =
             Vec::from_iter(remote_ends.keys().filter(|(topic, _)| back.flow.keeps_offsets(topic)).cloned());
@@ -49,8 +48,7 @@ impl Steps {
             false => starts_at(&back.source, &back.flow.source, &kept).await?,
         };
         let is_new_cluster = forward.stored().await?.is_empty();
-        let (mut copied_twice, mut new_logs) = (Offsets::new(), Offsets::new());
-        let (mut records, mut refills) = (Vec::new(), BTreeMap::<String, Refill>::new());
+        let (mut copied_twice, mut records) = (Offsets::new(), Vec::new());
         for place in BTreeSet::from_iter(copied.keys().chain(home_ends.keys())) {
             let remote = (forward.remote_topic(&place.0), place.1);
             let (Some(topic), Some(end)) = (metadata.topics.get(&remote.0), remote_ends.get(&remote)) else {
@@ -84,7 +82,7 @@ impl Steps {
             facts.has_anonymous_copies = !forward.flow.has_producer_id();
             facts.has_refilled =
                 is_new_cluster || begun.get(&remote).is_some_and(|known| known.refills_until() > 0);
-            new_logs.extend(facts.returned.is_none().then(|| (remote.clone(), 0)));
+
             let Some(start) = facts.start() else { continue };
             if facts.is_recreated {
                 findings.note_gap(format!(
@@ -92,48 +90,38 @@ impl Steps {
                     remote.0, place.0, back.flow.target
                 ));
             }
-            if start.refills {
-                let refill = refills.entry(remote.0.clone()).or_default();
-                refill.topic.clone_from(&remote.0);
-                refill.until.insert(remote.1, *end);
-            }
+            let refills_until = if start.refills {
+                *end
+            } else {
+                begun.get(&remote).filter(is_valid).map_or(0, StoredPosition::refills_until)
+            };
             // Without the map of its earlier runs, a group that has yet to read their copies would be moved past them.
             let keeps_map = facts.has_anonymous_copies
                 && !start.refills
                 && facts.returned.is_some_and(|returned| returned.home <= facts.home_end);
             copied_twice.extend((start.repeated > 0).then(|| (place.clone(), start.repeated)));
             let position = StoredPosition {
-                generation,
-                source_topic_id: topic.id,
-                leader_epoch: -1,
-                source_offset: start.remote_offset,
-                target_offset: facts.home_end,
                 sequences: if facts.keeps_offsets { equal_offsets() } else { Vec::new() },
                 map: begun
                     .get(&remote)
                     .filter(|_| keeps_map)
                     .map(|earlier| earlier.map.clone())
                     .unwrap_or_default(),
+                ..position_at(topic.id, start.remote_offset, facts.home_end)
             }
-            .replacing(begun.get(&remote));
+            .replacing(begun.get(&remote))
+            .refilling_until(refills_until);
             // The flow that has reported a shift rests from now on. A complete refill repairs it.
             let shifted = copied
                 .get(place)
                 .filter(|_| !facts.is_recreated && facts.lost.is_none_or(|lost| lost.home > 0));
             let position = shifted.and_then(|copied| position.with_shifts_of(copied)).unwrap_or(position);
-            let (flow, source_cluster_id, (topic, partition)) =
-                (flow.clone(), source_cluster_id.clone(), remote);
-            records.push((
-                Key::Position { flow, source_cluster_id, topic, partition },
-                Value::Position(position),
-            ));
+            records.push((remote, position));
         }
         if !copied_twice.is_empty() {
             findings.note_gap(format!("{flow} had written to {} before the refill began, so the records at some offsets may be there twice: {}", back.flow.target, named(&copied_twice)));
         }
-        let refills = refills.values().map(|refill| refill.record(&flow));
-        let outdated = Refill::cut(&*back.target_state().await?, &flow, &new_logs)?;
-        back.write_state(outdated.into_iter().chain(refills).chain(records).collect(), &[]).await?;
+        back.store_positions(records).await?;
         match repair {
             Some(repair) => self.note_refill_begun(repair).await,
             None => Ok(()),
@@ -193,8 +181,7 @@ impl Steps {
         let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
         let (topics, begun, returned) =
             (forward.topics().await?, forward.stored().await?, back.stored().await?);
-        let (metadata, generation) = (forward.source.metadata().await, forward.next_generation().await?);
-        let source_cluster_id = forward.source.cluster_id().unwrap_or_default();
+        let metadata = forward.source.metadata().await;
         let mut records = Vec::new();
         for name in topics.into_iter().filter(|topic| forward.flow.keeps_offsets(topic)) {
             let Some(topic) = metadata.topics.get(&name) else { continue };
@@ -209,21 +196,13 @@ impl Steps {
                 let Some(copied) = copied else { continue };
                 // After a shift, the flow passes the returned records between the two ends and fills their offsets.
                 let offset = copied.source_offset.min(copied.target_offset);
-                let position = StoredPosition {
-                    generation,
-                    source_topic_id: topic.id,
-                    leader_epoch: -1,
-                    source_offset: offset,
-                    target_offset: offset,
-                    sequences: equal_offsets(),
-                    ..StoredPosition::default()
-                };
-                let (flow, source_cluster_id) = (forward.flow.id(), source_cluster_id.clone());
-                let key = Key::Position { flow, source_cluster_id, topic: name.clone(), partition };
-                records.push((key, Value::Position(position)));
+                records.push((
+                    (name.clone(), partition),
+                    StoredPosition { sequences: equal_offsets(), ..position_at(topic.id, offset, offset) },
+                ));
             }
         }
-        forward.write_state(records, &[]).await
+        forward.store_positions(records).await
     }
 
     /// Lets the flow continue behind what has returned from a recreated topic. Its old position and map would send groups to other records.
@@ -234,7 +213,7 @@ impl Steps {
         }
         let (forward, returned) =
             (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?.stored().await?);
-        let (source_cluster_id, generation) = (forward.source_id().await?, forward.next_generation().await?);
+
         let mut records = Vec::new();
         for ((topic, partition), earlier) in forward.stored().await? {
             let remote = (forward.remote_topic(&topic), partition);
@@ -243,18 +222,14 @@ impl Steps {
             };
             let (flow, source, target) = (self.id.clone(), &forward.flow.source, &forward.flow.target);
             findings.note_gap(format!("{} was created again at {target}, so it lacks the older records that {source} still has; to copy them, run `strait flow topic recopy {flow} {topic}`", remote.0));
-            let position = StoredPosition {
-                generation,
-                source_topic_id: earlier.source_topic_id,
-                leader_epoch: -1,
-                source_offset: returned.target_offset.max(earlier.source_offset),
-                target_offset: returned.source_offset,
-                ..StoredPosition::default()
-            };
-            let key = Key::Position { flow, source_cluster_id: source_cluster_id.clone(), topic, partition };
-            records.push((key, Value::Position(position.replacing(Some(&earlier)))));
+            let position = position_at(
+                earlier.source_topic_id,
+                returned.target_offset.max(earlier.source_offset),
+                returned.source_offset,
+            );
+            records.push(((topic, partition), position.replacing(Some(&earlier))));
         }
-        forward.write_state(records, &[]).await
+        forward.store_positions(records).await
     }
 
     /// Has the flow report the records that the reverse flow has copied to other offsets, since that flow is paused from now on.
@@ -263,16 +238,13 @@ impl Steps {
             return Ok(());
         }
         let (forward, back) = (self.leg(Direction::Forward).await?, self.leg(Direction::Back).await?);
-        let (returned, generation) = (back.stored().await?, forward.next_generation().await?);
-        let source_cluster_id = forward.source.cluster_id().unwrap_or_default();
+        let returned = back.stored().await?;
         let records = forward.stored().await?.into_iter().filter_map(|((topic, partition), position)| {
             let position =
                 position.with_shifts_of(returned.get(&(forward.remote_topic(&topic), partition))?)?;
-            let (flow, source_cluster_id) = (forward.flow.id(), source_cluster_id.clone());
-            let key = Key::Position { flow, source_cluster_id, topic, partition };
-            Some((key, Value::Position(StoredPosition { generation, ..position })))
+            Some(((topic, partition), position))
         });
-        forward.write_state(records.collect(), &[]).await
+        forward.store_positions(records.collect()).await
     }
 }
 

@@ -93,9 +93,31 @@ impl Leg {
         self.source_state.read(&self.source, &self.flow.source, OutsideTransactions).await
     }
 
-    /// The generation with which a position replaces every stored one.
-    pub(super) async fn next_generation(&self) -> Result<i64, NotDone> {
-        Ok(self.target_state().await?.next_generation(&self.flow.id()))
+    /// Replaces stored positions. Nobody may copy these partitions meanwhile.
+    pub(super) async fn store_positions(
+        &self,
+        positions: Vec<(Place, StoredPosition)>,
+    ) -> Result<(), NotDone> {
+        if positions.is_empty() {
+            return Ok(());
+        }
+        // A cluster without an id has no name before a flow has copied from it.
+        let source_cluster_id = match self.source_id().await {
+            Err(error) if error.is_lasting => String::new(),
+            id => id?,
+        };
+        let flow = self.flow.id();
+        let generation = self.target_state().await?.next_generation(&flow);
+        let records = positions.into_iter().map(|((topic, partition), position)| {
+            let key = Key::Position {
+                flow: flow.clone(),
+                source_cluster_id: source_cluster_id.clone(),
+                topic,
+                partition,
+            };
+            (key, Value::Position(StoredPosition { generation, ..position }))
+        });
+        self.write_state(records.collect(), &[]).await
     }
 
     pub(super) async fn write_state(
@@ -135,12 +157,15 @@ impl Leg {
     }
 
     /// The same for losses that nobody has chosen. The status shows and counts them at once, as it does those of a running flow.
+    /// Returns their partitions for a person, if there are any.
     pub(super) async fn report_losses(
         &self,
         context: &FailoverContext,
         reason: StateName,
         ranges: Vec<(Place, i64, i64)>,
-    ) -> Result<(), NotDone> {
+    ) -> Result<Option<String>, NotDone> {
+        let sizes =
+            Offsets::from_iter(ranges.iter().map(|(place, first, last)| (place.clone(), last - first + 1)));
         let (id, at_ms) = (self.flow.id(), unix_ms());
         let status = context.status.flow(&id);
         let listed = status.iter().flat_map(|status| status.ledger());
@@ -156,7 +181,7 @@ impl Leg {
                 .status
                 .record_loss(&id, LedgerEntry { topic, partition, reason, first_offset, last_offset, at_ms });
         }
-        Ok(())
+        Ok((!sizes.is_empty()).then(|| named(&sizes)))
     }
 
     pub(super) fn selection(&self) -> &FlowSelection {
@@ -529,4 +554,15 @@ pub(super) fn newest_source_id(state: &State, flow: &str) -> Option<String> {
 /// The sequences of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
 pub(super) fn equal_offsets() -> Vec<(String, i32)> {
     Alignment::default().to_names().map(|name| (name, 1)).collect()
+}
+
+/// A new position in the source topic with this id.
+pub(super) fn position_at(source_topic_id: Uuid, source_offset: i64, target_offset: i64) -> StoredPosition {
+    StoredPosition {
+        source_topic_id,
+        leader_epoch: -1,
+        source_offset,
+        target_offset,
+        ..StoredPosition::default()
+    }
 }

@@ -7,12 +7,11 @@ use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
 use strait_failover::unsent_range::UnsentRange;
 use strait_replicator_core::copy::{PartitionLedger, StateName, StoredLoss};
-use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
+use strait_replicator_core::state_record::{State, StoredPosition};
 use strait_replicator_core::topic_partition::TopicPartition;
-use strait_replicator_flow::flow::Refill;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, starts_at};
+use super::progress::{Leg, Place, READ_AT_ONCE, starts_at};
 use super::returned_ranges;
 use super::steps::Steps;
 use crate::failover::records::first_in;
@@ -28,20 +27,15 @@ pub(super) async fn pass_returned(
     if ranges.is_empty() {
         return Ok(());
     }
-    let (flow, source_cluster_id, generation) =
-        (leg.flow.id(), leg.source_id().await?, leg.next_generation().await?);
+    let (flow, source_cluster_id) = (leg.flow.id(), leg.source_id().await?);
     let (mut positions, opposite) =
         (leg.stored().await?, steps.leg(direction.opposite()).await?.stored().await?);
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ranges.keys().cloned())).await?;
-    let (refills, mut ledgers) = {
-        let state = leg.target_state().await?;
-        (Refill::ends(&state, &flow)?, ledgers(&state, &flow, &source_cluster_id))
-    };
+    let mut ledgers = ledgers(&*leg.target_state().await?, &flow, &source_cluster_id);
     let partitions = Vec::from_iter(ranges.into_iter().filter_map(|(place, returned)| {
         let (name, position) = (TopicPartition::new(&place.0, place.1), positions.remove(&place)?);
         let copied = opposite.get(&(leg.remote_topic(&place.0), place.1))?;
-        let may_pass =
-            position.source_offset < returned.end && refills.get(&name) <= Some(&position.source_offset);
+        let may_pass = position.source_offset < returned.end;
         let passed = position.passing_to(returned.end, copied.source_offset).filter(|_| may_pass)?;
         let (log_start, ledger) = (*starts.get(&place)?, ledgers.remove(&name).unwrap_or_default());
         let unsent = UnsentRange::new(position.source_offset..returned.start, log_start, ledger);
@@ -56,24 +50,12 @@ pub(super) async fn pass_returned(
         losses.extend(
             resting.unsent.unreported_loss().map(|lost| (resting.place.clone(), lost.start, lost.end - 1)),
         );
-        let (flow, source_cluster_id, (topic, partition)) =
-            (flow.clone(), source_cluster_id.clone(), resting.place);
-        records.push((
-            Key::Position { flow, source_cluster_id, topic, partition },
-            Value::Position(StoredPosition { generation, ..passed }),
-        ));
+        records.push((resting.place, passed));
     }
-    if !losses.is_empty() {
-        let lost =
-            Offsets::from_iter(losses.iter().map(|(place, first, last)| (place.clone(), last - first + 1)));
-        findings.note_gap(format!(
-            "{} has deleted offsets that {flow} had not copied; `strait flow losses {flow}` lists them: {}",
-            leg.flow.source,
-            named(&lost)
-        ));
+    if let Some(lost) = leg.report_losses(&steps.context, StateName::RetentionGap, losses).await? {
+        findings.note_gap(format!("{} has deleted offsets that {flow} had not copied; `strait flow losses {flow}` lists them: {lost}", leg.flow.source));
     }
-    leg.report_losses(&steps.context, StateName::RetentionGap, losses).await?;
-    leg.write_state(records, &[]).await
+    leg.store_positions(records).await
 }
 
 /// A partition of the flow.

@@ -9,7 +9,6 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
-use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_wire::batch::Record;
 
@@ -18,7 +17,7 @@ use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from, starts_at};
 use super::steps::Steps;
-use super::{returned_ranges, settle};
+use super::{returned_ranges, settle, stretches};
 
 /// Reads the source from the end of the copy on.
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
@@ -32,16 +31,11 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let repair = steps.find_damage(leg).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
     let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
-    let mut positions = copied_until(leg, (&starts, &ends), &producers, &returned, repair.as_ref()).await?;
-    if repair.is_none() {
-        pass_anonymous_copies(steps, &ends, &mut positions)?;
-        steps.report_unrepaired_target(leg, &starts, findings).await?;
-    }
-    let expired = expired(steps, leg, &starts, &positions, repair.as_ref()).await?;
-    let gone = expired.iter().filter_map(|(place, offsets)| {
-        starts.get(place).map(|start| (place.clone(), start - offsets, start - 1))
-    });
-    leg.report_losses(&steps.context, StateName::RetentionGap, gone.collect()).await?;
+    let copied = copied_until(leg, (&starts, &ends), &producers, &returned, repair.as_ref()).await?;
+    let stretches =
+        stretches::account(steps, leg, (&starts, &ends), copied, repair.as_ref(), findings).await?;
+    let has_expired = stretches.values().any(|one| one.gone.is_some());
+    let positions = Offsets::from_iter(stretches.into_iter().map(|(place, one)| (place, one.unsent_from)));
 
     let mut begun = positions.clone();
     begun.retain(|place, from| {
@@ -74,20 +68,14 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     }
     findings.partitions = steps.accounts(Direction::Forward, &positions, Some(&ends)).await?;
     findings.has_source_lost_records = repair.is_some();
-    findings.unsent = (repair.is_none() && expired.is_empty() || records > 0).then_some(unsent);
+    findings.unsent = (repair.is_none() && !has_expired || records > 0).then_some(unsent);
     if steps.asked.already_moved.is_empty() {
         steps.change_role(&leg.flow, |role| role.unsent_records = findings.unsent_records()).await?;
     }
     steps.check_jump(leg, &steps.switch_point()?, findings);
     let (source, target) = (&leg.flow.source, &leg.flow.target);
-    if !expired.is_empty() {
-        findings.note_gap(format!(
-            "{source} has deleted offsets that were never copied, so their records are at neither cluster and cannot be counted: {}",
-            named(&expired)
-        ));
-    }
     let Some(repair) = repair else {
-        if !expired.is_empty() {
+        if has_expired {
             return unchanged(format!(
                 "{source} still has {records} of the records that never reached {target}, and has deleted others"
             ));
@@ -99,22 +87,6 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         "{source} has lost records in {damaged} partitions and is refilled from {target}, so it is not known how many records \
          never reached {target}; {source} still has {records} of them"
     ))
-}
-
-/// Copies without a producer id look like the records of applications. They end where the opposite flow's target was opened, and a
-/// way back that has never run has no position there.
-fn pass_anonymous_copies(steps: &Steps, ends: &Offsets, positions: &mut Offsets) -> Result<(), NotDone> {
-    let opposite = steps.context.applied_flow(&steps.configured_flow()?.reversed().id());
-    let has_such_copies =
-        steps.context.control.is_derived(&steps.id) && opposite.is_some_and(|flow| !flow.has_producer_id());
-    let Some(opened) = steps.opposite_switch_point()?.filter(|_| has_such_copies) else { return Ok(()) };
-    for (place, position) in positions.iter_mut().filter(|(_, position)| **position == 0) {
-        *position = opened
-            .end_of(&place.0, place.1)
-            .filter(|opened_at| Some(opened_at) <= ends.get(place))
-            .unwrap_or(0);
-    }
-    Ok(())
 }
 
 /// An open transaction of an application hides the records after it, including committed ones.
@@ -152,36 +124,6 @@ async fn await_transactions(
             named(&hidden)
         ))),
     }
-}
-
-/// How many offsets retention has removed behind the end of the copy. Those that the reverse flow wrote are no loss, so nothing is
-/// known while it runs, and the operation that started it has reported them.
-async fn expired(
-    steps: &Steps,
-    leg: &Leg,
-    starts: &Offsets,
-    positions: &Offsets,
-    repair: Option<&Repair>,
-) -> Result<Offsets, NotDone> {
-    if steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|reverse| !reverse.paused) {
-        return Ok(Offsets::new());
-    }
-    let returned = steps.leg(Direction::Back).await?.stored().await?;
-    let mut places = BTreeSet::from_iter(leg.stored().await?.into_keys());
-    // The way back may never have run. Its source then holds the records of applications behind the point at which it was opened.
-    let opened = steps.opposite_switch_point()?.filter(|_| steps.context.control.is_derived(&steps.id));
-    let opened_at = |(topic, partition): &Place| opened.as_ref()?.end_of(topic, *partition);
-    places.extend(starts.keys().filter(|place| opened_at(place).is_some()).cloned());
-    let intact =
-        places.into_iter().filter(|place| repair.is_none_or(|repair| repair.damage(place).is_none()));
-    let expired = intact.filter_map(|place| {
-        let returned =
-            returned.get(&(leg.remote_topic(&place.0), place.1)).map(|position| position.target_offset);
-        let explained_until = returned.max(opened_at(&place)).unwrap_or(0);
-        let offsets = starts.get(&place)? - explained_until.max(*positions.get(&place)?);
-        (offsets > 0).then_some((place, offsets))
-    });
-    Ok(expired.collect())
 }
 
 /// For each partition of the source, the offset after the last record that the target has.

@@ -107,7 +107,7 @@ impl CopyTask {
                 let known = self.unknown_producers.waiting.extract_if(.., |(index, producers)| {
                     let Some(copied) = &self.copied[*index] else { return true };
                     producers.iter().all(|producer| match self.verdicts.of(*producer) {
-                        Some(Verdict::Copy(origin)) => {
+                        Some(Verdict::Copy(origin) | Verdict::OfFormerTarget(origin)) => {
                             self.admissions.of(&copied.assignment.target).of(origin).is_some()
                         }
                         verdict => verdict.is_some(),

@@ -1,0 +1,104 @@
+//! Finds out which cluster has which offsets of a source that clients have left. `strait-failover` has the rule.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use strait_failover::operation::Direction;
+use strait_failover::repair::Repair;
+use strait_failover::report::Findings;
+use strait_failover::reverse_start::Point;
+use strait_failover::stretches::{Stretches, Whereabouts};
+use strait_replicator_core::copy::StateName;
+use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
+
+use super::outcome::NotDone;
+use super::progress::{Leg, Offsets, Place};
+use super::steps::Steps;
+
+/// Divides each partition, and enters the offsets that the target will never get into the ledger and the report.
+pub(super) async fn account(
+    steps: &Steps,
+    leg: &Leg,
+    (starts, ends): (&Offsets, &Offsets),
+    copied_until: Offsets,
+    repair: Option<&Repair>,
+    findings: &mut Findings,
+) -> Result<BTreeMap<Place, Stretches>, NotDone> {
+    let (id, source, target) = (&steps.id, &leg.flow.source, &leg.flow.target);
+    let (sent, received) = (leg.stored().await?, steps.leg(Direction::Back).await?.stored().await?);
+    let (opposite, opened) = (steps.context.applied_flow(&leg.flow.reversed().id()), steps.switch_point()?);
+    let is_way_back = steps.context.control.is_derived(id);
+    let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
+    let (mut found, mut ended_refills) = (BTreeMap::new(), Vec::new());
+    for (place, copied_until) in copied_until {
+        let remote = (leg.remote_topic(&place.0), place.1);
+        let (sent, received, mut facts) = (sent.get(&place), received.get(&remote), Whereabouts::default());
+        let (start, end) = starts.get(&place).zip(ends.get(&place)).ok_or_else(|| {
+            NotDone::not_yet(format!("{source} did not list the offsets of {}-{}", place.0, place.1))
+        })?;
+        (facts.log, facts.copied_until, facts.is_unplanned) =
+            (*start..*end, copied_until, opened.is_unplanned);
+        facts.is_damaged = repair.is_some_and(|repair| repair.damage(&place).is_some());
+        facts.sent = sent.map(|at| Point::new(at.source_offset, at.target_offset));
+        facts.refills_until = sent.map_or(0, |at| at.refills_until());
+        facts.received = received.map(|at| Point::new(at.target_offset, at.source_offset));
+        facts.is_receiving = opposite.as_ref().is_some_and(|flow| !flow.paused);
+        facts.has_anonymous_copies = opposite.as_ref().is_some_and(|flow| !flow.has_producer_id());
+        facts.arrived_at = arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1));
+        // A configured flow can have run after its target was opened, so only a loss that it has noticed counts.
+        let opened_at = received.filter(|_| is_way_back).and_then(|at| {
+            let is_same_topic =
+                sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
+            opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
+        });
+        facts.remote_end = sent.and_then(|at| at.lost_at_target()).into_iter().chain(opened_at).min();
+        let kept_until = match facts.remote_loss() {
+            Some(end) => counterpart(steps, &place, &remote, end).await?,
+            None => None,
+        };
+        ended_refills.extend(
+            sent.zip(facts.interrupted_refill())
+                .map(|(at, _)| (place.clone(), at.clone().refilling_until(at.source_offset))),
+        );
+        found.insert(place, facts.stretches(kept_until));
+    }
+    if let Some(lost) =
+        report(steps, leg, StateName::Truncated, &found, |one| one.lost_remotely.clone()).await?
+    {
+        findings.note_gap(format!(
+            "{target} had lost records when clients failed over to it. Their copies exist only at {source}, and Strait does not \
+             copy them back behind newer records; `strait flow losses {id}` lists their offsets: {lost}"));
+    }
+    if let Some(gone) = report(steps, leg, StateName::RetentionGap, &found, |one| one.gone.clone()).await? {
+        findings.note_gap(format!("{source} has deleted offsets that were never copied, so their records are at neither cluster and cannot be counted: {gone}"));
+    }
+    leg.store_positions(ended_refills).await?;
+    Ok(found)
+}
+
+/// The source offset for an offset of the target, by the maps of both flows.
+async fn counterpart(
+    steps: &Steps,
+    place: &Place,
+    remote: &Place,
+    offset: i64,
+) -> Result<Option<i64>, NotDone> {
+    let original = steps.offset_map(Direction::Forward).await?.translate_one(ToSource, place, offset).await?;
+    let copy = steps.offset_map(Direction::Back).await?.translate_one(ToTarget, remote, offset).await?;
+    Ok(original.exact().into_iter().chain(copy.exact()).min().or(copy.offset()))
+}
+
+/// Enters one kind of stretch into the ledger. Returns its partitions for a person, if there are any.
+async fn report(
+    steps: &Steps,
+    leg: &Leg,
+    reason: StateName,
+    found: &BTreeMap<Place, Stretches>,
+    kind: fn(&Stretches) -> Option<Range<i64>>,
+) -> Result<Option<String>, NotDone> {
+    let ranges =
+        Vec::from_iter(found.iter().filter_map(|(place, one)| {
+            kind(one).map(|offsets| (place.clone(), offsets.start, offsets.end - 1))
+        }));
+    leg.report_losses(&steps.context, reason, ranges).await
+}
