@@ -38,6 +38,11 @@ pub enum Likeness {
 }
 
 impl Likeness {
+    /// Whether one record is a copy of the other.
+    pub fn matches(self, one: &Record, other: &Record) -> bool {
+        self.fingerprint(one) == self.fingerprint(other)
+    }
+
     pub fn fingerprint(self, record: &Record) -> Fingerprint {
         let (mut hasher, key, value) = (DefaultHasher::new(), record.key.as_deref(), record.value.as_deref());
         let time = |timestamps| (timestamps == Timestamps::Kept).then_some(record.timestamp);

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
+use strait_replicator_core::matching::{Likeness, Timestamps};
+use strait_wire::batch::Record;
 
 use crate::Place;
 
@@ -107,33 +109,74 @@ impl Survey {
     }
 }
 
-/// How the first record at or after an offset compares with its copy.
+/// What an offset of the source should hold, according to the offset maps and the other log.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Expected {
+    Record(Record),
+    /// It held a marker or an aborted record when the flow passed it.
+    NoRecord,
+    Unknown,
+}
+
+/// How an offset of the source compares with what it should hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Probe {
     Same,
     Differs,
-    /// There is no copy to compare it with.
+    /// There is nothing to compare it with.
     Unknown,
-    /// The same, but its timestamp is from after the failover. Producers choose timestamps, so this alone proves no damage.
-    Newer,
+    /// It proves no damage, but counts as damaged if a later offset is.
+    Suspect,
+}
+
+impl Probe {
+    /// For a record of the source. `moved_at_ms` is the time of the failover.
+    pub fn of_record(record: &Record, expected: &Expected, moved_at_ms: Option<i64>) -> Self {
+        match expected {
+            // The target may stamp its own time.
+            Expected::Record(copy) if Likeness::Whole(Timestamps::Replaced).matches(record, copy) => {
+                Self::Same
+            }
+            Expected::Record(_) | Expected::NoRecord => Self::Differs,
+            // Producers choose their timestamps.
+            Expected::Unknown if moved_at_ms.is_some_and(|at_ms| record.timestamp > at_ms) => Self::Suspect,
+            Expected::Unknown => Self::Unknown,
+        }
+    }
+
+    /// For an offset behind the last record of the source. Compaction removes only a tombstone without leaving a later record.
+    pub fn of_hole(expected: &Expected) -> Self {
+        match expected {
+            Expected::Record(copy) if copy.value.is_some() => Self::Differs,
+            Expected::Record(_) => Self::Suspect,
+            Expected::NoRecord | Expected::Unknown => Self::Unknown,
+        }
+    }
 }
 
 /// Searches for the first offset at which a log has another record than the one that was copied. A log loses records from its end, so the
 /// last copied record tells whether there is one.
 #[derive(Clone, Debug)]
 pub struct Bisection {
-    /// The result is in this range, or is its end.
+    /// The offsets that remain to be searched.
     offsets: Range<i64>,
     /// The offsets at the end that are yet to be tried. `None` once a difference was found.
     last: Option<Range<i64>>,
+    first_replaced: i64,
 }
 
 impl Bisection {
     pub fn new(offsets: Range<i64>) -> Self {
-        Self { last: Some(offsets.start.max(offsets.end - PROBED_OFFSETS)..offsets.end), offsets }
+        Self {
+            last: Some(offsets.start.max(offsets.end - PROBED_OFFSETS)..offsets.end),
+            first_replaced: offsets.end,
+            offsets,
+        }
     }
 
-    /// The offset to compare next.
+    /// The offset from which to look for something to compare next.
     pub fn question(&self) -> Option<i64> {
         match self.last.clone() {
             Some(mut last) => last.next_back(),
@@ -141,18 +184,23 @@ impl Bisection {
         }
     }
 
-    pub fn answer(&mut self, offset: i64, probe: Probe) {
-        match (&mut self.last, probe) {
-            (_, Probe::Differs) | (None, Probe::Newer) => (self.offsets.end, self.last) = (offset, None),
-            (Some(last), Probe::Same) => last.end = last.start,
-            (Some(last), _) => last.end = offset,
-            (None, _) => self.offsets.start = offset + 1,
+    /// `found` is the result with the offset that it is about, or `None` if nothing from `asked` on can be compared.
+    pub fn answer(&mut self, asked: i64, found: Option<(i64, Probe)>) {
+        match (&mut self.last, found) {
+            (_, Some((offset, Probe::Differs))) | (None, Some((offset, Probe::Suspect))) => {
+                (self.offsets.end, self.last, self.first_replaced) =
+                    (asked, None, offset.min(self.first_replaced))
+            }
+            (Some(last), Some((_, Probe::Same))) => last.end = last.start,
+            (Some(last), _) => last.end = asked,
+            (None, None) => self.offsets.end = asked,
+            (None, Some(_)) => self.offsets.start = asked + 1,
         }
     }
 
     /// The end of the searched offsets, if no record was replaced.
     pub fn first_replaced(&self) -> i64 {
-        self.offsets.end
+        self.first_replaced
     }
 }
 
@@ -186,18 +234,47 @@ mod tests {
             ("?????", 5),
             ("nnnnn", 5),
             ("?nnxx", 1),
+            ("x.....xx", 0),
+            ("=.....xx", 6),
+            ("=x...", 1),
         ] {
             let mut search = Bisection::new(0..log.len() as i64);
             while let Some(offset) = search.question() {
-                let probe = match log.as_bytes()[offset as usize] {
-                    b'=' => Probe::Same,
-                    b'x' => Probe::Differs,
-                    b'n' => Probe::Newer,
+                let found = (0..).zip(log.chars()).find(|(at, sign)| *at >= offset && *sign != '.');
+                let probe = |sign| match sign {
+                    '=' => Probe::Same,
+                    'x' => Probe::Differs,
+                    'n' => Probe::Suspect,
                     _ => Probe::Unknown,
                 };
-                search.answer(offset, probe);
+                search.answer(offset, found.map(|(at, sign)| (at, probe(sign))));
             }
             assert_eq!(search.first_replaced(), expected, "{log}");
+        }
+    }
+
+    #[test]
+    fn only_a_known_record_proves_damage() {
+        let record = |value: Option<&'static str>, timestamp| Record {
+            offset: 0,
+            timestamp,
+            key: None,
+            value: value.map(Into::into),
+            headers: Vec::new(),
+        };
+        for (expected, moved_at_ms, of_record, of_hole) in [
+            (Expected::Record(record(Some("a"), 9)), 1, Probe::Same, Probe::Differs),
+            (Expected::Record(record(None, 5)), 9, Probe::Differs, Probe::Suspect),
+            (Expected::NoRecord, 9, Probe::Differs, Probe::Unknown),
+            (Expected::Unknown, 9, Probe::Unknown, Probe::Unknown),
+            (Expected::Unknown, 1, Probe::Suspect, Probe::Unknown),
+        ] {
+            assert_eq!(
+                Probe::of_record(&record(Some("a"), 5), &expected, Some(moved_at_ms)),
+                of_record,
+                "{expected:?}"
+            );
+            assert_eq!(Probe::of_hole(&expected), of_hole, "{expected:?}");
         }
     }
 }

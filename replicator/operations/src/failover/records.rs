@@ -38,8 +38,3 @@ pub(super) async fn first_in(
     }
     Ok(None)
 }
-
-/// Whether one is the copy of the other. The target may stamp its own time.
-pub(super) fn are_same(one: &Record, other: &Record) -> bool {
-    (&one.key, &one.value, &one.headers) == (&other.key, &other.value, &other.headers)
-}

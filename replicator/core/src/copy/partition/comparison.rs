@@ -16,6 +16,7 @@ use strait_wire::batch::{BatchError, DecompressionLimit, Entry, Record, closed_b
 use crate::copy::end_search::not_returned;
 use crate::copy::identity::{Identities, Origin};
 use crate::copy::position::{Position, Sequence};
+use crate::matching::{Likeness, Timestamps};
 use crate::rewrite::Prepared;
 
 /// A record of the target, to be compared with the source record of which it should be the copy.
@@ -218,7 +219,6 @@ fn records_of(item: &Prepared, limit: DecompressionLimit) -> Vec<Record> {
 }
 
 fn is_copy_of(copy: &TargetRecord, original: &Record) -> bool {
-    let Record { timestamp, key, value, headers, .. } = &copy.record;
-    (key, value, headers) == (&original.key, &original.value, &original.headers)
-        && (copy.has_append_time || *timestamp == original.timestamp)
+    Likeness::Whole(if copy.has_append_time { Timestamps::Replaced } else { Timestamps::Kept })
+        .matches(&copy.record, original)
 }

@@ -7,6 +7,7 @@ use strait_client::Cluster;
 use strait_failover::drill::Measurement;
 use strait_failover::readiness::Level;
 use strait_failover::report::Drill;
+use strait_replicator_core::matching::{Likeness, Timestamps};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::{FlowHandle, GroupQuestion, Groups};
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -17,7 +18,7 @@ use super::step::{Found, add, told};
 use crate::failover::FailoverContext;
 use crate::failover::canary::{self, CanaryError};
 use crate::failover::readiness::Evaluations;
-use crate::failover::records::{are_same, first_in};
+use crate::failover::records::first_in;
 use crate::failover::verification::Verifications;
 
 /// For each step.
@@ -135,7 +136,7 @@ async fn compare(handle: &FlowHandle, flow: &Flow, place: &GroupPartitionStatus)
     .await
     .map_err(told)?;
     match target {
-        Some(target) if are_same(&source, &target) => Ok(true),
+        Some(target) if Likeness::Whole(Timestamps::Replaced).matches(&source, &target) => Ok(true),
         // It was written since and is not copied yet.
         None => Ok(false),
         Some(target) => Err(format!(

@@ -1,12 +1,14 @@
 //! Reads both logs to find the first record that a partition of the source has lost. `strait-failover` has the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use strait_client::ListOffsetsAt;
 use strait_failover::operation::Direction;
-use strait_failover::repair::{Bisection, Damage, Need, PROBED_OFFSETS, Probe};
+use strait_failover::repair::{Bisection, Damage, Expected, Need, PROBED_OFFSETS, Probe};
 use strait_failover::switch_point::SwitchPoint;
+use strait_replicator_core::matching::{Likeness, Timestamps};
 use strait_replicator_core::state_record::StoredPosition;
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -17,7 +19,7 @@ use super::offset_map::OffsetMap;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_from};
 use super::steps::Steps;
-use crate::failover::records::{are_same, first_in};
+use crate::failover::records::first_in;
 
 /// How many offsets from its timestamp on are searched for the original of a record.
 const SEARCHED_OFFSETS: i64 = 100_000;
@@ -91,10 +93,19 @@ impl<'a> Search<'a> {
     /// The target offset behind the copy of the last record that the source has kept, if the flow has copied that record. The source has
     /// nothing that the target got later. Unlike the map of the reverse flow, this survives a restore of the source.
     async fn behind_last_kept(&self, place: &Place, offset: i64) -> Result<Option<i64>, NotDone> {
+        Ok(self
+            .next_copied(place, offset)
+            .await?
+            .filter(|(copied, _)| *copied == offset)
+            .map(|(_, at)| at + 1))
+    }
+
+    /// The first offset from this one on that the flow has copied, with the offset of its copy.
+    async fn next_copied(&self, place: &Place, offset: i64) -> Result<Option<(i64, i64)>, NotDone> {
         let Some(at) = self.forward.translate_one(ToTarget, place, offset).await?.exact() else {
             return Ok(None);
         };
-        Ok((self.forward.translate_one(ToSource, place, at).await?.exact() == Some(offset)).then_some(at + 1))
+        Ok(self.forward.translate_one(ToSource, place, at).await?.exact().map(|copied| (copied, at)))
     }
 
     /// The target offset behind the original of the last record that the source has kept, if the reverse flow has brought that record.
@@ -114,8 +125,7 @@ impl<'a> Search<'a> {
         let from = from
             .max(target.offset(ListOffsetsAt::Timestamp(kept.timestamp)).await.map_err(NotDone::not_yet)?);
         read_from(&target, from, |record| {
-            found =
-                (record.timestamp == kept.timestamp && are_same(&record, &kept)).then_some(record.offset + 1);
+            found = Likeness::Whole(Timestamps::Kept).matches(&record, &kept).then_some(record.offset + 1);
             found.is_none() && record.offset < from + SEARCHED_OFFSETS
         })
         .await?;
@@ -141,71 +151,67 @@ impl<'a> Search<'a> {
         Ok(search.first_replaced())
     }
 
-    async fn probe(&self, place: &Place, offset: i64, until: i64) -> Result<Probe, NotDone> {
+    /// Compares the first offset that was copied, or that has the record of an application.
+    async fn probe(&self, place: &Place, offset: i64, until: i64) -> Result<Option<(i64, Probe)>, NotDone> {
         let all = self.leg.copied_reader(place);
-        // An aborted record, or one that the opposite flow has brought, counts only at an offset from which this flow has copied one.
-        let mut record = first_in(&all, offset..until).await.map_err(NotDone::not_yet)?;
-        if let Some(first) = &record
-            && (self.leg.flow.keeps_offsets(&place.0)
-                || self.behind_last_kept(place, first.offset).await?.is_none())
-        {
-            record = first_in(&all.committed().without(self.copies_at_source.clone()), offset..until)
-                .await
-                .map_err(NotDone::not_yet)?;
+        let originals = all.clone().committed().without(self.copies_at_source.clone());
+        // With equal offsets, the map also has the offsets that were only filled.
+        let copied = self
+            .next_copied(place, offset)
+            .await?
+            .map(|(copied, _)| copied)
+            .filter(|copied| (offset..until).contains(copied) && !self.leg.flow.keeps_offsets(&place.0));
+        let mut record = first(&originals, offset..copied.unwrap_or(until)).await?;
+        if let Some(copied) = copied.filter(|_| record.is_none()) {
+            if let Some(record) = first(&all, copied..copied + 1).await? {
+                return Ok(Some((copied, self.judge(place, &record).await?)));
+            }
+            if first(&self.leg.source_reader(place).committed(), copied..i64::MAX).await?.is_none() {
+                return Ok(Some((copied, Probe::of_hole(&self.expected(place, copied).await?))));
+            }
+            record = first(&originals, copied..until).await?;
         }
-        let Some(record) = record else { return Ok(Probe::Unknown) };
-        let unknown = if self.switch_point.at_ms.is_some_and(|at_ms| record.timestamp > at_ms) {
-            Probe::Newer
-        } else {
-            Probe::Unknown
-        };
-        let Some(at) = self.forward.translate_one(ToTarget, place, record.offset).await?.exact() else {
-            return Ok(if self.replaces_copy(place, &record).await? { Probe::Differs } else { unknown });
-        };
-        // An offset that was skipped translates to the next record that was copied.
-        let Some(copied) = self.forward.translate_one(ToSource, place, at).await?.exact() else {
-            return Ok(unknown);
-        };
-        if copied != record.offset {
-            // Unless the ledger explains it, the offset held a marker or an aborted record when the flow passed it. A flow also
-            // passes the copies of an opposite flow that has no producer id, which look like the records of applications.
-            return Ok(if self.is_left_out(place, record.offset) || !self.back_leg.flow.has_producer_id() {
-                unknown
-            } else {
-                Probe::Differs
-            });
-        }
-        // The target may have lost records too.
-        let target_end = self.leg.target_reader(place).uncommitted_end().await.map_err(NotDone::not_yet)?;
-        if !(self.target_start(place).await?..target_end).contains(&at) {
-            return Ok(unknown);
-        }
-        let copy = first_in(&self.leg.target_reader(place).committed(), at..at + 1)
-            .await
-            .map_err(NotDone::not_yet)?;
-        Ok(copy.map_or(unknown, |copy| if are_same(&record, &copy) { Probe::Same } else { Probe::Differs }))
+        Ok(match record {
+            Some(record) => Some((offset, self.judge(place, &record).await?)),
+            None => None,
+        })
     }
 
-    /// Whether an application's record has an offset to which the opposite flow has copied another record. A way back begins behind
-    /// those copies, so its own map does not have them.
-    async fn replaces_copy(&self, place: &Place, record: &Record) -> Result<bool, NotDone> {
-        let remote = (self.leg.remote_topic(&place.0), place.1);
-        let at = self.back.translate_one(ToSource, &remote, record.offset).await?.exact();
-        let Some(at) = at.filter(|_| self.back_leg.flow.has_producer_id()) else { return Ok(false) };
-        let reader = self.back_leg.copied_reader(&remote).committed();
-        let offsets =
-            self.target_start(place).await?..reader.uncommitted_end().await.map_err(NotDone::not_yet)?;
+    async fn judge(&self, place: &Place, record: &Record) -> Result<Probe, NotDone> {
+        Ok(Probe::of_record(record, &self.expected(place, record.offset).await?, self.switch_point.at_ms))
+    }
+
+    async fn expected(&self, place: &Place, offset: i64) -> Result<Expected, NotDone> {
+        let (reader, at) = match self.next_copied(place, offset).await? {
+            Some((copied, at)) if copied == offset => (self.leg.target_reader(place), Some(at)),
+            // The copies of such a flow look like the records of applications.
+            _ if !self.back_leg.flow.has_producer_id() => return Ok(Expected::Unknown),
+            Some(_) if self.is_left_out(place, offset) => return Ok(Expected::Unknown),
+            Some(_) => return Ok(Expected::NoRecord),
+            // A way back begins behind the copies of the opposite flow, so its own map does not have them.
+            None => {
+                let remote = (self.leg.remote_topic(&place.0), place.1);
+                (self.back_leg.copied_reader(&remote), self.original_of(&remote, offset).await?)
+            }
+        };
+        let Some(at) = at else { return Ok(Expected::Unknown) };
+        // The target may have lost records too.
+        let (start, end) =
+            (self.target_start(place).await?, reader.uncommitted_end().await.map_err(NotDone::not_yet)?);
+        Ok(first(&reader.committed(), at.max(start)..end.min(at + 1))
+            .await?
+            .map_or(Expected::Unknown, Expected::Record))
+    }
+
+    /// The target offset from which the opposite flow has copied to this offset.
+    async fn original_of(&self, remote: &Place, offset: i64) -> Result<Option<i64>, NotDone> {
+        let Some(at) = self.back.translate_one(ToSource, remote, offset).await?.exact() else {
+            return Ok(None);
+        };
         let copy_of =
-            async |at| Ok::<_, NotDone>(self.back.translate_one(ToTarget, &remote, at).await?.exact());
+            async |at| Ok::<_, NotDone>(self.back.translate_one(ToTarget, remote, at).await?.exact());
         // The end of a map translates too, although no record is there.
-        if !offsets.contains(&at)
-            || copy_of(at).await? != Some(record.offset)
-            || copy_of(at + 1).await? <= Some(record.offset)
-        {
-            return Ok(false);
-        }
-        let original = first_in(&reader, at..at + 1).await.map_err(NotDone::not_yet)?;
-        Ok(original.is_some_and(|original| !are_same(record, &original)))
+        Ok((copy_of(at).await? == Some(offset) && copy_of(at + 1).await? > Some(offset)).then_some(at))
     }
 
     /// A daemon that was killed has copied more than its stored position says, and the source may have lost just these records.
@@ -254,4 +260,8 @@ pub(super) async fn pass(reader: &PartitionReader, from: i64, records: i64) -> R
         .await?;
     }
     Ok((passed, next))
+}
+
+async fn first(reader: &PartitionReader, offsets: Range<i64>) -> Result<Option<Record>, NotDone> {
+    if offsets.is_empty() { Ok(None) } else { first_in(reader, offsets).await.map_err(NotDone::not_yet) }
 }
