@@ -176,7 +176,10 @@ impl FailoverOperations {
         {
             warnings.extend(unsent_choices(
                 &reverse.flow,
-                Some(&Findings { unsent: Some(waiting.moving), ..Findings::default() }),
+                Some(&Findings {
+                    unsent: Some(waiting.moving).filter(|_| !waiting.is_incomplete),
+                    ..Findings::default()
+                }),
             ));
         }
         if let WayBack::Unfit { reason } = &reverse.way_back {

@@ -377,10 +377,16 @@ impl FailoverOperations {
         }
         let mut options = asked.options;
         if asked.kind == OperationKind::Promote {
-            match Waiting::of(&self.context, flow, &moving)
-                .map_err(|error| OperationError::Target(error.reason))?
-                .records()
-            {
+            let waiting = Waiting::of(&self.context, flow, &moving)
+                .map_err(|error| OperationError::Target(error.reason))?;
+            match waiting.records() {
+                0 if waiting.is_incomplete && asked.is_move && options.unsent != Unsent::Replay => {
+                    return Err(OperationError::Undecided(format!(
+                        "some records exist only at {}, and the report that lists them is missing or damaged, so Strait cannot drop \
+                         or export them; add `--unsent replay` to copy them",
+                        flow.target
+                    )));
+                }
                 0 => options.unsent = Unsent::Ask,
                 records if asked.is_move && options.unsent == Unsent::Ask => {
                     return Err(OperationError::Undecided(undecided(records, &flow.target)));

@@ -22,6 +22,8 @@ pub(super) struct Waiting {
     pub(super) others: Vec<UnsentPartition>,
     /// The way back had stopped by then.
     pub(super) counted_at_ms: i64,
+    /// Further records wait, but the report that says where they are is missing or damaged.
+    pub(super) is_incomplete: bool,
 }
 
 impl Waiting {
@@ -29,7 +31,10 @@ impl Waiting {
         let id = flow.reversed().id();
         let role = context.control.role(&id);
         let Some(count) = role.unsent_records.and_then(|_| last_count(context, &id)) else {
-            return Ok(Self::default());
+            return Ok(Self {
+                is_incomplete: role.derived.is_some() && role.unsent_records > Some(0),
+                ..Self::default()
+            });
         };
         let policy = selection_of(flow)?.policy;
         let remote = moving.renamed(|topic| policy.remote_topic(flow.name_of_source(), topic));
@@ -37,7 +42,7 @@ impl Waiting {
             .waiting(count.findings.unsent.unwrap_or_default())
             .into_iter()
             .partition(|one| remote.contains(&one.topic));
-        Ok(Self { moving, others, counted_at_ms: count.operation.started_at_ms })
+        Ok(Self { moving, others, counted_at_ms: count.operation.started_at_ms, is_incomplete: false })
     }
 
     /// Those of an operation.
