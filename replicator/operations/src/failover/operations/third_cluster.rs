@@ -143,12 +143,23 @@ format!("while clients work at {destination}, they do not get the records that {
                 ..*self
             },
         );
-        let arriving = Vec::from_iter(
+        // Producers keep their names in a two-way pair, even if the flow has had nothing to copy.
+        let opposite = self
+            .links()
+            .into_iter()
+            .find(|(flow, _)| flow.source == self.destination)
+            .filter(|_| there.links().len() > 2);
+        let originals = match opposite {
+            Some((flow, _)) => self.copied_here(flow).await,
+            None => CopiedTopics::new(),
+        };
+        let mut arriving = Vec::from_iter(
             copied
                 .iter()
                 .filter(|(topic, _)| moving.contains(topic))
                 .flat_map(|(topic, remote)| [remote].into_iter().chain(self.is_two_way().then_some(topic))),
         );
+        arriving.extend(originals.keys().filter(|_| self.is_two_way()));
         let mut found = there.elsewhere(arriving).await;
         found.retain(|one| one.have_left);
         found
