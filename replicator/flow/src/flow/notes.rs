@@ -3,6 +3,7 @@
 //! A note has the form of a flow's document, because every released version of Strait leaves unknown documents alone.
 
 use serde::de::DeserializeOwned;
+use strait_failover::role::Role;
 use strait_replicator_core::state_record::{Key, Setting, State, Value};
 
 use crate::clock::unix_ms;
@@ -114,4 +115,11 @@ pub(super) fn owners<'a>(state: &'a State, name: &str) -> impl Iterator<Item = &
         .iter()
         .filter(move |(key, _)| matches!(key, Key::Setting { name, .. } if *name == first_part))
         .map(|(key, _)| key.flow())
+}
+
+/// Whether a flow copies back from the cluster to which clients have moved. One with a damaged role is held.
+pub(super) fn is_running_way_back(state: &State, flow: &str) -> bool {
+    let name = format!("role/{flow}");
+    let mut roles = owners(state, &name).filter_map(|pair| document::<Role>(state, pair, &name).ok()?);
+    roles.any(|role| role.derived.is_some() && !role.is_held)
 }

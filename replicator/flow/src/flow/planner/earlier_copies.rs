@@ -28,6 +28,7 @@ use crate::configuration::Timestamps;
 use crate::flow::copy_end;
 use crate::flow::copy_end::{CopyEnd, RemoteLog, Resumed, Search};
 use crate::flow::mm2::take_over::TakeOverError;
+use crate::flow::notes::is_running_way_back;
 use crate::flow::provenance::WritersBeside;
 use crate::flow::settings::RequestKind;
 use crate::partition_reader::{PartitionError, PartitionReader};
@@ -144,7 +145,7 @@ impl Planner {
                 Some(_) => Err(PartitionState::Waiting),
                 None if is_target_active
                     && matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
-                    && self.would_replace_values(listing, &name).await? =>
+                    && self.would_replace_values(listing, &name, &beside).await =>
                 {
                     Err(self.outdated_state(&name))
                 }
@@ -276,15 +277,15 @@ impl Planner {
         &self,
         listing: &Listing,
         name: &TopicPartition,
-    ) -> Result<bool, PlanError> {
+        beside: &WritersBeside,
+    ) -> bool {
         if self.remote(name).0 != name.topic || listing.settings.delete_retention_ms(&name.topic).is_none() {
-            return Ok(false);
+            return false;
         }
-        let returning = self.context.provenance.lock().await.writers_beside().await?.at_source;
         let source = PartitionReader::new(self.context.source.clone(), name.topic.clone(), name.partition)
             .committed()
-            .without(returning);
-        Ok(RemoteLog::read(&source).await.ok().is_none_or(|log| log.has_records()))
+            .without(beside.at_source.clone());
+        RemoteLog::read(&source).await.ok().is_none_or(|log| log.has_records())
     }
 
     fn outdated_state(&self, name: &TopicPartition) -> PartitionState {
@@ -444,8 +445,12 @@ impl Planner {
         let upstream = listing.origins.upstream_clusters(&name.topic);
         let upstream = upstream.filter(|id| *id != self.context.target_cluster_id && !is_from_target);
         let clusters = upstream.chain([self.context.source_cluster_id.as_str()]).collect();
-        let predecessors =
+        let mut predecessors =
             Predecessors::find(target_state, &self.context.flow.id(), &remote_topic, &clusters);
+        if predecessors.flows.iter().any(|flow| is_running_way_back(target_state, flow)) {
+            // The next move needs that flow, so this one is refused as a second path instead of taking over.
+            predecessors = Predecessors::default();
+        }
         let end = match &self.context.take_over {
             Some(take_over) if predecessors.flows.is_empty() => {
                 take_over.copy_end(&name, &remote_topic).await.map(|end| (end, Finality::Final))
