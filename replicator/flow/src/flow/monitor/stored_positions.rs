@@ -12,6 +12,8 @@ use tracing::debug;
 use super::cluster::WatchedCluster;
 use crate::configuration::Flow;
 use crate::flow::hidden_topics::HiddenTopicSearch;
+use crate::flow::leftovers::Leftovers;
+use crate::flow::notes;
 use crate::flow::selected_topics::selected_topics;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::{HiddenTopic, LedgerEntry, PartitionStatus, SameOffsetsStatus};
@@ -143,6 +145,12 @@ impl<'a> StoredPositions<'a> {
             let partitions = topic.partitions.keys();
             listed.extend(partitions.map(|partition| (topic.name.clone(), *partition, remote.clone())));
         }
+        if let Some(target) = &target
+            && let Ok(Some(unused)) =
+                timeout(READ_LIMIT, self.unused_leftovers(source, target, &listed)).await
+        {
+            listed.retain(|(topic, ..)| !unused.contains(topic));
+        }
         let copied: BTreeSet<&str> = positions.keys().map(|(topic, _)| topic.as_str()).collect();
         let search = async {
             if copied.iter().all(|topic| metadata.topics.contains_key(*topic)) {
@@ -160,6 +168,23 @@ impl<'a> StoredPositions<'a> {
         };
         let hidden = timeout(READ_LIMIT, search).await.ok().flatten().unwrap_or_else(|| self.hidden_topics());
         self.listed = Some(Listed { at: Instant::now(), partitions: listed, hidden });
+    }
+
+    /// The flow leaves these out on purpose. `None` if there are none, or a cluster does not answer.
+    async fn unused_leftovers(
+        &self,
+        source: &Cluster,
+        target: &Cluster,
+        listed: &[(String, i32, String)],
+    ) -> Option<BTreeSet<String>> {
+        let at_target = target.refresh(None).await.ok()?;
+        listed.iter().find(|(.., remote)| !at_target.topics.contains_key(remote))?;
+        let mut state = StateTopic::of(source.clone());
+        state.exists().await.ok().filter(|exists| *exists)?;
+        let stored = notes::Notes::read(&state).await.ok()?;
+        let leftovers: Leftovers =
+            notes::document(stored.state(), &self.flow.pair_id(), Leftovers::DOCUMENT).ok()??;
+        leftovers.unused(source, &*source.metadata().await, &at_target).await.ok()
     }
 
     async fn positions(&mut self, source_cluster_id: &str, target: Option<Cluster>) -> Positions {
