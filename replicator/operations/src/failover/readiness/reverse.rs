@@ -2,12 +2,13 @@
 
 use strait_failover::readiness::facts::ReverseFlow;
 use strait_failover::way_back::{CopiedTopics, WayBack};
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Delivery, Flow};
+use strait_replicator_flow::flow::offers_transactions;
 use strait_replicator_flow::topic_names::CURRENT;
 
 use super::clusters::Clusters;
 use crate::failover::FailoverContext;
-use crate::failover::own_permissions::lacking;
+use crate::failover::own_permissions::{any_connection, lacking};
 use crate::failover::way_back::{Reverse, with_moved_topics};
 
 /// Strait's permissions are checked for at most this many topics.
@@ -55,6 +56,7 @@ pub(super) async fn look(
                 is_derived: true,
                 way_back: WayBack::Unfit { reason: reason.clone() },
                 lacks: Ok(Vec::new()),
+                lacks_transactions: false,
             };
         }
     };
@@ -69,5 +71,9 @@ pub(super) async fn look(
     let lacks = clusters.ask(&flow.target, |cluster| lacking(cluster, names)).await;
     let lacks =
         lacks.map(|lacks| lacks.into_iter().map(|lack| format!("{lack} at {}", flow.target)).collect());
-    ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks }
+    let offered = |cluster| async move { Ok(offers_transactions(&any_connection(&cluster).await?)) };
+    let lacks_transactions = flow.delivery != Delivery::AtLeastOnce
+        && lacks.is_ok()
+        && clusters.ask(&flow.target, offered).await == Ok(false);
+    ReverseFlow { is_derived: *is_derived, way_back: way_back.clone(), lacks, lacks_transactions }
 }
