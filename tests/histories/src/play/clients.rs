@@ -158,6 +158,10 @@ impl Reading {
             }
             Group::Search | Group::Archive => consumer.assign(&self.partitions)?,
         }
+        let member = match self.group {
+            Group::Search => Some(Member::join(&consumer, self.group).await?),
+            Group::Billing | Group::Archive => None,
+        };
         let (began, mut left) = (Instant::now(), self.count);
         while left > 0 && began.elapsed() < Self::JOIN_LIMIT {
             let is_placed = self.partitions.iter().all(|partition| consumer.position(partition).is_some());
@@ -173,10 +177,10 @@ impl Reading {
                 .read
                 .extend(records.iter().filter_map(|record| record_id(&record.headers)));
         }
-        let member = match self.group {
-            Group::Search => Some(Member::join_and_commit(&consumer, self.group).await?),
-            Group::Billing | Group::Archive => consumer.commit().await.map(|()| None)?,
-        };
+        match &member {
+            Some(member) => member.commit(&consumer).await?,
+            None => consumer.commit().await?,
+        }
         self.facts.borrow_mut().readers.entry((self.group, self.topic)).or_default().committed =
             Some((self.began.elapsed(), self.site));
         sleep(self.stays).await;

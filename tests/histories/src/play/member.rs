@@ -1,5 +1,7 @@
 //! A member of a group with the consumer protocol (KIP-848), which Strait's own consumer does not speak.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Result, ensure};
 use strait_client::{Connection, Consumer, ErrorCode};
 use strait_wire::message::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
@@ -20,8 +22,28 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// Joins the group, and commits the positions of a consumer that has read its partitions by assignment.
-    pub(super) async fn join_and_commit(consumer: &Consumer, group: Group) -> Result<Self> {
+    /// Joins the group for a consumer that reads its partitions by assignment.
+    pub(super) async fn join(consumer: &Consumer, group: Group) -> Result<Self> {
+        let (group_id, member_id) = (group.to_string(), format!("member-{}", fastrand::u32(..)));
+        let heartbeat = ConsumerGroupHeartbeatRequest { group_id, member_id, ..Default::default() };
+        let join = ConsumerGroupHeartbeatRequest {
+            rebalance_timeout_ms: 60_000,
+            subscribed_topic_names: Some(Vec::from_iter(BTreeSet::from_iter(
+                consumer.assignment().into_iter().map(|(topic, _)| topic),
+            ))),
+            topic_partitions: Some(Vec::new()),
+            ..heartbeat.clone()
+        };
+        let connection = consumer.cluster().controller().await?;
+        let joined = connection.call(&join).await?;
+        ensure!(joined.error_code == 0, "failed to join {group}: {}", ErrorCode(joined.error_code).name());
+        Ok(Self {
+            connection,
+            heartbeat: ConsumerGroupHeartbeatRequest { member_epoch: joined.member_epoch, ..heartbeat },
+        })
+    }
+
+    pub(super) async fn commit(&self, consumer: &Consumer) -> Result<()> {
         let mut topics: Vec<OffsetCommitRequestTopic> = Vec::new();
         for partition in consumer.assignment() {
             let Some(committed_offset) = consumer.position(&partition) else { continue };
@@ -35,25 +57,11 @@ impl Member {
             };
             topics.last_mut().expect("it was just added").partitions.push(offset);
         }
-        let (group_id, member_id) = (group.to_string(), format!("member-{}", fastrand::u32(..)));
-        let heartbeat = ConsumerGroupHeartbeatRequest {
-            group_id: group_id.clone(),
-            member_id: member_id.clone(),
-            ..Default::default()
-        };
-        let join = ConsumerGroupHeartbeatRequest {
-            rebalance_timeout_ms: 60_000,
-            subscribed_topic_names: Some(topics.iter().map(|topic| topic.name.clone()).collect()),
-            topic_partitions: Some(Vec::new()),
-            ..heartbeat.clone()
-        };
-        let connection = consumer.cluster().controller().await?;
-        let joined = connection.call(&join).await?;
-        ensure!(joined.error_code == 0, "failed to join {group}: {}", ErrorCode(joined.error_code).name());
+        let (Self { connection, heartbeat }, group) = (self, &self.heartbeat.group_id);
         let commit = OffsetCommitRequest {
-            group_id,
-            member_id,
-            generation_id_or_member_epoch: joined.member_epoch,
+            group_id: group.clone(),
+            member_id: heartbeat.member_id.clone(),
+            generation_id_or_member_epoch: heartbeat.member_epoch,
             topics,
             ..Default::default()
         };
@@ -70,7 +78,7 @@ impl Member {
                 ErrorCode(partition.error_code).name()
             );
         }
-        Ok(Self { connection, heartbeat })
+        Ok(())
     }
 
     pub(super) async fn leave(self) -> Result<()> {
