@@ -7,7 +7,7 @@ use super::answers::PartitionAccount;
 use super::groups::rereads;
 use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
-use crate::history::{Group, Move, Operation, Topic, Unsent};
+use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
 
 /// After this long without a disturbance, a planned move has no reason to fail.
 const READY_TIME: Duration = Duration::from_secs(20);
@@ -67,10 +67,7 @@ impl BeforeMove {
 
     pub(crate) fn check_report(&self, facts: &Facts, report: &Report) -> Vec<Failure> {
         let has_passed = report.result == "passed";
-        // `offsets.rs` judges whether the jump could have been longer.
-        let is_short_jump = matches!(&report.findings.gaps[..], [gap] if gap.contains(SHORT_JUMP))
-            && report.result == "incomplete";
-        let failed = (self.should_pass && !has_passed && !is_short_jump).then(|| {
+        let failed = (self.should_pass && !has_passed && !is_rightly_incomplete(facts, report)).then(|| {
             Failure::new(
                 Symptom::HealthyMoveFailed,
                 format!("the {} ended as {}", self.asked.operation, report.summary()),
@@ -195,6 +192,20 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
         .any(|one| facts.has(one))
         || facts.has_missed_topic && facts.has(SameOffsets);
     is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
+}
+
+/// Whether the history has a cause for each reason that keeps a move from passing.
+fn is_rightly_incomplete(facts: &Facts, report: &Report) -> bool {
+    // `offsets.rs` judges whether the jump could have been longer.
+    let is_true = |gap: &String| {
+        gap.contains(SHORT_JUMP) || gap.contains("was created again") && facts.has(Circumstance::DeletedTopic)
+    };
+    let lacks_transactions = facts.status.flows.iter().any(|(_, flow)| {
+        facts.setup.missing_calls == Some((flow.target, Calls::Transactions))
+            && flow.last_error.as_ref().is_some_and(|error| error.contains("does not offer transactions"))
+    });
+    let gaps = &report.findings.gaps;
+    report.result == "incomplete" && gaps.iter().all(is_true) && (!gaps.is_empty() || lacks_transactions)
 }
 
 fn gaps(report: &Report) -> Option<Failure> {
