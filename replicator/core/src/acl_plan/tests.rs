@@ -521,3 +521,10 @@ proptest! {
         prop_assert_eq!(world.target, of_operator);
     }
 }
+
+#[test]
+fn the_topics_of_strait_do_not_hide_that_a_source_was_emptied() {
+    let own = ["__consumer_offsets", "__strait_state", "heartbeats", "mm2-offset-syncs.b.internal"];
+    assert!(rules(identity()).looks_emptied(own.into_iter()));
+    assert!(!rules(identity()).looks_emptied(own.into_iter().chain(["secret"])));
+}

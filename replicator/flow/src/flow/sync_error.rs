@@ -24,6 +24,11 @@ pub(super) enum SyncError {
     State(#[from] StateError),
     #[error("target: failed to test whether the new ACLs would lock Strait out: {0}")]
     AccessTest(String),
+    #[error(
+        "the source has no topics and may have lost its data, so the remote topics keep their ACLs for a failover; if these topics \
+         are obsolete, delete them"
+    )]
+    SourceEmptied,
     #[error("another instance runs the flow")]
     NotOwner,
 }
@@ -40,7 +45,7 @@ impl SyncError {
             Self::Target(error) => status.count_error(&flow.target, error.kind()),
             Self::SourceState(_) => status.count_error(&flow.source, "state_topic"),
             Self::State(_) => status.count_error(&flow.target, "state_topic"),
-            Self::AccessTest(_) | Self::NotOwner => {}
+            Self::AccessTest(_) | Self::SourceEmptied | Self::NotOwner => {}
         }
     }
 
@@ -49,7 +54,7 @@ impl SyncError {
         match self {
             Self::Source(error) | Self::Target(error) => error.is_unauthorized(),
             Self::SourceState(error) | Self::State(error) => error.is_unauthorized(),
-            Self::AccessTest(_) | Self::NotOwner => false,
+            Self::AccessTest(_) | Self::SourceEmptied | Self::NotOwner => false,
         }
     }
 }

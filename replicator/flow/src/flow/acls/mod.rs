@@ -155,6 +155,18 @@ impl AclTask {
             let copied_to_source = self.copied_to_source().await?;
             planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
         }
+        if !planned.remove.is_empty()
+            && self.context.rules.looks_emptied(metadata.topics.keys().map(String::as_str))
+        {
+            let remote = self.context.target.refresh(None).await.map_err(SyncError::Target)?;
+            let guarded = remote
+                .topics
+                .keys()
+                .filter(|topic| planned.remove.iter().any(|acl| acl.topics.matches(topic)));
+            if !self.context.rules.looks_emptied(guarded.map(String::as_str)) {
+                return Err(SyncError::SourceEmptied);
+            }
+        }
         let (first, mut refused) = (planned.first_acls(&target), Refused::new());
         if !first.is_empty() {
             self.must_own()?;
