@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
 use serde_json::Value;
@@ -29,6 +30,8 @@ struct RunningMove {
 pub(super) struct Observer {
     running: Option<RunningMove>,
     last_report: Option<Report>,
+    /// An operation that may begin although its request has failed, with the time of that request.
+    pub(super) unconfirmed: Option<(Move, SystemTime)>,
     /// The flows that have failed over, and whose source has not been brought back by another operation.
     awaiting_reverse: BTreeSet<Pair>,
     /// The flows that start at `latest`, and have not been seen copying yet.
@@ -39,7 +42,13 @@ impl Observer {
     pub(super) fn new(setup: &Setup) -> Self {
         let not_begun =
             setup.flows.iter().filter(|flow| flow.starts_at_latest).map(|flow| flow.pair).collect();
-        Self { running: None, last_report: None, awaiting_reverse: BTreeSet::new(), not_begun }
+        Self {
+            running: None,
+            last_report: None,
+            unconfirmed: None,
+            awaiting_reverse: BTreeSet::new(),
+            not_begun,
+        }
     }
 
     /// These flows may have lost their stored state, so those that start at `latest` take the ends again.
@@ -63,7 +72,7 @@ impl Observer {
 
     pub(super) fn watch_move(&mut self, facts: &mut Facts, asked: Move, id: String) {
         self.running = Some(RunningMove { asked, id, third_cluster: facts.third_cluster(asked) });
-        self.last_report = None;
+        (self.last_report, self.unconfirmed) = (None, None);
         facts.moved.extend(
             [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),
         );
@@ -78,6 +87,7 @@ impl Observer {
     }
 
     pub(super) async fn look(&mut self, world: &World, facts: &RefCell<Facts>) -> Result<Vec<Failure>> {
+        self.look_for_unconfirmed(world, facts).await?;
         let failures = Vec::from_iter(self.look_at_move(world, facts).await?);
         for &site in world.admins().keys() {
             read_cluster(world, facts, site).await?;
@@ -105,6 +115,23 @@ impl Observer {
                 && facts.status.of(*pair).any(|flow| flow.state == "running" && flow.partition_count > 0))
         });
         Ok(failures)
+    }
+
+    async fn look_for_unconfirmed(&mut self, world: &World, facts: &RefCell<Facts>) -> Result<()> {
+        if let Some(((asked, asked_at), rest)) = self.unconfirmed.zip(Rest::of_running_daemons(world).first())
+            && let Some(found) = rest.get::<Value>(&format!("flows/{}/operation", asked.flow), "").await?
+            && found["kind"] == asked.operation.to_string().as_str()
+            && found["started_at_ms"]
+                .as_u64()
+                .is_some_and(|ms| UNIX_EPOCH + Duration::from_millis(ms + 1) >= asked_at)
+        {
+            self.watch_move(
+                &mut facts.borrow_mut(),
+                asked,
+                found["id"].as_str().unwrap_or_default().to_owned(),
+            );
+        }
+        Ok(())
     }
 
     /// After `strait move`, Strait runs the reverse itself.

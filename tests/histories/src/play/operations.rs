@@ -1,6 +1,6 @@
 //! An operator's promotes, failovers, reverses and failbacks.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -109,7 +109,7 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
     let is_alone =
         waits && !is_drill && !applications.are_at_work() && stage.observer.running_move().is_none();
     let mut before = is_alone.then(|| BeforeMove::new(&stage.facts(), asked));
-    let options = options_of(asked);
+    let (options, asked_at) = (options_of(asked), SystemTime::now());
     let mode = if operation == Operation::Promote { json!("switchover") } else { json!(operation) };
     let answer = match is_drill {
         true => {
@@ -129,7 +129,12 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
             before = before.map(|_| BeforeMove::new(&stage.facts(), asked));
             stage.observer.watch_move(&mut stage.shared_facts.borrow_mut(), asked, id);
         }
-        Err(problem) => return stage.fail(before.and_then(|before| before.check_refusal(&problem))),
+        Err(problem) => {
+            if problem.contains("may begin nevertheless") {
+                stage.observer.unconfirmed = Some((asked, asked_at));
+            }
+            return stage.fail(before.and_then(|before| before.check_refusal(&problem)));
+        }
     }
     if !waits {
         // Long enough for some of the steps, and seldom for all.

@@ -238,7 +238,12 @@ impl FailoverOperations {
         {
             record.hand_over(&mut operation);
         }
-        context.control.write_document(&id, OPERATION, &operation).await?;
+        context.control.write_document(&id, OPERATION, &operation).await.map_err(|error| match error {
+            ControlError::Target { .. } => ControlError::Unfinished(format!(
+                "{error}; the operation may begin nevertheless, so check `strait flow operation {id}`"
+            )),
+            error => error,
+        })?;
         drop(storing);
         self.wake.notify_one();
         // One of the other direction is stored at the lost cluster, and is ended when that cluster returns.
