@@ -419,6 +419,13 @@ impl Facts {
     /// Notes what the producer was told about a record, and about its transaction if it has one.
     pub(crate) fn decide(&mut self, id: RecordId, offset: i64, fate: Fate) {
         let record = &mut self.records[id];
+        // A request that was retried across damage gets its offset in the new log.
+        if record.offset.is_none_or(|earlier| earlier != offset)
+            && record.may_vanish
+            && record.destroyed_at.contains(&record.log.site)
+        {
+            record.stay = self.stay;
+        }
         (record.offset, record.fate) = (Some(offset), fate);
         if fate == Fate::Acknowledged {
             self.seen.entry(record.log.clone()).or_default().insert((offset, id));
