@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::LogId;
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Symptom};
 use crate::history::Topic;
@@ -56,7 +57,13 @@ fn reused(facts: &Facts) -> Option<Failure> {
         return None;
     }
     // No jump can cover a burst that nobody has seen. The reverse must then say that it was too short.
-    let is_reported = facts.notes.iter().any(|gap| gap.contains(SHORT_JUMP));
+    let is_reported = |log: &LogId| {
+        let name = format!(" {}-{} (", log.name, log.partition);
+        facts
+            .notes
+            .iter()
+            .any(|gap| gap.contains(SHORT_JUMP) && (gap.contains(&name) || gap.ends_with(" more")))
+    };
     let mut highest = BTreeMap::new();
     for (id, record) in facts.records.iter().enumerate() {
         if record.fate != Fate::Acknowledged || record.is_optional || record.may_vanish {
@@ -66,7 +73,7 @@ fn reused(facts: &Facts) -> Option<Failure> {
         if facts.records[*earlier].offset < record.offset {
             *earlier = id;
         } else if facts.records[*earlier].log.site != record.log.site
-            && (facts.records[*earlier].was_measurable || !is_reported)
+            && (facts.records[*earlier].was_measurable || !is_reported(&facts.records[*earlier].log))
         {
             let detail = format!("{} does not follow {}", facts.describe(id), facts.describe(*earlier));
             return Some(Failure::new(Symptom::OffsetReused, detail));

@@ -308,3 +308,30 @@ fn a_deleted_copy_of_a_record_of_the_target_is_no_loss() {
     name_as_lost(&mut facts, 2);
     assert_eq!(symptoms(&facts), [Symptom::FalseLoss]);
 }
+
+#[test]
+fn a_short_jump_is_excused_only_for_an_unseen_burst_in_a_partition_that_a_report_names() {
+    for (named, was_measurable, is_excused) in
+        [("orders-0", false, true), ("orders-1", false, false), ("orders-0", true, false)]
+    {
+        let mut facts = healthy(Topic::Orders);
+        facts.setup.flows[0].offsets = Offsets::Same;
+        facts.records[2].was_measurable = was_measurable;
+        facts.records.push(Written::new(Topic::Orders, log_id(West, Topic::Orders), 1, Duration::ZERO));
+        facts.decide(3, 2, Fate::Acknowledged);
+        facts.notes.insert(format!("{}: {named} (1)", offsets::SHORT_JUMP));
+        assert_eq!(offsets::check(&facts).is_empty(), is_excused, "{named} {was_measurable}");
+    }
+}
+
+#[test]
+fn a_lost_offset_is_excused_only_by_a_late_commit_of_the_same_group() {
+    for (group, expected) in [(Group::Billing, None), (Group::Search, Some(Symptom::GroupLostOffset))] {
+        let mut facts = healthy(Topic::Orders);
+        let reader = facts.readers.entry((Group::Billing, Topic::Orders)).or_default();
+        (reader.read, reader.committed) = ([0].into(), Some((Duration::ZERO, East)));
+        move_clients(&mut facts, Topic::Orders);
+        facts.notes.insert(format!("group {group} committed at east after its offsets were moved"));
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{group}");
+    }
+}
