@@ -525,6 +525,6 @@ proptest! {
 #[test]
 fn the_topics_of_strait_do_not_hide_that_a_source_was_emptied() {
     let own = ["__consumer_offsets", "__strait_state", "heartbeats", "mm2-offset-syncs.b.internal"];
-    assert!(rules(identity()).looks_emptied(own.into_iter()));
-    assert!(!rules(identity()).looks_emptied(own.into_iter().chain(["secret"])));
+    assert!(rules(identity()).selection.looks_emptied(own.into_iter()));
+    assert!(!rules(identity()).selection.looks_emptied(own.into_iter().chain(["secret"])));
 }

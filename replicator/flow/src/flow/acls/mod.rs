@@ -156,14 +156,14 @@ impl AclTask {
             planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
         }
         if !planned.remove.is_empty()
-            && self.context.rules.looks_emptied(metadata.topics.keys().map(String::as_str))
+            && self.context.rules.selection.looks_emptied(metadata.topics.keys().map(String::as_str))
         {
             let remote = self.context.target.refresh(None).await.map_err(SyncError::Target)?;
             let guarded = remote
                 .topics
                 .keys()
                 .filter(|topic| planned.remove.iter().any(|acl| acl.topics.matches(topic)));
-            if !self.context.rules.looks_emptied(guarded.map(String::as_str)) {
+            if !self.context.rules.selection.looks_emptied(guarded.map(String::as_str)) {
                 return Err(SyncError::SourceEmptied);
             }
         }

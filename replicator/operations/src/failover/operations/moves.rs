@@ -13,6 +13,7 @@ use tokio::time::{sleep, timeout};
 use tracing::info;
 
 use super::outcome::NotDone;
+use super::progress::selection_of;
 use super::steps::Steps;
 use super::waiting::undecided;
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
@@ -71,12 +72,16 @@ impl FailoverOperations {
         };
         let (context, from, outbound) = (&self.context, &inbound.source, inbound.reversed().id());
         context.control.read_documents_at(&to, flow).await?;
-        let is_origin_up = context.answers(from).await;
-        if is_origin_up {
-            // The first attempt fails if the connection was made to an earlier cluster at this address.
-            if context.control.read_documents_at(from, flow).await.is_err() {
-                context.control.read_documents_at(from, flow).await?;
+        let mut is_origin_up = context.answers(from).await;
+        // The first attempt fails if the connection was made to an earlier cluster at this address.
+        if is_origin_up && context.control.read_documents_at(from, flow).await.is_err() {
+            match context.control.read_documents_at(from, flow).await {
+                // A cluster that has lost its ACLs answers, but does not let Strait in.
+                Err(_) if accepts_loss => is_origin_up = false,
+                read => read?,
             }
+        }
+        if is_origin_up {
             drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
         }
         let (record, mut situation) = (context.active_record(&inbound), Situation::default());
@@ -84,7 +89,8 @@ impl FailoverOperations {
         situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
             && context.active_record(&inbound.reversed()) == Ok(None);
         let is_replaced = is_origin_up && self.is_replaced(&inbound, situation.record).await;
-        situation.is_origin_up = is_origin_up && !is_replaced;
+        let is_emptied = is_origin_up && !is_replaced && self.is_emptied(&inbound, situation.record).await;
+        situation.is_origin_up = is_origin_up && !is_replaced && !is_emptied;
         situation.is_operation_running = self.running_of(&inbound).is_some();
         situation.is_destination_copied = self.is_copied_back(&inbound);
         let role = context.control.role(&outbound);
@@ -109,6 +115,10 @@ impl FailoverOperations {
             OperationKind::Failover if !accepts_loss && is_replaced => Some(format!(
                 "{from} has a new cluster id, so {to} would lack the records of the earlier cluster that Strait had not yet copied, and all \
                  records of the new one. Check the address of {from}. To move anyway, add --accept-loss"
+            )),
+            OperationKind::Failover if !accepts_loss && is_emptied => Some(format!(
+                "{from} shows Strait no topics, so it has lost its data or Strait's permissions. {to} would lack the records that \
+                 Strait had not yet copied. To move anyway, add --accept-loss"
             )),
             OperationKind::Failover if !accepts_loss => Some(format!(
                 "{from} does not answer, so the records that it has accepted and Strait has not yet copied would be missing at {to} \
@@ -150,6 +160,19 @@ impl FailoverOperations {
             .ok()
             .and_then(|cluster| cluster.cluster_id())
             .is_some_and(|id| id != *known)
+    }
+
+    /// Whether a flow's source has had topics, and now has none. A planned move could not prove that nothing is lost.
+    async fn is_emptied(&self, flow: &Flow, record: Option<&ActiveRecord>) -> bool {
+        let (Ok(selection), Ok(source)) = (selection_of(flow), self.context.connect(&flow.source).await)
+        else {
+            return false;
+        };
+        source
+            .refresh(None)
+            .await
+            .is_ok_and(|listed| selection.looks_emptied(listed.topics.keys().map(String::as_str)))
+            && (record.is_some() || self.copied_topics(flow).await.is_ok_and(|copied| !copied.is_empty()))
     }
 
     async fn await_own_reverse(&self, flow: &Flow) {
