@@ -91,6 +91,10 @@ fn collect(daemon: &DaemonArguments) -> Result<Value, Failure> {
                 "Topics of {id} whose clients work at {cluster}: {moved}. See `strait flow active {id}`."
             ));
         }
+        if let Some(records @ 1..) = active["unsent_records"].as_u64().filter(|_| moved > 0) {
+            let source = word(flow, "source");
+            notes.push(format!("{records} records exist only at {source}. Decide on them with `--unsent` when you move their topics there."));
+        }
         if flow["inactive"]["lacks_copy"] == true {
             let (source, target) = (word(flow, "source"), word(flow, "target"));
             attention.push(format!(

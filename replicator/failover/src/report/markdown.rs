@@ -31,6 +31,10 @@ impl Report {
                 operation.ended_at_ms.map_or_else(String::new, |end| seconds(end - operation.started_at_ms)),
             ),
             ("Records that never reached the target", self.loss()),
+            (
+                "Records that existed only at the target",
+                self.findings.unsent_at_target.map_or_else(String::new, |records| records.to_string()),
+            ),
             ("These records were", self.fate_of_unsent().to_owned()),
             ("Source offsets that are recorded as lost", self.offsets_in_ledger()),
             ("Records that groups skip", known(self.sum_of_groups(|group| group.skipped))),
@@ -76,9 +80,13 @@ impl Report {
 
     fn fate_of_unsent(&self) -> &'static str {
         let operation = &self.operation;
-        let is_settled = operation.kind == OperationKind::Failback && operation.state == OperationState::Done;
+        let settled = if operation.kind == OperationKind::Failback {
+            self.findings.unsent_records()
+        } else {
+            self.findings.unsent_at_target
+        };
         match operation.options.unsent {
-            _ if !is_settled || self.findings.unsent_records().unwrap_or(0) == 0 => "",
+            _ if operation.state != OperationState::Done || settled.unwrap_or(0) == 0 => "",
             Unsent::Ask => "",
             Unsent::Drop => "dropped",
             Unsent::Export => "exported",

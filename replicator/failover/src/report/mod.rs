@@ -158,6 +158,9 @@ pub struct Findings {
     pub canary_ms: Option<i64>,
     /// Null while the source was not read, or if it has lost records itself.
     pub unsent: Option<Vec<UnsentPartition>>,
+    /// Of a promote: the records that an earlier failover had left at the target only, and to which `unsent` of the options was applied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsent_at_target: Option<u64>,
     pub verification: Option<VerificationResult>,
     /// What the operation cannot do or know, and why.
     pub not_covered: Vec<String>,

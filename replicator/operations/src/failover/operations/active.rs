@@ -39,6 +39,8 @@ pub struct ActiveSide {
     pub moved_by: Option<String>,
     /// When this daemon last saw an application write at the side that clients have left; null if it has not.
     pub split_brain_at_ms: Option<i64>,
+    /// Records that exist only at the flow's source and wait for a decision; null unless they were counted after a failover.
+    pub unsent_records: Option<u64>,
 }
 
 impl FailoverOperations {
@@ -83,6 +85,7 @@ impl FailoverOperations {
             split_brain_at_ms: record.as_ref().and_then(|record| self.stray_writes.last_seen_ms(record)),
             moved_topics: record.as_ref().map(ActiveRecord::single_topics).unwrap_or_default(),
             moved_by: record.as_ref().map(ActiveRecord::flow),
+            unsent_records: self.context.control.role(flow).unsent_records,
         })
     }
 

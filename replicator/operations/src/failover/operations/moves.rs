@@ -15,7 +15,7 @@ use tracing::info;
 use super::outcome::NotDone;
 use super::progress::selection_of;
 use super::steps::Steps;
-use super::waiting::undecided;
+use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
 use crate::control::Author;
 use crate::failover::reports::REPORT;
@@ -131,9 +131,11 @@ impl FailoverOperations {
             OperationKind::Reverse if !is_origin_up => Some(format!(
                 "clients already work at {to}, and Strait cannot copy back to {from} because it does not answer"
             )),
-            OperationKind::Failback if options.unsent == Unsent::Ask && topics.is_empty() => {
-                let unsent = role.unsent_records.filter(|records| *records > 0);
-                unsent.map(|records| undecided(records, &to))
+            OperationKind::Failback if options.unsent == Unsent::Ask => {
+                let unsent = role.unsent_records.and_then(|all| {
+                    if topics.is_empty() { Some(all) } else { counted_in(context, &flow, &topics) }
+                });
+                unsent.filter(|records| *records > 0).map(|records| undecided(records, &to))
             }
             _ => None,
         };

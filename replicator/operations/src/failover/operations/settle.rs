@@ -56,8 +56,9 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
 }
 
 /// The same in a promote, for the records that are [`Waiting`] at the target. The way back does the rest when it starts.
-pub(super) async fn settle_waiting(steps: &Steps) -> Tried {
+pub(super) async fn settle_waiting(steps: &Steps, findings: &mut Findings) -> Tried {
     let waiting = Waiting::at(steps)?;
+    findings.unsent_at_target = Some(waiting.records());
     let (back, choice, records) =
         (steps.leg(Direction::Back).await?, steps.asked.options.unsent, waiting.records());
     if leaves_records_out(steps, &back, &waiting.moving).await? {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
-use strait_failover::operation::{Direction, OperationKind};
+use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, GroupMove, UnsentPartition};
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -18,6 +18,7 @@ use super::outcome::{NotDone, Tried, unchanged};
 use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from, starts_at};
 use super::steps::Steps;
 use super::{returned_ranges, settle, stretches};
+use crate::failover::reports::REPORT;
 
 /// Reads the source from the end of the copy on.
 pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
@@ -27,7 +28,18 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let ends = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
     await_transactions(leg, &topics, &ends, &producers).await?;
     let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
-    let late_batches = rule_out_late_batches(leg, record.map_or(0, |record| record.since_ms)).await;
+    // The record also changes when single topics return.
+    let departure = steps
+        .context
+        .reports(&steps.id, REPORT)
+        .into_iter()
+        .find(|report| report.operation.kind.leaves() == Side::Source);
+    let stopped_at_ms = departure
+        .and_then(|report| report.operation.ended_at_ms)
+        .into_iter()
+        .chain(record.map(|record| record.since_ms))
+        .min();
+    let late_batches = rule_out_late_batches(leg, stopped_at_ms.unwrap_or(0)).await;
     let repair = steps.find_damage(leg).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
     let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;

@@ -6,6 +6,7 @@
 use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::report::{Report, UnsentPartition};
 use strait_failover::topic_set::TopicSet;
+use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 
 use super::outcome::NotDone;
@@ -62,6 +63,13 @@ pub(super) fn last_count(context: &FailoverContext, flow: &str) -> Option<Report
         .into_iter()
         .find(|report| report.operation.state == OperationState::Done)?;
     (last.operation.kind == OperationKind::Reverse).then_some(last)
+}
+
+/// The unsent records of the topics that match `patterns`, if the last reverse still says how many they are.
+pub(super) fn counted_in(context: &FailoverContext, flow: &str, patterns: &[String]) -> Option<u64> {
+    let (filter, unsent) =
+        (TopicFilter::new(patterns, &[]).ok()?, last_count(context, flow)?.findings.unsent?);
+    Some(unsent.iter().filter(|one| filter.includes(&one.topic)).map(|one| one.records).sum())
 }
 
 /// The refusal of a move without `--unsent`.
