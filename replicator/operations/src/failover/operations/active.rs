@@ -267,6 +267,18 @@ impl FailoverOperations {
             (true, true, false) => {
                 format!("to move clients back to {source}, run `strait flow failback {id}`")
             }
+            (true, false, true)
+                if self
+                    .context
+                    .status
+                    .cluster_id(source)
+                    .zip(record.cluster_ids.get(source))
+                    .is_some_and(|(now, before)| now != *before) =>
+            {
+                format!(
+                    "{source} has returned with a new cluster id; to fill it, run `strait move {id} --to {target}`"
+                )
+            }
             (true, false, true) => format!(
                 "Strait copies back to {source} when it returns; if it has a new cluster id, or that does not begin, run \
                  `strait move {id} --to {target}`"
