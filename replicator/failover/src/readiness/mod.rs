@@ -164,7 +164,12 @@ impl Readiness {
             .filter(|check| **check != Check::Schemas || facts.schemas.is_some())
             .map(|check| checks::check(*check, facts))
             .collect();
-        let loss = loss::loss(&facts.copy, facts.now_ms);
+        // Behind the position of a flow whose clients have left are mostly the copies of the opposite flow.
+        let loss = if facts.next_step_if_inactive.is_some() {
+            LossEstimate::default()
+        } else {
+            loss::loss(&facts.copy, facts.now_ms)
+        };
         Self {
             flow: facts.flow.clone(),
             is_ready: checks.iter().all(|result| result.level != Level::Failure),

@@ -739,6 +739,7 @@ fn a_failed_over_flow_names_the_next_step_and_never_advises_to_resume() {
     let fixes: Vec<&str> = readiness.checks.iter().map(|check| check.fix.as_str()).collect();
     assert!(fixes.contains(&"run `strait flow reverse east--west`"), "{fixes:?}");
     assert!(fixes.iter().all(|fix| !fix.contains("resume")), "{fixes:?}");
+    assert_eq!(readiness.loss.records, None);
 }
 
 #[test]

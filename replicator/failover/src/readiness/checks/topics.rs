@@ -35,6 +35,8 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
     for topic in source {
         match target.topics.get(&topic.remote_topic) {
             Some(remote) => compare(topic, remote, findings),
+            // The flow creates it when clients return.
+            None if facts.next_step_if_inactive.is_some() => {}
             None => {
                 let fix =
                     format!("`strait flow restart {}` recreates it and copies the topic again", facts.flow);
