@@ -2,7 +2,7 @@
 
 use strait_replicator_core::selection::full_match;
 
-use strait_replicator_core::rename::is_canary_topic;
+use strait_replicator_core::rename::{HEARTBEATS_TOPIC, is_canary_topic};
 
 use super::{Flow, Offsets, OnLoss, OnRefused, Start, Timestamps, TopicPatterns, TopicSettings};
 use crate::configuration::{Problem, problem};
@@ -41,7 +41,12 @@ impl Flow {
             on_retention_gap: of_topic(|settings| settings.on_retention_gap).unwrap_or(self.on_retention_gap),
             on_recreated: of_topic(|settings| settings.on_recreated).unwrap_or(self.on_recreated),
             on_truncated: of_topic(|settings| settings.on_truncated).unwrap_or(self.on_truncated),
-            on_diverged: of_topic(|settings| settings.on_diverged).unwrap_or(self.on_diverged),
+            // No repair covers heartbeats, and a partition that has stopped would abort the next move.
+            on_diverged: of_topic(|settings| settings.on_diverged).unwrap_or(if topic == HEARTBEATS_TOPIC {
+                OnLoss::Continue
+            } else {
+                self.on_diverged
+            }),
             on_refused: self.of_topic(topic, |settings| settings.on_refused).unwrap_or(self.on_refused),
         }
     }
