@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -95,8 +95,7 @@ impl Simulated {
         };
         let Image { logs, folder } = image.with_context(|| format!("{site} has no such disk"))?;
         match disk {
-            // Kafka cuts a log at its first hole, whereas Strait's broker would keep the batches after it.
-            Disk::Shorter => logs.lose_ends(),
+            Disk::Shorter => lose_ends(&logs, &folder)?,
             Disk::Without(topic) => {
                 for entry in
                     logs.list(&folder)?.iter().filter(|entry| Topic::named(&entry.name) == Some(topic))
@@ -209,4 +208,26 @@ impl Machines for Simulated {
         strait_kernel::skip_time(time);
         Ok(())
     }
+}
+
+/// Kafka cuts a log at its first damage and deletes the later segments, whereas Strait's broker would keep their batches.
+fn lose_ends(logs: &FaultyStore, folder: &Path) -> Result<()> {
+    let mut segments = BTreeMap::new();
+    for partition in
+        logs.list(folder)?.iter().filter(|entry| entry.is_folder).map(|entry| folder.join(&entry.name))
+    {
+        let files = logs.list(&partition)?.into_iter().filter(|file| file.name.ends_with(".log"));
+        segments.insert(partition, BTreeMap::from_iter(files.map(|file| (file.name, file.length))));
+    }
+    logs.lose_ends();
+    let base_offset = |name: &str| name.split('.').next()?.parse::<i64>().ok();
+    for (partition, lengths) in segments {
+        let files = logs.list(&partition)?;
+        let shortened = files.iter().filter(|file| lengths.get(&file.name) > Some(&file.length));
+        let Some(first) = shortened.filter_map(|file| base_offset(&file.name)).min() else { continue };
+        for file in files.iter().filter(|file| base_offset(&file.name) > Some(first)) {
+            logs.remove(&partition.join(&file.name))?;
+        }
+    }
+    Ok(())
 }
