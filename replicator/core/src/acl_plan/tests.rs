@@ -525,6 +525,7 @@ proptest! {
 #[test]
 fn the_topics_of_strait_do_not_hide_that_a_source_was_emptied() {
     let own = ["__consumer_offsets", "__strait_state", "heartbeats", "mm2-offset-syncs.b.internal"];
-    assert!(rules(identity()).selection.looks_emptied(own.into_iter()));
-    assert!(!rules(identity()).selection.looks_emptied(own.into_iter().chain(["secret"])));
+    let selection = rules(identity()).selection;
+    assert!(own.iter().all(|topic| selection.is_housekeeping(topic)));
+    assert!(!selection.is_housekeeping("secret"));
 }

@@ -149,13 +149,11 @@ pub struct FlowSelection {
 }
 
 impl FlowSelection {
-    /// Whether none of a cluster's topics belongs to an application. It may then have lost its data, and its ACLs with it.
-    pub fn looks_emptied<'a>(&self, mut topics: impl Iterator<Item = &'a str>) -> bool {
-        topics.all(|topic| {
-            topic.starts_with("__")
-                || self.policy.is_internal_topic(topic)
-                || self.policy.is_heartbeats_topic(topic)
-        })
+    /// Whether a topic belongs to Kafka or to a replicator, which create it even on a cluster that no application uses.
+    pub fn is_housekeeping(&self, topic: &str) -> bool {
+        topic.starts_with("__")
+            || self.policy.is_internal_topic(topic)
+            || self.policy.is_heartbeats_topic(topic)
     }
 
     /// Whether a topic of the source takes part in the flow.

@@ -14,6 +14,8 @@ mod copy_end;
 mod groups;
 // Copied topics that the source no longer lets Strait describe.
 mod hidden_topics;
+// A source that has lost all its records.
+mod emptied_source;
 // A running flow with settings that change.
 mod live;
 // Ranges that are not at the target, for decisions.
@@ -59,6 +61,7 @@ mod task;
 
 pub use acls::{AccessTestError, acl_as_request, subnet_support, test_own_access, topic_acls};
 pub use copy::{offers_transactions, padding_codec, records_beyond};
+pub use emptied_source::is_source_emptied;
 pub use groups::{GroupOffsets, GroupQuestion, Groups, IDLE_STATES, Side, group_kind};
 pub use hidden_topics::HiddenTopicSearch;
 pub use leftovers::Leftovers;

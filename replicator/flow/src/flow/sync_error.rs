@@ -25,8 +25,8 @@ pub(super) enum SyncError {
     #[error("target: failed to test whether the new ACLs would lock Strait out: {0}")]
     AccessTest(String),
     #[error(
-        "the source has no topics and may have lost its data, so the remote topics keep their ACLs for a failover; if these topics \
-         are obsolete, delete them"
+        "the source is empty and seems to have lost its data, so the remote topics keep their ACLs for \
+         `strait move --accept-loss`; if these topics are obsolete, delete them"
     )]
     SourceEmptied,
     #[error("another instance runs the flow")]

@@ -20,6 +20,7 @@ use strait_wire::error_code::ErrorCode;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 
+use super::emptied_source::is_source_emptied;
 use super::ownership::Lease;
 use super::sync_error::{SyncError, must_own};
 use crate::configuration::{self, Flow};
@@ -155,18 +156,7 @@ impl AclTask {
             let copied_to_source = self.copied_to_source().await?;
             planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
         }
-        if !planned.remove.is_empty()
-            && self.context.rules.selection.looks_emptied(metadata.topics.keys().map(String::as_str))
-        {
-            let remote = self.context.target.refresh(None).await.map_err(SyncError::Target)?;
-            let guarded = remote
-                .topics
-                .keys()
-                .filter(|topic| planned.remove.iter().any(|acl| acl.topics.matches(topic)));
-            if !self.context.rules.selection.looks_emptied(guarded.map(String::as_str)) {
-                return Err(SyncError::SourceEmptied);
-            }
-        }
+        self.check_removals(&planned).await?;
         let (first, mut refused) = (planned.first_acls(&target), Refused::new());
         if !first.is_empty() {
             self.must_own()?;
@@ -184,6 +174,19 @@ impl AclTask {
         }
         refused.extend(self.apply(&planned).await?);
         Ok((planned, refused))
+    }
+
+    /// A source that has lost its data has lost its ACLs too, and nobody has revoked them.
+    async fn check_removals(&self, plan: &AclPlan) -> Result<(), SyncError> {
+        let AclContext { flow, rules: AclRules { selection, .. }, source, target, .. } = &self.context;
+        if plan.remove.is_empty() || !is_source_emptied(&flow.id(), selection, source, target).await? {
+            return Ok(());
+        }
+        let remote = target.refresh(None).await.map_err(SyncError::Target)?;
+        let is_guarded = |topic: &String| {
+            !selection.is_housekeeping(topic) && plan.remove.iter().any(|acl| acl.topics.matches(topic))
+        };
+        if remote.topics.keys().any(is_guarded) { Err(SyncError::SourceEmptied) } else { Ok(()) }
     }
 
     async fn own_access(&mut self, acls: &BTreeSet<TopicAcl>) -> Result<OwnAccess, AccessTestError> {

@@ -301,13 +301,17 @@ pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> 
     deleted_topics::store_orphaned(context, &id).await.map_err(NotDone::not_yet)
 }
 
-/// A source without any of the flow's topics may have lost its data, and with it the ACLs that a failover has to create.
+/// A source that has lost its data has also lost the ACLs that a failover has to create.
 async fn read_unless_emptied(
     context: &FailoverContext,
     leg: &Leg,
 ) -> Result<Option<(Vec<WritePermission>, Needs)>, NotDone> {
     let read = read_at_source(context, leg).await?;
-    Ok((!application_topics(leg.selection(), &*leg.source.metadata().await).is_empty()).then_some(read))
+    let stored = context.control.intact_document(&leg.flow.id(), WITHHELD).unwrap_or_default();
+    let has_lost_some = !BTreeSet::from_iter(&stored).is_subset(&read.0.iter().collect());
+    let is_emptied = application_topics(leg.selection(), &*leg.source.metadata().await).is_empty()
+        || has_lost_some && leg.is_source_emptied().await?;
+    Ok((!is_emptied).then_some(read))
 }
 
 async fn read_at_source(

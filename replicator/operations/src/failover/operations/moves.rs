@@ -9,10 +9,12 @@ use strait_failover::operation::{Operation, OperationKind, Options, Unsent};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::flow::is_source_emptied;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 
 use super::outcome::NotDone;
+use super::plan::LISTING_LIMIT;
 use super::progress::selection_of;
 use super::steps::Steps;
 use super::waiting::{counted_in, undecided};
@@ -89,7 +91,7 @@ impl FailoverOperations {
         situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
             && context.active_record(&inbound.reversed()) == Ok(None);
         let is_replaced = is_origin_up && self.is_replaced(&inbound, situation.record).await;
-        let is_emptied = is_origin_up && !is_replaced && self.is_emptied(&inbound, situation.record).await;
+        let is_emptied = is_origin_up && !is_replaced && self.is_emptied(&inbound).await;
         situation.is_origin_up = is_origin_up && !is_replaced && !is_emptied;
         situation.is_operation_running = self.running_of(&inbound).is_some();
         situation.is_destination_copied = self.is_copied_back(&inbound);
@@ -117,7 +119,7 @@ impl FailoverOperations {
                  records of the new one. Check the address of {from}. To move anyway, add --accept-loss"
             )),
             OperationKind::Failover if !accepts_loss && is_emptied => Some(format!(
-                "{from} shows Strait no topics, so it has lost its data or Strait's permissions. {to} would lack the records that \
+                "{from} shows Strait no records, so it has lost its data or Strait's permissions. {to} would lack the records that \
                  Strait had not yet copied. To move anyway, add --accept-loss"
             )),
             OperationKind::Failover if !accepts_loss => Some(format!(
@@ -164,17 +166,18 @@ impl FailoverOperations {
             .is_some_and(|id| id != *known)
     }
 
-    /// Whether a flow's source has had topics, and now has none. A planned move could not prove that nothing is lost.
-    async fn is_emptied(&self, flow: &Flow, record: Option<&ActiveRecord>) -> bool {
-        let (Ok(selection), Ok(source)) = (selection_of(flow), self.context.connect(&flow.source).await)
-        else {
+    /// If that cannot be found out, the move is a planned one, which proves for itself that nothing is lost.
+    async fn is_emptied(&self, flow: &Flow) -> bool {
+        let Some(flow) = self.context.applied_flow(&flow.id()) else { return false };
+        let (source, target) =
+            tokio::join!(self.context.connect(&flow.source), self.context.connect(&flow.target));
+        let (Ok(selection), Ok(source), Ok(target)) = (selection_of(&flow), source, target) else {
             return false;
         };
-        source
-            .refresh(None)
-            .await
-            .is_ok_and(|listed| selection.looks_emptied(listed.topics.keys().map(String::as_str)))
-            && (record.is_some() || self.copied_topics(flow).await.is_ok_and(|copied| !copied.is_empty()))
+        matches!(
+            timeout(LISTING_LIMIT, is_source_emptied(&flow.id(), &selection, &source, &target)).await,
+            Ok(Ok(true))
+        )
     }
 
     async fn await_own_reverse(&self, flow: &Flow) {

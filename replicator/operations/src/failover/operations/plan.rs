@@ -22,8 +22,8 @@ use super::waiting::{Waiting, last_count};
 
 use crate::failover::way_back::with_moved_topics;
 
-/// How long a dry run waits for the lists of topics.
-const LISTING_LIMIT: Duration = Duration::from_secs(5);
+/// How long a request waits for the lists of topics.
+pub(super) const LISTING_LIMIT: Duration = Duration::from_secs(5);
 
 /// What an operation would do.
 #[derive(Clone, Debug, Serialize, ToSchema)]

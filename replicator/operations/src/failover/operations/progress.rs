@@ -11,6 +11,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::Leftovers;
+use strait_replicator_flow::flow::is_source_emptied;
 use strait_replicator_flow::flow::{HiddenTopicSearch, records_beyond, selected_topics};
 use strait_replicator_flow::partition_reader::PartitionReader;
 use strait_replicator_flow::state_topic::Isolation::{Committed, OutsideTransactions};
@@ -369,6 +370,12 @@ impl Leg {
                 named(&unfilled)
             ))),
         }
+    }
+
+    pub(super) async fn is_source_emptied(&self) -> Result<bool, NotDone> {
+        is_source_emptied(&self.flow.id(), &self.selection, &self.source, &self.target)
+            .await
+            .map_err(NotDone::not_yet)
     }
 
     /// A position in a log that the source has lost says nothing about the records that the source has now.

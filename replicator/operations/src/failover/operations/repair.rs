@@ -54,8 +54,11 @@ impl Steps {
         let is_intact = |(topic, _): &Place, position: &StoredPosition| {
             metadata.topics.get(topic).is_some_and(|topic| topic.id == position.source_topic_id)
         };
-        let is_rebuilt =
-            leg.stored().await?.is_empty() || !positions.iter().any(|(place, at)| is_intact(place, at));
+        let is_rebuilt = leg.stored().await?.is_empty()
+            || !positions.iter().any(|(place, at)| is_intact(place, at))
+            || ends.values().all(|end| *end == 0)
+                && self.switch_point()?.is_unplanned
+                && leg.is_source_emptied().await?;
         let (recreated, search, ends) =
             (&self.recreated_topics().await?, &Search::open(self, leg, &ends).await?, &ends);
         let found = stream::iter(positions).map(|(place, position)| async move {

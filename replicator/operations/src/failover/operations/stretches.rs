@@ -72,6 +72,15 @@ pub(super) async fn account(
     if let Some(gone) = report(steps, leg, StateName::RetentionGap, &found, |one| one.gone.clone()).await? {
         findings.note_gap(format!("{source} has deleted offsets that were never copied, so their records are at neither cluster and cannot be counted: {gone}"));
     }
+    let status = steps.context.status.flow(id).filter(|_| repair.is_none());
+    let mut recreated = status
+        .iter()
+        .flat_map(|status| status.ledger())
+        .filter(|one| one.reason == StateName::Recreated.to_string());
+    if let Some(one) = recreated.find(|one| found.contains_key(&(one.topic.clone(), one.partition))) {
+        findings.note(format!("topics such as {} were created again at {source}, and this operation does not copy their earlier records back from {target}; \
+             `strait flow losses {id}` lists these topics", one.topic));
+    }
     leg.store_positions(ended_refills).await?;
     Ok(found)
 }

@@ -375,7 +375,7 @@ fn applications_may_write_after_a_failover_from_an_emptied_source() -> Result<()
 #[test]
 fn a_source_that_was_emptied_under_its_own_id_counts_as_lost_and_revokes_nothing() -> Result<()> {
     let mut pair = Pair::start(Authorizer::Strict)?;
-    pair.strait.wait_answer("/v1/flows/east--west/acls", |acls| acls["synced"].as_u64() > Some(0))?;
+    pair.strait.wait_answer("/v1/flows/east--west/acls", |acls| acls["sync"]["synced"].as_u64() > Some(0))?;
     pair.east.kafka.kill()?;
     let data = pair.east.kafka.folder()?.join("data");
     let identity = std::fs::read(data.join("meta.properties"))?;
@@ -384,11 +384,20 @@ fn a_source_that_was_emptied_under_its_own_id_counts_as_lost_and_revokes_nothing
     std::fs::write(data.join("meta.properties"), identity)?;
     pair.east.kafka.restart()?;
     pair.strait.wait_answer("/v1/flows/east--west/acls", |acls| {
-        acls["reason"].to_string().contains("keep their ACLs") && acls["removed_total"] == 0
+        acls["sync"]["reason"].to_string().contains("keep their ACLs") && acls["sync"]["removed_total"] == 0
     })?;
-    refuse(&pair, "west", "east shows Strait no topics")?;
+    refuse(&pair, "west", "east shows Strait no records")?;
+    println!("a tool creates the topics again, and the flow follows them");
+    for name in ["orders", "payments"] {
+        topic::create(&pair.east.kafka, name, PARTITIONS, &[])?;
+    }
+    pair.strait.wait_answer("/v1/flows/east--west/ledger", |ledger| ledger.to_string().contains("orders"))?;
+    refuse(&pair, "west", "east shows Strait no records")?;
     pass(&pair, "west", "--accept-loss")?;
     pair.west.write("east.orders", "b", 2, false)?;
     await_reverse(&mut pair, "east--west")?;
-    await_records(&pair.east, "orders", 12)
+    await_records(&pair.east, "orders", 12)?;
+    run_move(&pair, "--to east")?;
+    pair.east.write("orders", "c", 2, false)?;
+    await_records(&pair.west, "east.orders", 14)
 }
