@@ -165,6 +165,19 @@ impl FailoverOperations {
                 ));
             }
         }
+        if asked.kind == OperationKind::Failback
+            && self.is_copied_back(&known)
+            && let Some(back) = self.readiness.latest(&reverse.flow.id())
+        {
+            warnings.extend(back.failures().map(|one| {
+                format!(
+                    "{} fails the check {}, which does not stop a move back: {}",
+                    back.flow,
+                    one.check.as_str(),
+                    one.found
+                )
+            }));
+        }
         if asked.kind == OperationKind::Failback && self.context.control.role(flow).has_unsent {
             warnings.extend(unsent_choices(
                 &known,

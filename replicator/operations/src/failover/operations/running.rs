@@ -399,6 +399,9 @@ impl Steps {
                 return Ok(());
             }
         }
+        if status.state == StateName::Paused && status.last_error.is_none() {
+            return Err(NotDone::not_yet(format!("{id} is starting")));
+        }
         let error = status.last_error.map_or_else(String::new, |error| format!(": {error}"));
         let advice = match status.state {
             StateName::Truncated => {
