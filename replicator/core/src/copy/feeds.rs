@@ -2,7 +2,7 @@
 //!
 //! In a triangle, a diamond or a mesh of flows, two paths lead from one cluster to the same topic. No daemon knows the whole graph,
 //! but the target sees every flow that writes to it. So before a flow copies the first batch of an origin, it claims that *feed* in the
-//! target's state topic, and reads the topic again. Of two flows that claim at once, at least one then sees the other.
+//! target's state topic, and reads the topic again. Of two flows that claim at once, the later one then sees the earlier one, and withdraws.
 
 use std::collections::BTreeSet;
 
@@ -89,6 +89,12 @@ impl Feed {
                 && feed.remote_topic_id == self.of.remote_topic_id
                 && !is_other_topic
         })
+    }
+
+    /// Whether a new claim precedes those of all rivals. All shards of the flow agree on that, so none withdraws a claim on which another relies.
+    pub fn is_first(&self, route: &Route, target: &State) -> bool {
+        let own = self.key(route);
+        self.rivals(route, target).all(|(rival, _)| target.is_claimed_before(&own, rival))
     }
 
     /// Why the flow must not copy these records, if another one does.
@@ -251,5 +257,18 @@ mod tests {
         ] {
             assert_eq!(asked.conflict(&route, &none, &north).is_some(), is_refused, "{asked:?} of {route:?}");
         }
+    }
+
+    #[test]
+    fn the_first_claim_wins_although_another_shard_repeats_it_after_a_rival() {
+        let (mut south, feed) = (State::default(), feed("east", "orders", 1));
+        for source in ["west", "north", "west"] {
+            let (key, value) = feed.claim(&route(source, "south"), &State::default());
+            south.apply(key, Some(value));
+        }
+        assert_eq!(
+            ["west", "north"].map(|source| feed.is_first(&route(source, "south"), &south)),
+            [true, false]
+        );
     }
 }

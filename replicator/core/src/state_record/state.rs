@@ -15,6 +15,9 @@ pub struct State {
     contested: BTreeSet<Key>,
     /// The generation of each owner that was displaced by a claim which has not been renewed yet.
     displaced: BTreeMap<String, i64>,
+    /// The order in which the present claims on feeds were first read.
+    feed_ranks: BTreeMap<Key, u64>,
+    feeds_read: u64,
 }
 
 /// The instance that may write for a flow.
@@ -37,6 +40,7 @@ impl State {
     /// its positions count until the claim is renewed.
     pub fn apply(&mut self, key: Key, value: Option<Value>) {
         let Some(value) = value else {
+            self.feed_ranks.remove(&key);
             self.entries.remove(&key);
             return;
         };
@@ -68,10 +72,19 @@ impl State {
                 self.contested.insert(key);
                 return;
             }
+            (Key::Feed { .. }, _) if self.get(&key) != Some(&value) => {
+                self.feeds_read += 1;
+                self.feed_ranks.insert(key.clone(), self.feeds_read);
+            }
             _ => {}
         }
         self.contested.remove(&key);
         self.entries.insert(key, value);
+    }
+
+    /// Whether one claim on a feed is known to have been written before another.
+    pub(crate) fn is_claimed_before(&self, one: &Key, other: &Key) -> bool {
+        self.feed_ranks.get(one).is_some_and(|rank| Some(rank) < self.feed_ranks.get(other))
     }
 
     fn first_valid_generation(&self, flow: &str) -> Option<i64> {

@@ -160,7 +160,7 @@ impl Provenance {
                 && way_back(feed, target).is_none()
                 && feed.rivals(&route, target).next().is_none()
         };
-        let free = Vec::from_iter(feeds.clone().filter(is_free));
+        let free = BTreeSet::from_iter(feeds.clone().filter(is_free));
         if !free.is_empty() {
             let claims = free.iter().map(|feed| feed.claim(&route, &self.source_view.state));
             self.target_state.write(claims.collect()).await?;
@@ -169,10 +169,11 @@ impl Provenance {
         let conflict = |feed: &Feed| {
             let (source, target) = (&self.source_view.state, &self.target_view.state);
             feed.conflict(&route, source, target)
+                .filter(|_| !(free.contains(feed) && feed.is_first(&route, target)))
                 .or_else(|| Some(feed.second_path(&route, source, &[way_back(feed, target)?])))
         };
         // Another flow claimed these at the same moment, and may already be copying.
-        let lost = free.into_iter().filter(|feed| conflict(feed).is_some());
+        let lost = free.iter().filter(|feed| conflict(feed).is_some());
         self.target_state.remove(&Vec::from_iter(lost.map(|feed| feed.key(&route)))).await?;
         Ok(feeds.map(conflict).collect())
     }
