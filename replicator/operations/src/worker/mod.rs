@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use strait_client::{ClientError, Cluster, ErrorCode, Membership, MembershipConfig};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::{Member, Shard, assign, decode_parts, encode_parts};
 use strait_replicator_core::state_record::StateRecordError;
 use strait_replicator_flow::configuration;
@@ -238,6 +239,10 @@ impl Worker<'_> {
         info!(%group, %instance, generation = round.generation, shares, "the worker group assigned shards (subsets of the flows' partitions) to this worker");
         self.generation = round.generation;
         self.last_failure.end();
+        let own = BTreeSet::from_iter(assigned.iter().map(|shard| &shard.flow));
+        for shard in parts.keys().filter(|shard| shard.is_first() && !own.contains(&shard.flow)) {
+            self.parts.status.update(&shard.flow, |flow| flow.state = StateName::Standby);
+        }
         self.shares.want(assigned);
         self.parts.status.update_worker(&self.parts.alias, |worker| worker.rebalances_total += 1);
         Ok(())

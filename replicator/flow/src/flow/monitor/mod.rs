@@ -90,13 +90,13 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
     loop {
         tokio::time::sleep(INTERVAL).await;
         looks = if status.has_partitions(&id) { 0 } else { looks + 1 };
-        if looks == 0 {
+        // A worker that has no shard of a running flow shows none of its partitions.
+        if looks == 0 || parts.is_shared && !flow.paused {
             // A later pause must not show the positions from before the flow ran.
             status.set_stored_partitions(&id, None);
             status.set_hidden_topics(&id, Vec::new());
             stored.forget_listing();
-        }
-        if looks >= LOOKS_BEFORE_STORED && (flow.paused || !parts.is_shared) {
+        } else if looks >= LOOKS_BEFORE_STORED {
             status.set_stored_partitions(&id, stored.partitions(source, target).await);
             status.set_hidden_topics(&id, stored.hidden_topics());
             // A paused flow does not load its ledger, and operations add to it.
