@@ -44,8 +44,10 @@ pub(super) fn missing(facts: &Facts, route: &Route<'_>, named: &BTreeSet<RecordI
     };
     absent.retain(|id| {
         let record = &facts.records[*id];
-        // A power failure can bring deleted records back, at offsets that the flow has rightly passed.
-        let has_come_back = record.deleted_at.contains(&route.from.site) && facts.has(Circumstance::Damage);
+        // Kafka stores log start offsets only once a minute, so a crash can bring deleted records back,
+        // at offsets that the flow has rightly passed.
+        let has_come_back = record.deleted_at.contains(&route.from.site)
+            && (facts.has(Circumstance::Damage) || facts.has_restarted_broker);
         let is_excused = record.is_optional
             || record.not_expected_at.contains(&route.to.site)
             || named.contains(id)
