@@ -15,6 +15,9 @@ use crate::import::{self, Purpose};
 use crate::stop::daemon_stop_requested;
 use crate::{Failure, load};
 
+/// Unoptimized builds keep several copies of each large future on the stack. Pages that are never touched take no memory.
+pub(crate) const STACK_BYTES: usize = 16 << 20;
+
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// Strait's configuration file, in TOML or YAML. `strait config template` prints an example.
@@ -49,6 +52,7 @@ pub(crate) fn run(arguments: &Arguments, log: Arc<dyn ProcessLog>) -> Result<(),
     options.log = Some(log);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
+        .thread_stack_size(STACK_BYTES)
         .enable_all()
         .build()
         .map_err(|error| Failure::Failed(error.into()))?;

@@ -62,6 +62,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     folder.claim()?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_stack_size(super::replicate::STACK_BYTES)
         .enable_all()
         .build()
         .map_err(|error| Failure::Failed(error.into()))?;

@@ -48,7 +48,7 @@ struct Chosen {
 impl FailoverOperations {
     /// Begins a move between the clusters of a flow, or stores it until somebody approves it.
     pub async fn request_move(&self, flow: &str, asked: AskedMove) -> Result<Operation, OperationError> {
-        match self.choose(flow, asked).await? {
+        match Box::pin(self.choose(flow, asked)).await? {
             Chosen { refusal: Some(refusal), .. } => Err(refusal),
             Chosen { flow, asked, .. } => self.request(&flow, asked).await,
         }
@@ -56,7 +56,7 @@ impl FailoverOperations {
 
     /// Says what a move would do, and changes nothing.
     pub async fn plan_move(&self, flow: &str, asked: AskedMove) -> Result<Plan, OperationError> {
-        let Chosen { flow, asked, refusal } = self.choose(flow, asked).await?;
+        let Chosen { flow, asked, refusal } = Box::pin(self.choose(flow, asked)).await?;
         let plan = self.plan(&flow, &asked).await?;
         Ok(Plan { refused: plan.refused.or(refusal.map(|refusal| refusal.to_string())), ..plan })
     }

@@ -148,7 +148,7 @@ impl FailoverOperations {
         let (known, derived) = self.flow_for(flow, &asked).await?;
         self.context.control.read_documents_at(&known.target, flow).await?;
         let copied = self.copied_topics(&known).await?;
-        let mut operation = self.prepare(&known, &asked, &copied).await?;
+        let mut operation = Box::pin(self.prepare(&known, &asked, &copied)).await?;
         if derived.is_some() {
             let control = &self.context.control;
             control

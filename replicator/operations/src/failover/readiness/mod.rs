@@ -172,7 +172,7 @@ impl Evaluations {
 
     async fn look(&self, id: &str, known: &Evaluated) -> Option<Readiness> {
         let mut looker = known.looker.lock().await;
-        let readiness = Readiness::of(&looker.look(self, id, &known.history).await?);
+        let readiness = Readiness::of(&Box::pin(looker.look(self, id, &known.history)).await?);
         lock(&known.history).add(&readiness);
         Some(readiness)
     }
