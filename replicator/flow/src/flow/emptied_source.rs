@@ -1,5 +1,7 @@
 //! Recognizes a source that has lost its data but kept its cluster id. A tool may already have created its topics again.
 
+use std::time::Duration;
+
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::selection::FlowSelection;
@@ -7,6 +9,9 @@ use strait_replicator_core::state_record::{Key, Value};
 
 use super::selected_topics::selected_topics;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
+
+/// A partition that does not answer in this time may have records.
+const PATIENCE: Duration = Duration::from_secs(2);
 
 /// Whether nothing was ever written to the source's present topics, although the flow has copied from earlier ones.
 pub async fn is_source_emptied(
@@ -20,7 +25,9 @@ pub async fn is_source_emptied(
     let places = Vec::from_iter(
         topics.flat_map(|topic| topic.partitions.keys().map(|partition| (topic.name.clone(), *partition))),
     );
-    let ends = source.list_offsets(&places, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await?;
+    let ends = source
+        .list_offsets_within(PATIENCE, &places, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted)
+        .await?;
     let (mut state, mut view) = (StateTopic::of(target.clone()), StateView::default());
     if !ends.iter().all(|(_, end)| end.as_ref().is_ok_and(|end| end.offset == 0)) || !state.exists().await? {
         return Ok(false);

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use tracing::{debug, error, warn};
 
 use super::Planner;
+use super::pacing::PATIENCE;
 use super::topic_configs::Settings;
 use crate::clock::unix_ms;
 use crate::flow::notes::{self, Notes};
@@ -188,7 +189,7 @@ impl Planner {
         let ends = self
             .context
             .source
-            .list_offsets(&places, ListOffsetsAt::Latest, IsolationLevel::ReadCommitted)
+            .list_offsets_within(PATIENCE, &places, ListOffsetsAt::Latest, IsolationLevel::ReadCommitted)
             .await?;
         let ends: BTreeMap<(String, i32), i64> =
             ends.into_iter().filter_map(|(place, end)| Some((place, end.ok()?.offset))).collect();
