@@ -200,6 +200,10 @@ impl FlowStatus {
             Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
             None => !parts.running.is_empty() || merged.state == StateName::Standby,
         };
+        if merged.state == StateName::Standby && parts.running.is_empty() && self.inactive.is_some() {
+            // This worker has no shard that would show the hold.
+            merged.state = StateName::Paused;
+        }
         if merged.state == StateName::Standby {
             // The list dates from when this instance last ran the flow.
             merged.not_copied = Arc::default();

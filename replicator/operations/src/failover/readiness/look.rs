@@ -126,10 +126,13 @@ impl Looker {
         };
         let is_shared =
             !context.control.configuration().worker_group.is_empty() || status.is_synced_elsewhere;
-        // If single topics have moved, one flow of the pair may have none left.
+        // If single topics have moved, one flow of the pair may have none left, or only the copies of deleted ones.
         let is_split =
             [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
-        let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
+        let has_handed_over = is_split
+            && selection.as_ref().is_ok_and(|selection| {
+                !selection.has_topics || context.leftovers(flow).is_ok_and(|leftovers| !leftovers.is_empty())
+            });
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         Some(Facts {
             flow: id.to_owned(),
