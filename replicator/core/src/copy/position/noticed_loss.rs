@@ -43,6 +43,11 @@ pub(crate) enum TruncationKind {
 }
 
 impl NoticedLoss {
+    /// After a loss at the target: the offset from which on nothing of the earlier copy is left.
+    pub fn kept_end(self) -> Option<i64> {
+        self.lost_from.into_iter().chain(self.short_end).min()
+    }
+
     pub(super) fn to_names(self) -> impl Iterator<Item = String> {
         let at_source = TRUNCATIONS.into_iter().filter_map(move |(name, kind)| {
             let truncation = self.at_source.filter(|truncation| truncation.kind == kind)?;

@@ -106,8 +106,7 @@ impl StoredPosition {
 
     /// The target offset from which the copy is lost, if the partition has stopped at such a loss.
     pub fn lost_at_target(&self) -> Option<i64> {
-        let loss = NoticedLoss::from_names(self.sequences.iter().map(|(name, _)| name.as_str()));
-        loss.lost_from.into_iter().chain(loss.short_end).min()
+        NoticedLoss::from_names(self.sequences.iter().map(|(name, _)| name.as_str())).kept_end()
     }
 
     /// The sum of the sequences of all origins. `None` if the position has none.

@@ -123,6 +123,7 @@ impl CopyTask {
         let (map, topic_id) = (copied.replicator.map(), copied.assignment.source.topic_id);
         let unstored = |place| self.map_chunks.find(name, place).map(|chunk| chunk.bytes.clone());
         let answer = |offset: &i64| answer(direction.locate(map, *offset), topic_id, unstored);
-        offsets.iter().map(answer).collect()
+        let kept_end = copied.replicator.position().noticed_loss.kept_end();
+        offsets.iter().map(|offset| answer(offset).within(direction, kept_end)).collect()
     }
 }

@@ -207,7 +207,13 @@ impl PeerOffsets {
                 can't translate consumer offsets for those workers' partitions");
             return asked.iter().map(|(_, offsets)| not_copied(offsets)).collect();
         }
-        self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await
+        let found =
+            self.look_up(&mut known, direction, asked, |map, offset| direction.locate(map, offset)).await;
+        let limited = asked.iter().zip(found).map(|((name, _), answers)| {
+            let kept_end = self.position(&known.view.state, name).and_then(StoredPosition::lost_at_target);
+            answers.into_iter().map(|answer| answer.within(direction, kept_end)).collect()
+        });
+        limited.collect()
     }
 
     /// As `answers`, but a state topic that cannot be read is an error.

@@ -42,6 +42,18 @@ pub(in crate::flow) enum Answer {
 /// Where a map says that an offset is on the other side.
 pub(in crate::flow) type Location = Located<i64>;
 
+impl Answer {
+    /// The map still has the copies that the target has lost from `kept_end` on. A group at such an offset would skip the next records.
+    pub(in crate::flow) fn within(self, direction: Direction, kept_end: Option<i64>) -> Self {
+        let Some(end) = kept_end.filter(|_| direction == Direction::ToTarget) else { return self };
+        match self {
+            Self::Known(known) if known.offset() > kept_end => Self::Known(Translated::NotYetCopied(end)),
+            Self::Known(_) => self,
+            Self::Chunk(_) | Self::Stored(_) => Self::Known(Translated::NoMapping),
+        }
+    }
+}
+
 impl Direction {
     pub(in crate::flow) fn locate(self, map: &OffsetMap, offset: i64) -> Location {
         match self {

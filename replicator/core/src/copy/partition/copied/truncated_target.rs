@@ -17,8 +17,7 @@ impl Copied {
 
     /// After a loss: the target offset from which on nothing of the earlier copy is left.
     pub(in crate::copy::partition) fn kept_end(&self) -> Option<i64> {
-        let loss = self.position.noticed_loss;
-        loss.lost_from.into_iter().chain(loss.short_end).min()
+        self.position.noticed_loss.kept_end()
     }
 
     /// Forgets all signs of a loss at the target, because the position no longer follows the records that they refer to.
