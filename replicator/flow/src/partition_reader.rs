@@ -97,7 +97,7 @@ impl PartitionReader {
         Self { left_out: producers, ..self }
     }
 
-    /// Lets [`Self::read`] jump over offsets that are known to have only records which are left out.
+    /// Lets [`Self::read`] jump over these offsets.
     pub fn skipping(self, skipped: Range<i64>) -> Self {
         Self { skipped, ..self }
     }
@@ -245,7 +245,11 @@ impl PartitionReader {
             let before = offset;
             for batch in self.batches(leader, offset).await? {
                 offset = offset.max(batch.next_offset);
-                for record in batch.records.into_iter().filter(|record| record.offset >= before) {
+                for record in batch
+                    .records
+                    .into_iter()
+                    .filter(|record| record.offset >= before && !self.skipped.contains(&record.offset))
+                {
                     if !take(record) {
                         return Ok(());
                     }

@@ -8,6 +8,7 @@ use strait_wire::batch::Record;
 /// The configs by which a topic refuses old records. Kafka 4.0 has removed the second one.
 pub(super) const AGE_LIMITS: [&str; 2] =
     ["message.timestamp.before.max.ms", "message.timestamp.difference.max.ms"];
+pub(super) const NO_PRODUCER_ID: i64 = -1;
 /// So many offsets are read batch by batch.
 const NEAR_OFFSETS: i64 = 4;
 

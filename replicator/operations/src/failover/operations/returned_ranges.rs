@@ -7,21 +7,23 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
-use strait_failover::operation::Direction;
+use strait_failover::operation::{Direction, OperationKind};
 use strait_failover::returned_range::{CopyEnd, ReturnedRange};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::OtherWriters;
 use strait_replicator_flow::configuration::Delivery;
+use strait_replicator_flow::flow::Direction::ToTarget;
 use strait_replicator_flow::last_failure::LastFailure;
 use strait_replicator_flow::partition_reader::{Leader, PartitionReader};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, starts_at};
+use super::progress::{Leg, Place, READ_AT_ONCE, places_of, starts_at};
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::FailoverContext;
+use crate::failover::records::{NO_PRODUCER_ID, first_in};
 
 /// By topic: its id, and the range of each partition.
 type Stored = BTreeMap<String, (String, BTreeMap<i32, ReturnedRange>)>;
@@ -159,6 +161,12 @@ pub(super) async fn confirmed(
     leg: &Leg,
     opposite: Direction,
 ) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
+    if steps.asked.kind == OperationKind::Failback
+        && opposite == Direction::Back
+        && steps.gets_anonymous_copies(leg)
+    {
+        return of_anonymous_copies(steps, leg).await;
+    }
     if stored(&steps.context, leg).is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -181,6 +189,35 @@ pub(super) async fn confirmed(
     });
     let probed: Vec<_> = probed.buffer_unordered(PROBED_AT_ONCE).try_collect().await?;
     Ok(probed.into_iter().flatten().collect())
+}
+
+/// Only the opposite flow's map says where copies without a producer id begin. A range in which an application is seen to have written is left out.
+async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
+    let (copies, map) =
+        (steps.leg(Direction::Back).await?.stored().await?, steps.offset_map(Direction::Back).await?);
+    let is_growing = steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|flow| !flow.paused);
+    let positions = leg.stored().await?;
+    let mut found = BTreeMap::new();
+    for (place, start) in
+        starts_at(&leg.source, &leg.flow.source, &places_of(&leg.source, &leg.topics().await?).await).await?
+    {
+        let remote = (leg.remote_topic(&place.0), place.1);
+        let Some((position, copied)) = positions.get(&place).zip(copies.get(&remote)) else { continue };
+        let Some(original) = map.next_copied_one(&remote, position.source_offset).await?.offset() else {
+            continue;
+        };
+        let first = map.translate_one(ToTarget, &remote, original).await?.exact();
+        let is_copied = map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
+        let Some(first) = first.filter(|first| is_copied && *first >= position.source_offset) else {
+            continue;
+        };
+        let end = if is_growing { i64::MAX } else { copied.copy_end() };
+        let others = leg.source_reader(&place).committed().without(Arc::new([NO_PRODUCER_ID].into()));
+        if first_in(&others, first.max(start)..end).await.map_err(NotDone::not_yet)?.is_none() {
+            found.insert(place, first..end);
+        }
+    }
+    Ok(found)
 }
 
 /// Keeps the ranges of each resting flow up to date, if its opposite flow runs in this daemon.

@@ -46,7 +46,7 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
             let topics = export(steps, &leg, unsent).await?;
             unchanged(format!("{records} records are in {}", topics.join(", ")))
         }
-        Unsent::Replay if let Err(refusal) = check_replayable(&leg, unsent) => Err(refusal),
+        Unsent::Replay if let Err(refusal) = check_replayable(steps, &leg, unsent) => Err(refusal),
         Unsent::Replay if replays_last(steps)? => put_off_replay(steps, Direction::Forward, unsent).await,
         Unsent::Replay if !has_compacted(&leg, unsent).await? => replay(steps, &leg, findings).await,
         Unsent::Replay => changed(format!(
@@ -71,13 +71,18 @@ pub(super) async fn settle_waiting(steps: &Steps, findings: &mut Findings) -> Tr
         )),
         Unsent::Drop | Unsent::Export => unchanged(format!("{records} records will not be copied")),
         Unsent::Ask | Unsent::Replay => {
-            check_replayable(&back, &waiting.moving)?;
+            check_replayable(steps, &back, &waiting.moving)?;
             put_off_replay(steps, Direction::Back, &waiting.moving).await
         }
     }
 }
 
-fn check_replayable(leg: &Leg, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
+fn check_replayable(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
+    if !unsent.is_empty() && steps.gets_anonymous_copies(leg) {
+        return Err(NotDone::lasting(
+            "a replay would also bring back the copies of a flow with `delivery = \"at_least_once\"`; use `--unsent export` or `drop`",
+        ));
+    }
     match unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)) {
         true => Err(NotDone::lasting(
             "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
@@ -193,7 +198,8 @@ pub(super) async fn skip_outdated_back(steps: &Steps, findings: &mut Findings) -
     let (back, point) = (steps.leg(Direction::Back).await?, steps.switch_point()?);
     let (stored, mut places) = (back.stored().await?, places_of(&back.source, &back.topics().await?).await);
     if steps.asked.kind == OperationKind::Promote
-        && matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
+        && (matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
+            || steps.gets_anonymous_copies(&back))
     {
         let dropped = Waiting::at(steps)?.moving;
         let settled = BTreeSet::from_iter(dropped.iter().map(place_of));

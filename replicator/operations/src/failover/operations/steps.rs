@@ -81,6 +81,15 @@ impl Steps {
             && self.asked.supersedes.as_ref().is_some_and(|before| before.groups == Side::Target))
     }
 
+    /// Whether `leg` is the way back of a flow whose copies have no producer id, and so look like the records of applications.
+    pub(super) fn gets_anonymous_copies(&self, leg: &Leg) -> bool {
+        self.context.control.is_derived(&leg.flow.id())
+            && self
+                .context
+                .applied_flow(&leg.flow.reversed().id())
+                .is_some_and(|flow| !flow.has_producer_id())
+    }
+
     /// The flow as it is configured now.
     pub(super) fn configured_flow(&self) -> Result<Flow, NotDone> {
         self.context

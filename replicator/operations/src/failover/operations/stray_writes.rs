@@ -17,6 +17,7 @@ use super::progress::{Offsets, Place, named, starts_at};
 use super::steps::Steps;
 use crate::control::OPERATION;
 use crate::failover::FailoverContext;
+use crate::failover::records::NO_PRODUCER_ID;
 
 const INTERVAL: Duration = Duration::from_secs(3);
 const LOOK_LIMIT: Duration = Duration::from_secs(20);
@@ -24,7 +25,6 @@ const LOOK_LIMIT: Duration = Duration::from_secs(20);
 const MOST_PARTITIONS: usize = 50;
 /// The log repeats the error at most this often.
 const LOG_INTERVAL_MS: i64 = 60_000;
-const NO_PRODUCER_ID: i64 = -1;
 
 /// When a stray write was last seen, by flow, with the time since which the source was supposed to be closed.
 #[derive(Clone, Default)]
