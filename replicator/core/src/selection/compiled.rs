@@ -1,8 +1,8 @@
 //! Remembers compiled patterns. The rules of a flow are derived from its configuration whenever they are needed, and compiling a
-//! pattern takes a thousand times as long as matching it.
+//! pattern takes a thousand times as long as matching it. They are shared, because a clone would build its automaton again.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use fancy_regex::Regex;
 
@@ -15,12 +15,12 @@ static COMPILED: Mutex<Compiled> = Mutex::new(Compiled { patterns: BTreeMap::new
 
 /// Holds about as much as one configuration may, and is emptied when it is full.
 struct Compiled {
-    patterns: BTreeMap<String, Regex>,
+    patterns: BTreeMap<String, Arc<Regex>>,
     cost: u64,
 }
 
 impl Compiled {
-    fn insert(&mut self, pattern: &str, regex: Regex) {
+    fn insert(&mut self, pattern: &str, regex: Arc<Regex>) {
         let cost = pattern_cost(pattern);
         if self.patterns.len() >= MOST_PATTERNS || self.cost + cost > MAX_TOTAL_PATTERN_COST {
             (self.patterns, self.cost) = (BTreeMap::new(), 0);
@@ -35,12 +35,12 @@ impl Compiled {
 pub(super) fn remembered(
     pattern: &str,
     compile: impl FnOnce(&str) -> Result<Regex, PatternError>,
-) -> Result<Regex, PatternError> {
+) -> Result<Arc<Regex>, PatternError> {
     let compiled = || COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(regex) = compiled().patterns.get(pattern) {
         return Ok(regex.clone());
     }
-    compile(pattern).inspect(|regex| compiled().insert(pattern, regex.clone()))
+    compile(pattern).map(Arc::new).inspect(|regex| compiled().insert(pattern, regex.clone()))
 }
 
 #[cfg(test)]
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn the_number_and_the_cost_of_the_patterns_are_bounded() {
-        let regex = Regex::new("a").expect("a pattern");
+        let regex = Arc::new(Regex::new("a").expect("a pattern"));
         let mut compiled = Compiled { patterns: BTreeMap::new(), cost: 0 };
         for repetitions in (1..=2 * MOST_PATTERNS).chain(200_000..200_100) {
             let pattern = format!("a{{{repetitions}}}");

@@ -10,6 +10,8 @@ mod impossible;
 // Topics that a flow names in full.
 mod named;
 
+use std::sync::Arc;
+
 use fancy_regex::{Expr, Regex};
 
 use crate::rename::{ReplicationPolicy, canary_topic, is_canary_topic};
@@ -80,7 +82,7 @@ impl Selection {
 #[derive(Clone, Debug)]
 struct Pattern {
     text: String,
-    regex: Regex,
+    regex: Arc<Regex>,
 }
 
 /// Topic names by regular expressions.
@@ -198,7 +200,7 @@ fn is_reserved(topic: &str) -> bool {
 /// A regular expression that matches whole texts only. Java's look-around, possessive quantifiers, `\Q..\E` and classes
 /// such as `\p{Alnum}` work. As in Java, `\w`, `\d` and `\s` match only ASCII.
 pub fn full_match(pattern: &str) -> Result<Regex, PatternError> {
-    compiled::remembered(pattern, compile)
+    compiled::remembered(pattern, compile).map(Arc::unwrap_or_clone)
 }
 
 fn compile(pattern: &str) -> Result<Regex, PatternError> {
@@ -269,7 +271,10 @@ fn from_java(pattern: &str) -> String {
 }
 
 fn patterns(texts: &[String]) -> Result<Vec<Pattern>, PatternError> {
-    texts.iter().map(|text| Ok(Pattern { text: text.clone(), regex: full_match(text.trim())? })).collect()
+    texts
+        .iter()
+        .map(|text| Ok(Pattern { text: text.clone(), regex: compiled::remembered(text.trim(), compile)? }))
+        .collect()
 }
 
 fn first_match<'a>(patterns: &'a [Pattern], topic: &str) -> Result<Option<&'a Pattern>, ExclusionReason> {
