@@ -158,6 +158,11 @@ impl FlowSelection {
             || self.policy.is_heartbeats_topic(topic)
     }
 
+    /// Every flow copies heartbeats and canary records, which no application writes.
+    pub fn is_of_applications(&self, topic: &str) -> bool {
+        !self.policy.is_heartbeats_topic(topic) && !is_canary_topic(topic)
+    }
+
     /// Whether a topic of the source takes part in the flow.
     pub fn selects(&self, topic: &str) -> Selection {
         if is_canary_topic(topic) && topic == canary_topic(&self.target_alias) {

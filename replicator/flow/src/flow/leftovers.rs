@@ -28,6 +28,10 @@ impl Leftovers {
         self.0.is_empty()
     }
 
+    pub fn contains(&self, topic: &str) -> bool {
+        self.0.contains_key(topic)
+    }
+
     /// Keeps those for whose name and counterpart the function returns true.
     pub fn retain(&mut self, keeps: impl Fn(&str, &str) -> bool) {
         self.0.retain(|topic, leftover| keeps(topic, &leftover.counterpart));

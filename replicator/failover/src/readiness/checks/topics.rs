@@ -35,8 +35,10 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
     for topic in source {
         match target.topics.get(&topic.remote_topic) {
             Some(remote) => compare(topic, remote, findings),
-            // The flow creates it when clients return.
-            None if facts.next_step_if_inactive.is_some() => {}
+            None if facts.next_step_if_inactive.is_some() => findings.warning(
+                format!("the target has no topic {}", topic.remote_topic),
+                "nothing to do; the flow creates the topic when clients return to its source",
+            ),
             None => {
                 let fix =
                     format!("`strait flow restart {}` recreates it and copies the topic again", facts.flow);
@@ -44,8 +46,10 @@ pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
             }
         }
     }
-    let partitions = source.iter().map(|topic| topic.partitions).sum();
-    format!("the target has {} with {}", counted(source.len(), "topic"), counted(partitions, "partition"))
+    let present =
+        Vec::from_iter(source.iter().filter(|topic| target.topics.contains_key(&topic.remote_topic)));
+    let partitions = present.iter().map(|topic| topic.partitions).sum();
+    format!("the target has {} with {}", counted(present.len(), "topic"), counted(partitions, "partition"))
 }
 
 fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {

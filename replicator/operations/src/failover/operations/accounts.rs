@@ -11,7 +11,7 @@ use strait_replicator_core::rename::is_canary_topic;
 
 use super::export::EXPORTED;
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, is_of_applications, places_of, read_from, selection_of};
+use super::progress::{Leg, Offsets, places_of, read_from, selection_of};
 use super::steps::Steps;
 use crate::failover::reports::REPORT;
 
@@ -64,7 +64,7 @@ impl Steps {
         stopped.retain(|one| {
             [StateName::Recreated, StateName::Truncated, StateName::Diverged].contains(&one.state)
                 && moving.contains(&one.topic)
-                && is_of_applications(&selection, &one.topic)
+                && selection.is_of_applications(&one.topic)
         });
         let Some(first) = stopped.first() else { return };
         findings.note_gap(format!(

@@ -11,7 +11,7 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::status::TopicState;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, ends_at, is_of_applications, selection_of};
+use super::progress::{Leg, ends_at, selection_of};
 use super::steps::Steps;
 use crate::control::{ControlError, Document};
 use crate::failover::context::FailoverContext;
@@ -75,7 +75,7 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
     let selection = selection_of(&flow)?;
     let moving = deleted.into_iter().filter(|topic| {
         selection.selects(topic).is_selected()
-            && is_of_applications(&selection, topic)
+            && selection.is_of_applications(topic)
             && !steps.asked.already_moved.contains(topic)
     });
     let names = moving.map(|topic| (selection.policy.remote_topic(flow.name_of_source(), &topic), topic));

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
 use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
-use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -283,7 +282,7 @@ impl Leg {
     fn positions_in(&self, state: &State, source_id: Option<String>) -> BTreeMap<Place, StoredPosition> {
         let id = self.flow.id();
         let is_copied = |topic: &str| {
-            self.selection.selects(topic).is_selected() && is_of_applications(&self.selection, topic)
+            self.selection.selects(topic).is_selected() && self.selection.is_of_applications(topic)
         };
         let of_flow = state.iter().filter_map(|(key, value)| match (key, value) {
             (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
@@ -415,7 +414,7 @@ impl Leg {
         let is_moving = |topic: &str| {
             at_source.topics.contains_key(topic)
                 && self.selection.selects(topic).is_selected()
-                && is_of_applications(&self.selection, topic)
+                && self.selection.is_of_applications(topic)
         };
         let shown = context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
         let shown = shown.filter(|one| one.state != StateName::Paused && is_moving(&one.topic));
@@ -521,14 +520,9 @@ pub(super) async fn read_from(
     reader.read(&leader, from, take).await.map_err(NotDone::not_yet)
 }
 
-/// Heartbeats and canary records are ours.
-pub(super) fn is_of_applications(selection: &FlowSelection, topic: &str) -> bool {
-    !selection.policy.is_heartbeats_topic(topic) && !is_canary_topic(topic)
-}
-
 pub(super) fn application_topics(selection: &FlowSelection, source: &Metadata) -> Vec<String> {
     let topics = selected_topics(selection, source).map(|topic| topic.name.clone());
-    topics.filter(|topic| is_of_applications(selection, topic)).collect()
+    topics.filter(|topic| selection.is_of_applications(topic)).collect()
 }
 
 /// Some of the partitions, for a person.

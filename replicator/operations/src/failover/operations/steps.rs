@@ -17,7 +17,7 @@ use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
-use super::progress::{Leg, application_topics, is_of_applications, selection_of};
+use super::progress::{Leg, application_topics, selection_of};
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
@@ -121,7 +121,7 @@ impl Steps {
             _ => None,
         });
         let topics = topics
-            .filter(|topic| selection.selects(topic).is_selected() && is_of_applications(&selection, topic));
+            .filter(|topic| selection.selects(topic).is_selected() && selection.is_of_applications(topic));
         let names =
             topics.map(|topic| (topic.clone(), selection.policy.remote_topic(flow.name_of_source(), topic)));
         Ok(names.filter(|(_, remote)| metadata.topics.contains_key(remote)).collect())

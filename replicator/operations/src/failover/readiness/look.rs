@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use super::acls::AccessChecker;
 use super::copied::{Rates, copied_topics, copy_facts, groups_facts, remote_partitions, synced_facts};
 use super::history::KeptHistory;
-use super::selection::{self, CompiledSelection, is_of_applications};
+use super::selection::{self, CompiledSelection};
 use super::writers::{Writers, since_clients_left};
 use super::{Evaluations, brokers, history, reverse, schemas, topics};
 use crate::failover::reports::LAST_DRILL;
@@ -58,7 +58,7 @@ impl Looker {
         if let (Some(running), Ok(rules)) = (context.flows.get(id), rules) {
             self.changelogs = selection::changelogs(rules, &*running.source.metadata().await);
         }
-        let counts = |topic: &&str| rules.as_ref().is_ok_and(|rules| is_of_applications(rules, topic));
+        let counts = |topic: &&str| rules.as_ref().is_ok_and(|rules| rules.is_of_applications(topic));
         let of_applications: BTreeSet<&str> = copied.keys().map(String::as_str).filter(counts).collect();
         let own_topics =
             copied.keys().filter(|topic| rules.is_ok() && !counts(&topic.as_str())).cloned().collect();
@@ -69,6 +69,10 @@ impl Looker {
         writers.is_watched = context.active_record(flow).is_ok_and(|record| {
             record.is_some_and(|record| record.source == target && record.has_all_at(source))
         });
+        // If single topics have moved, one flow of the pair may have none left, or only the copies of deleted ones.
+        let is_split =
+            [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
+        let leftovers = context.leftovers(flow).ok().filter(|_| is_split).unwrap_or_default();
         let credentials = |alias| evaluations.credentials.of(clusters, context, alias);
         let (
             source_topics,
@@ -93,7 +97,7 @@ impl Looker {
                 )
             },
             async { tokio::join!(credentials(source), credentials(target)) },
-            selection::look(clusters, source, rules, &of_applications),
+            selection::look(clusters, source, rules, &of_applications, &leftovers),
             self.access.look(clusters, &configured, flow, &of_applications),
         );
         let other_writers = other_writers.map(|found| {
@@ -126,13 +130,7 @@ impl Looker {
         };
         let is_shared =
             !context.control.configuration().worker_group.is_empty() || status.is_synced_elsewhere;
-        // If single topics have moved, one flow of the pair may have none left, or only the copies of deleted ones.
-        let is_split =
-            [flow.id(), flow.reversed().id()].iter().any(|id| context.control.role(id).split().is_some());
-        let has_handed_over = is_split
-            && selection.as_ref().is_ok_and(|selection| {
-                !selection.has_topics || context.leftovers(flow).is_ok_and(|leftovers| !leftovers.is_empty())
-            });
+        let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         Some(Facts {
             flow: id.to_owned(),

@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::Metadata;
 use strait_failover::readiness::facts::{Known, SelectionFacts};
-use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::selected_topics;
+use strait_replicator_flow::flow::{Leftovers, selected_topics};
 
 use super::clusters::Clusters;
 
@@ -27,21 +26,20 @@ impl CompiledSelection {
     }
 }
 
-/// Every flow copies heartbeats and canaries, so they say nothing about whether it protects any data.
-pub(super) fn is_of_applications(selection: &FlowSelection, topic: &str) -> bool {
-    !is_canary_topic(topic) && !selection.policy.is_heartbeats_topic(topic)
-}
-
-/// `copied` has the topics of applications that this instance copies. The source is asked only if they leave a doubt.
+/// `copied` has the topics of applications that this instance copies. The source is asked only if they leave a doubt. The flow need not
+/// copy `leftovers`, so they do not count as its topics.
 pub(super) async fn look(
     clusters: &Clusters,
     source: &str,
     selection: &Known<FlowSelection>,
     copied: &BTreeSet<&str>,
+    leftovers: &Leftovers,
 ) -> Known<SelectionFacts> {
     let selection = selection.as_ref().map_err(String::clone)?;
     let among = |topics: &BTreeSet<&str>| SelectionFacts {
-        has_topics: topics.iter().any(|topic| is_of_applications(selection, topic)),
+        has_topics: topics
+            .iter()
+            .any(|topic| selection.is_of_applications(topic) && !leftovers.contains(topic)),
         missing_topics: selection.named_topics_missing_from(topics),
         idle_patterns: selection.idle_patterns(topics),
     };
