@@ -282,7 +282,10 @@ impl Steps {
         if let Some(findings) = findings {
             age_limits::lift(self, Side::Source, findings).await?;
             let waiting = Waiting::at(self)?;
-            self.change_role(&reverse.flow, |role| role.settle(&waiting.moving, &waiting.others)).await?;
+            // Without the list of the waiting records, it is not known how many of them stay behind with other topics.
+            if !waiting.is_incomplete || self.asked.all_at_target() == TopicSet::ALL {
+                self.change_role(&reverse.flow, |role| role.settle(&waiting.moving, &waiting.others)).await?;
+            }
         }
         self.end_pause(&reverse.flow).await?;
 

@@ -201,7 +201,14 @@ pub(super) async fn skip_outdated_back(steps: &Steps, findings: &mut Findings) -
         && (matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
             || steps.gets_anonymous_copies(&back))
     {
-        let dropped = Waiting::at(steps)?.moving;
+        let Waiting { moving: dropped, is_incomplete, .. } = Waiting::at(steps)?;
+        if is_incomplete {
+            findings.note_gap(format!(
+                "some records exist only at {} and may not be copied. The ledger does not list them, because the report that \
+                 counted them is missing or damaged",
+                back.flow.source
+            ));
+        }
         let settled = BTreeSet::from_iter(dropped.iter().map(place_of));
         places.retain(|place| !settled.contains(place));
         skip(&back, ranges_of(&dropped)).await?;
