@@ -143,6 +143,17 @@ impl ActiveRecord {
         (self.writes_at(), self.single_topics())
     }
 
+    /// If all clients have returned to the source: the record of a move of the opposite flow that took them to the same cluster.
+    pub fn as_of_opposite_flow(&self) -> Option<Self> {
+        self.has_all_at(&self.source).then(|| Self {
+            source: self.target.clone(),
+            target: self.source.clone(),
+            writes: Some(Side::Target),
+            groups: self.groups.other(),
+            ..self.clone()
+        })
+    }
+
     /// The topics that are not at the same side as the others.
     pub fn single_topics(&self) -> BTreeSet<String> {
         &self.moved_topics | &self.returned_topics
@@ -317,6 +328,16 @@ mod tests {
             };
             assert_eq!(found, expected, "{case}");
         }
+    }
+
+    #[test]
+    fn a_failback_leaves_clients_where_a_move_of_the_opposite_flow_would() {
+        let record = |kind, ends| ActiveRecord::of(&advanced(begun(kind, 1), None), ends, None);
+        let promoted = record(OperationKind::Promote, ENDS);
+        let returned = record(OperationKind::Failback, ("west", "east")).as_of_opposite_flow();
+        let sides = |record: &ActiveRecord| (record.flow(), record.sides_of("orders"), record.at_target());
+        assert_eq!(returned.as_ref().map(sides), Some(sides(&promoted)));
+        assert_eq!(promoted.as_of_opposite_flow(), None);
     }
 
     #[test]

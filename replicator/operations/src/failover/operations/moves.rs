@@ -86,12 +86,14 @@ impl FailoverOperations {
         if is_origin_up {
             drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
         }
-        let (record, mut situation) = (context.active_record(&inbound), Situation::default());
-        situation.record = record.as_ref().ok().and_then(Option::as_ref);
+        let (record, mut situation) = (context.active_record(&inbound).ok().flatten(), Situation::default());
+        let record = self.as_seen_by(&topics, record);
+        situation.record = record.as_ref();
         situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
             && context.active_record(&inbound.reversed()) == Ok(None);
-        let is_replaced = is_origin_up && self.is_replaced(&inbound, situation.record).await;
-        let is_emptied = is_origin_up && !is_replaced && self.is_emptied(&inbound).await;
+        let steps = Steps::watching(context.clone(), &inbound.id(), &TopicSet::ALL);
+        let is_replaced = is_origin_up && self.is_replaced(&steps, &inbound, situation.record).await;
+        let is_emptied = is_origin_up && !is_replaced && self.is_emptied(&steps).await;
         situation.is_origin_up = is_origin_up && !is_replaced && !is_emptied;
         situation.is_operation_running = self.running_of(&inbound).is_some();
         situation.is_destination_copied = self.is_copied_back(&inbound);

@@ -143,6 +143,9 @@ impl Steps {
             }
             self.mark_switch_point(false, findings).await?;
         }
+        if side == Side::Source && moves_clients {
+            self.mark_opposite_switch_point().await?;
+        }
         // A registry that does not answer must not keep producers out, so its error comes last.
         let schemas = self.open_schemas(side, operation).await;
         let opened = writes::open(self, side, side != operation.kind.leaves(), findings).await?;

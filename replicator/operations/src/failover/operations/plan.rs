@@ -120,7 +120,7 @@ impl FailoverOperations {
             Some(operation) => self.warning_of_deleted_topics(operation).await,
             None => None,
         };
-        let record = self.context.active_record(&known).ok().flatten();
+        let record = self.as_seen_by(&asked.topics, self.context.active_record(&known).ok().flatten());
         let scoped = match operation {
             Some(operation) => operation,
             None => self.scoped(&known, asked, record.as_ref(), &copied).await?,

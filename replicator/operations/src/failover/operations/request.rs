@@ -334,7 +334,7 @@ impl FailoverOperations {
         let record = match self.context.active_record(flow) {
             // A failover replaces a damaged record, and it needs nothing from the source.
             Err(_) if asked.is_emergency() => None,
-            record => record?,
+            record => self.as_seen_by(&asked.topics, record?),
         };
         let scoped = self.scoped(flow, asked, record.as_ref(), copied).await?;
         let (topics, moving) = (&scoped.topics, scoped.moving());

@@ -13,6 +13,15 @@ use super::{Asked, FailoverOperations, OperationError};
 use crate::failover::way_back::selection_of;
 
 impl FailoverOperations {
+    /// The pair's record for a move of the `topics`. Single topics always move by an operation of the configured flow, even if a failback
+    /// of its way back has brought clients to its target.
+    pub(super) fn as_seen_by(&self, topics: &[String], record: Option<ActiveRecord>) -> Option<ActiveRecord> {
+        let of_way_back = record
+            .as_ref()
+            .filter(|record| !topics.is_empty() && self.context.control.is_derived(&record.flow()));
+        of_way_back.and_then(ActiveRecord::as_of_opposite_flow).or(record)
+    }
+
     /// The operation that is asked for, with nothing but its topics filled in.
     pub(super) async fn scoped(
         &self,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use strait_client::IsolationLevel;
+use strait_client::{Cluster, IsolationLevel};
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
@@ -51,15 +51,7 @@ impl Steps {
                 point = SwitchPoint::at(asked.started_at_ms);
             }
             match self.ends_of_moving_topics().await {
-                Ok(ends) => {
-                    let metadata = self.cluster(Side::Target).await?.metadata().await;
-                    for ((topic, partition), end) in ends {
-                        point.topic_ids.extend(
-                            metadata.topics.get(&topic).map(|known| (topic.clone(), known.id.to_string())),
-                        );
-                        point.ends.entry(topic).or_default().insert(partition, end);
-                    }
-                }
+                Ok(ends) => add_ends(&mut point, &self.cluster(Side::Target).await?, ends).await,
                 // A partition without a leader must not keep the others closed.
                 Err(error) if asked.kind == OperationKind::Failover => {
                     findings
@@ -73,6 +65,22 @@ impl Steps {
         point.is_before_jump = is_before_jump;
         point.is_unplanned |= asked.kind == OperationKind::Failover;
         self.store(SWITCH_POINT, &point).await
+    }
+
+    /// A failback of a way back opens the target of the configured flow, whose next operation needs the same point as after a promote.
+    pub(super) async fn mark_opposite_switch_point(&self) -> Result<(), NotDone> {
+        let (flow, control) = (self.configured_flow()?, &self.context.control);
+        let opposite = flow.reversed().id();
+        let is_stored = self.opposite_switch_point()?.is_some_and(|point| point.is_final_for(&self.asked.id));
+        if is_stored || !control.is_derived(&self.id) || self.context.applied_flow(&opposite).is_none() {
+            return Ok(());
+        }
+        let (cluster, topics) = (self.cluster(Side::Source).await?, self.topics_at(Side::Source).await?);
+        let mut point = SwitchPoint::at(self.asked.started_at_ms);
+        point.operation.clone_from(&self.asked.id);
+        let ends = ends_at(&cluster, &flow.source, &topics, IsolationLevel::ReadUncommitted).await?;
+        add_ends(&mut point, &cluster, ends).await;
+        control.write_document(&opposite, SWITCH_POINT, &point).await.map_err(NotDone::not_yet)
     }
 
     /// The remote topics that were deleted and created again since they were opened. The flow's positions and map do not describe them.
@@ -95,5 +103,15 @@ impl Steps {
         };
         let target = self.cluster(Side::Target).await?;
         ends_at(&target, &flow.target, &topics, IsolationLevel::ReadUncommitted).await
+    }
+}
+
+async fn add_ends(point: &mut SwitchPoint, cluster: &Cluster, ends: Offsets) {
+    let metadata = cluster.metadata().await;
+    for ((topic, partition), end) in ends {
+        point
+            .topic_ids
+            .extend(metadata.topics.get(&topic).map(|known| (topic.clone(), known.id.to_string())));
+        point.ends.entry(topic).or_default().insert(partition, end);
     }
 }
