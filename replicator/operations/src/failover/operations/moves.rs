@@ -9,13 +9,12 @@ use strait_failover::operation::{Operation, OperationKind, Options, Unsent};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::is_source_emptied;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 
 use super::outcome::NotDone;
 use super::plan::LISTING_LIMIT;
-use super::progress::selection_of;
+use super::progress::Leg;
 use super::steps::Steps;
 use super::waiting::{counted_in, undecided};
 use super::{Asked, FailoverOperations, INTERVAL, OperationError, Plan};
@@ -148,20 +147,17 @@ impl FailoverOperations {
     }
 
     /// Whether another cluster answers at the address of a flow's source than the one at which clients have worked.
-    async fn is_replaced(&self, flow: &Flow, record: Option<&ActiveRecord>) -> bool {
+    async fn is_replaced(&self, steps: &Steps, flow: &Flow, record: Option<&ActiveRecord>) -> bool {
         let (context, id) = (&self.context, flow.id());
         // A user may have accepted the new cluster since the last move, which only the positions of the flow show.
         if context.applied_flow(&id).is_some() && !context.control.role(&id).is_held {
-            return Steps::watching(context.clone(), &id, &TopicSet::ALL)
-                .new_source_id()
-                .await
-                .is_ok_and(|new| new.is_some());
+            return steps.new_source_id().await.is_ok_and(|new| new.is_some());
         }
         let Some(known) = record.and_then(|record| record.cluster_ids.get(&flow.source)) else {
             return false;
         };
-        context
-            .connect(&flow.source)
+        steps
+            .connection(&flow.source)
             .await
             .ok()
             .and_then(|cluster| cluster.cluster_id())
@@ -169,17 +165,14 @@ impl FailoverOperations {
     }
 
     /// If that cannot be found out, the move is a planned one, which proves for itself that nothing is lost.
-    async fn is_emptied(&self, flow: &Flow) -> bool {
-        let Some(flow) = self.context.applied_flow(&flow.id()) else { return false };
-        let (source, target) =
-            tokio::join!(self.context.connect(&flow.source), self.context.connect(&flow.target));
-        let (Ok(selection), Ok(source), Ok(target)) = (selection_of(&flow), source, target) else {
-            return false;
+    async fn is_emptied(&self, steps: &Steps) -> bool {
+        let emptied = async {
+            let flow = steps.configured_flow()?;
+            let (source, target) =
+                (steps.connection(&flow.source).await?, steps.connection(&flow.target).await?);
+            Leg::new(&self.context, flow, source, target)?.is_source_emptied().await
         };
-        matches!(
-            timeout(LISTING_LIMIT, is_source_emptied(&flow.id(), &selection, &source, &target)).await,
-            Ok(Ok(true))
-        )
+        matches!(timeout(LISTING_LIMIT, emptied).await, Ok(Ok(true)))
     }
 
     async fn await_own_reverse(&self, flow: &Flow) {
