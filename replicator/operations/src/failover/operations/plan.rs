@@ -141,7 +141,8 @@ impl FailoverOperations {
         } else {
             asked.kind.steps(scoped.options)
         };
-        let readiness = self.readiness.latest(flow);
+        let is_move_back = asked.is_move && asked.kind == OperationKind::Failback;
+        let readiness = self.readiness.latest(&if is_move_back { reverse.flow.id() } else { known.id() });
         let surroundings = Surroundings::of(self, &known, asked.kind);
         let mut warnings = Vec::from_iter(surroundings.doubts());
         if refused.is_none() {
@@ -167,11 +168,12 @@ impl FailoverOperations {
         }
         if asked.kind == OperationKind::Failback
             && self.is_copied_back(&known)
+            && self.flow_that_must_be_ready(&known, asked).is_none()
             && let Some(back) = self.readiness.latest(&reverse.flow.id())
         {
             warnings.extend(back.failures().map(|one| {
                 format!(
-                    "{} fails the check {}, which does not stop a move back: {}",
+                    "{} fails the check {}, which does not stop this failback: {}",
                     back.flow,
                     one.check.as_str(),
                     one.found

@@ -377,8 +377,8 @@ impl FailoverOperations {
                 flow.source
             )));
         }
-        if asked.kind.leaves() == Side::Source && !asked.is_emergency() && !asked.options.force {
-            self.check_readiness(&id, asked).await?;
+        if let Some(judged) = self.flow_that_must_be_ready(flow, asked) {
+            self.check_readiness(&judged, asked).await?;
         }
         let mut options = asked.options;
         if asked.kind == OperationKind::Promote {
@@ -458,6 +458,19 @@ impl FailoverOperations {
                  brings it up to date")),
  WrongTurn::MovedByOpposite => OperationError::Undecided(format!("clients came to {target} by an operation of {reverse}, so {id} has nothing to fail back; run \
                  `strait move {id} --to {source}`, or for a drill `strait flow run-drill {reverse} switchover`")), })
+    }
+
+    /// The flow that copies towards the cluster to which clients move, if its failed checks stop the operation.
+    pub(super) fn flow_that_must_be_ready(&self, flow: &Flow, asked: &Asked) -> Option<String> {
+        match asked.kind {
+            _ if asked.options.force || asked.is_emergency() => None,
+            OperationKind::Promote | OperationKind::Failover => Some(flow.id()),
+            // A way back that does not run yet is started by the failback, which then waits for it.
+            OperationKind::Failback if asked.is_move && self.is_copied_back(flow) => {
+                Some(flow.reversed().id())
+            }
+            OperationKind::Failback | OperationKind::Reverse => None,
+        }
     }
 
     async fn check_readiness(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
