@@ -35,10 +35,19 @@ pub(super) async fn run_move(stage: &mut Stage, applications: &mut Applications,
         applications.finish_writing().await?;
         stage.look().await?;
     }
-    if asked.operation == Operation::Promote && !asked.force && stage.facts().has(Circumstance::SameOffsets) {
-        await_cleaner(stage, asked.flow).await?;
+    if let Some(flow) = must_be_ready(asked).filter(|_| stage.facts().has(Circumstance::SameOffsets)) {
+        await_cleaner(stage, flow).await?;
     }
     operate(stage, applications, asked).await
+}
+
+/// The flow whose failed checks keep the operation from beginning.
+fn must_be_ready(asked: Move) -> Option<Pair> {
+    match asked.operation {
+        Operation::Promote if !asked.force => Some(asked.flow),
+        Operation::Failback if !asked.force && asked.names_cluster => Some(asked.flow.reversed()),
+        _ => None,
+    }
 }
 
 /// The command shows the warnings of a dry run before it asks for confirmation. The operator heeds this one only if it is true.
@@ -133,7 +142,14 @@ async fn operate(stage: &mut Stage, applications: &Applications, asked: Move) ->
             if problem.contains("may begin nevertheless") {
                 stage.observer.unconfirmed = Some((asked, asked_at));
             }
-            return stage.fail(before.and_then(|before| before.check_refusal(&problem)));
+            stage.fail(before.and_then(|before| before.check_refusal(&problem)))?;
+            // Otherwise most histories with a fault would never test the way back.
+            if operation == Operation::Failback && !asked.force && problem.contains("is not ready") {
+                let forced = Move { force: true, ..asked };
+                stage.tell(forced);
+                return Box::pin(operate(stage, applications, forced)).await;
+            }
+            return Ok(());
         }
     }
     if !waits {
