@@ -24,7 +24,7 @@ use tempfile::TempDir;
 
 use crate::check::{Failure, Symptom};
 use crate::history::{Authorizer, CatchUp, Fault, History, Setup, Site, Step};
-use crate::play::Outcome;
+use crate::play::{Outcome, Telling};
 use crate::world::Addresses;
 
 const WITHOUT_MOVES: &str = "-without-moves";
@@ -53,6 +53,9 @@ enum Command {
         /// Also print the log of the processes, with a filter such as `info` or `strait_replicator_flow=debug`.
         #[arg(long, value_name = "FILTER")]
         log: Option<String>,
+        /// Also print each change of the logs, the committed offsets, the flows and the ledgers.
+        #[arg(long)]
+        changes: bool,
     },
     /// Remove steps and settings for as long as the failure stays, and print the story of the rest.
     Shrink {
@@ -143,11 +146,11 @@ fn execute(command: Command) -> Result<bool> {
             }
             Ok(true)
         }
-        Command::Play { history, log } => {
+        Command::Play { history, log, changes } => {
             let history = load(&history)?;
             log.as_deref().map(run::show_log).transpose()?;
             print!("{}", history.setup);
-            let outcome = run::simulate(history, true)?;
+            let outcome = run::simulate(history, if changes { Telling::Changes } else { Telling::Story })?;
             print_verdict(&outcome);
             Ok(outcome.failures.is_empty())
         }
@@ -160,7 +163,7 @@ fn execute(command: Command) -> Result<bool> {
             replay(&history, strait, port, log)
         }
         Command::Child => {
-            let outcome = run::simulate(serde_json::from_reader(std::io::stdin())?, false)?;
+            let outcome = run::simulate(serde_json::from_reader(std::io::stdin())?, Telling::Nothing)?;
             println!("{}", serde_json::to_string(&outcome)?);
             Ok(true)
         }

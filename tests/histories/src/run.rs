@@ -13,7 +13,7 @@ use tracing_subscriber::fmt::time::FormatTime;
 
 use crate::check::{Failure, Symptom};
 use crate::history::History;
-use crate::play::{Outcome, play};
+use crate::play::{Outcome, Telling, play};
 use crate::world::{Addresses, Machines, Real, Simulated};
 
 /// A history that computes for longer than this is in a loop that never blocks.
@@ -49,19 +49,19 @@ fn play_here(
     history: &History,
     addresses: Addresses,
     machines: impl Machines + 'static,
-    tells: bool,
+    telling: Telling,
 ) -> Result<Outcome> {
     fastrand::seed(history.seed);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let tasks = tokio::task::LocalSet::new();
-    let outcome = tasks.block_on(&runtime, play(history, addresses, Box::new(machines), tells));
+    let outcome = tasks.block_on(&runtime, play(history, addresses, Box::new(machines), telling));
     // A call to a frozen daemon may still be waiting.
     runtime.shutdown_background();
     Ok(outcome)
 }
 
 /// Only the first simulation of a process repeats exactly, since libraries keep counters in `static` items.
-pub(crate) fn simulate(history: History, tells: bool) -> Result<Outcome> {
+pub(crate) fn simulate(history: History, telling: Telling) -> Result<Outcome> {
     setrlimit(Resource::Cpu, Rlimit { current: Some(MOST_CPU_SECONDS), maximum: Some(MOST_CPU_SECONDS) })?;
     std::panic::set_hook(Box::new(|panic| {
         let process = strait_kernel::Process::current_name().unwrap_or_default();
@@ -71,7 +71,7 @@ pub(crate) fn simulate(history: History, tells: bool) -> Result<Outcome> {
     let seed = history.seed;
     let main = move || {
         let addresses = Addresses { first_port: 9_000 };
-        play_here(&history, addresses, Simulated::new(&history.setup, addresses)?, tells)
+        play_here(&history, addresses, Simulated::new(&history.setup, addresses)?, telling)
     };
     // On the first thread of a process, the standard library reads /proc for each thread that it starts.
     let simulation = std::thread::spawn(move || strait_kernel::run(seed, main)).join();
@@ -114,5 +114,5 @@ pub(crate) fn play_on_kafka(
     shows_logs: bool,
 ) -> Result<Outcome> {
     let addresses = Addresses { first_port };
-    play_here(history, addresses, Real::new(&history.setup, addresses, strait, shows_logs)?, true)
+    play_here(history, addresses, Real::new(&history.setup, addresses, strait, shows_logs)?, Telling::Story)
 }

@@ -62,6 +62,7 @@ pub(crate) struct PartitionStatus {
     pub(crate) partition: i32,
     pub(crate) state: String,
     pub(crate) detail: String,
+    pub(crate) position: Option<i64>,
     pub(crate) same_offsets: Option<SameOffsets>,
 }
 

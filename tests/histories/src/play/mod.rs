@@ -13,6 +13,7 @@ mod rest;
 mod settle;
 mod stage;
 mod topic_commands;
+mod trace;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -46,15 +47,24 @@ impl Outcome {
     }
 }
 
-/// Needs a `LocalSet`. With `tells`, it prints the story as it goes.
+/// What is printed while a history is played.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Telling {
+    Nothing,
+    Story,
+    /// The story, and what each look finds changed.
+    Changes,
+}
+
+/// Needs a `LocalSet`.
 pub(crate) async fn play(
     history: &History,
     addresses: Addresses,
     machines: Box<dyn Machines>,
-    tells: bool,
+    telling: Telling,
 ) -> Outcome {
     let mut stage = match World::start(&history.setup, addresses, machines).await {
-        Ok(world) => Stage::new(&history.setup, world, tells),
+        Ok(world) => Stage::new(&history.setup, world, telling),
         Err(error) => return Outcome::of_failure(Symptom::Unplayable, format!("{error:#}")),
     };
     let mut cast = Cast { operator: Operator::new(&history.setup), applications: Applications::default() };

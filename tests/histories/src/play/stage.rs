@@ -10,9 +10,10 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use ureq::http::Method;
 
-use super::Outcome;
 use super::observer::Observer;
 use super::rest::{Answer, Rest};
+use super::trace::Trace;
+use super::{Outcome, Telling};
 use crate::check::{self, Circumstance, Facts, Failure, Symptom};
 use crate::history::{CatchUp, Setup, Topic};
 use crate::world::World;
@@ -32,12 +33,13 @@ pub(super) struct Stage {
     pub(super) shared_facts: Rc<RefCell<Facts>>,
     pub(super) began: Instant,
     story: Vec<String>,
-    tells: bool,
+    telling: Telling,
+    trace: Trace,
     failures: Vec<Failure>,
 }
 
 impl Stage {
-    pub(super) fn new(setup: &Setup, world: World, tells: bool) -> Self {
+    pub(super) fn new(setup: &Setup, world: World, telling: Telling) -> Self {
         Self {
             world,
             observer: Observer::new(setup),
@@ -45,7 +47,8 @@ impl Stage {
             shared_facts: Rc::new(RefCell::new(Facts::new(setup))),
             began: Instant::now(),
             story: Vec::new(),
-            tells,
+            telling,
+            trace: Trace::default(),
             failures: Vec::new(),
         }
     }
@@ -87,7 +90,7 @@ impl Stage {
 
     pub(super) fn tell(&mut self, line: impl Display) {
         let line = format!("{:>9.1}  {line}", self.now().as_secs_f64());
-        if self.tells {
+        if self.telling != Telling::Nothing {
             println!("{line}");
         }
         self.story.push(line);
@@ -169,6 +172,12 @@ impl Stage {
         )?;
         let mut failures = self.observer.look(&self.world, &self.shared_facts).await?;
         self.note_calm();
+        if self.telling == Telling::Changes {
+            let facts = self.shared_facts.borrow();
+            for change in self.trace.changes(&facts) {
+                println!("{:>9.1}        | {change}", facts.now.as_secs_f64());
+            }
+        }
         failures.extend(check::check_always(&self.facts()));
         self.fail(failures)
     }
