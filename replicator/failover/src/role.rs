@@ -53,6 +53,9 @@ impl DerivedFlow {
 }
 
 impl Role {
+    /// Begins the names of the documents in the state topic. The id of the flow follows.
+    pub const DOCUMENTS: &str = "role/";
+
     /// Stands for a stored role that cannot be parsed. Copying could overwrite newer records, so the flow waits for a person.
     pub fn unreadable() -> Self {
         Self { is_held: true, has_unsent: true, ..Self::default() }

@@ -117,9 +117,13 @@ pub(super) fn owners<'a>(state: &'a State, name: &str) -> impl Iterator<Item = &
         .map(|(key, _)| key.flow())
 }
 
-/// Whether a flow copies back from the cluster to which clients have moved. One with a damaged role is held.
+/// The role that moves have given to a flow. One that is damaged is left out, because the flow's settings then hold the flow.
+pub(super) fn role(state: &State, flow: &str) -> Option<Role> {
+    let name = format!("{}{flow}", Role::DOCUMENTS);
+    owners(state, &name).find_map(|pair| document(state, pair, &name).ok()?)
+}
+
+/// Whether a flow copies back from the cluster to which clients have moved.
 pub(super) fn is_running_way_back(state: &State, flow: &str) -> bool {
-    let name = format!("role/{flow}");
-    let mut roles = owners(state, &name).filter_map(|pair| document::<Role>(state, pair, &name).ok()?);
-    roles.any(|role| role.derived.is_some() && !role.is_held)
+    role(state, flow).is_some_and(|role| role.derived.is_some() && !role.is_held)
 }

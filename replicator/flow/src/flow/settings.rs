@@ -16,6 +16,8 @@ pub struct FlowSettings {
     pub requests: Arc<Requests>,
     /// When somebody asked for a restart last, milliseconds since 1970.
     pub restarted_at_ms: i64,
+    /// The generation of the newest role that is known for this flow; 0 if no move has given it one.
+    pub role_generation: i64,
     /// Whether changes are known that the target keeps. Nothing is copied before.
     pub is_known: bool,
     /// Why they are not.
@@ -56,6 +58,7 @@ impl FlowSettings {
             flow: Arc::new(flow),
             requests: Arc::default(),
             restarted_at_ms: 0,
+            role_generation: 0,
             is_known: false,
             unreadable: None,
             version: 0,

@@ -21,6 +21,7 @@ use strait_client::{ClientError, Cluster};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
+use tokio::time::timeout;
 use tracing::{error, info, warn};
 
 use super::copy::{CopyTask, CopyTaskEnd};
@@ -172,6 +173,14 @@ impl ShardContext {
             claimed = claim(self) => claimed?,
             () = &mut ended => return Ok(CopyTaskEnd::Stopped { is_clean: false }),
         };
+        // A move may have held the flow and found it without an owner just before this claim, and may now be replacing its positions.
+        if ownership.role_generation > settings.role_generation {
+            let (is_clean, stored) = (ownership.follows_clean_stop, ownership.role_generation);
+            ownership.release(is_clean).await;
+            let mut newer = self.settings.clone();
+            drop(timeout(RESTART_BACKOFF, newer.wait_for(|newer| newer.role_generation >= stored)).await);
+            return Ok(CopyTaskEnd::Stopped { is_clean });
+        }
         let started = tokio::select! {
             started = start::start(self, clusters, &ownership) => started?,
             () = &mut ended => {

@@ -55,6 +55,8 @@ pub struct DesiredFlow {
     pub is_of_file: bool,
     /// It is already applied to `flow`.
     pub(super) role: Role,
+    /// That of the newest role with this flow's id, even if the flow does not inherit that role.
+    role_generation: i64,
     /// What was changed, by key.
     pub changed: Settings,
     pub(super) requests: Requests,
@@ -110,6 +112,9 @@ pub(super) fn desired(
             found.role = role.clone();
         }
     }
+    for (id, found) in &mut flows {
+        found.role_generation = roles.get(id).map_or(0, |role| role.generation);
+    }
     flows
 }
 
@@ -154,6 +159,7 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
         is_of_file,
         changed: Settings::new(),
         role: Role::default(),
+        role_generation: 0,
         requests: Requests::new(),
         restarted_at_ms: 0,
         problems: Vec::new(),
@@ -213,6 +219,7 @@ impl DesiredFlow {
         FlowSettings {
             requests: Arc::new(self.requests.clone()),
             restarted_at_ms: self.restarted_at_ms,
+            role_generation: self.role_generation,
             is_known,
             ..FlowSettings::new(self.flow.clone())
         }

@@ -13,7 +13,7 @@ use super::{Control, ControlError, Known};
 /// The newest operation of a flow.
 pub(crate) const OPERATION: &Document<Operation> = &Document::new("operation");
 /// These belong to the pair of clusters, and have the ids of their flows.
-const ROLE: &Document<Role> = &Document::new("role/");
+const ROLE: &Document<Role> = &Document::new(Role::DOCUMENTS);
 /// Marks a reverse flow that version 0.3.0 has derived and stored as a created flow.
 const STORED_AS_CREATED: &Document<bool> = &Document::new("derived");
 

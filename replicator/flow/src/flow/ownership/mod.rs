@@ -18,6 +18,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
+use super::notes;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
 use crate::status::{DaemonStatus, Subject};
 use liveness::OwnerLiveness;
@@ -87,6 +88,8 @@ pub(super) struct Ownership {
     pub(super) generation: i64,
     /// The previous owner left no request that may still reach the target.
     pub(super) follows_clean_stop: bool,
+    /// The generation of the flow's role that the target had stored before the claim; 0 if it had none.
+    pub(super) role_generation: i64,
     renewals: Renewals,
     /// This part renewed the leases last, and does so again.
     renews: bool,
@@ -175,6 +178,7 @@ impl Ownership {
                 claim,
                 generation,
                 follows_clean_stop,
+                role_generation: notes::role(&view.state, &shard.flow).map_or(0, |role| role.generation),
                 renewals: renewals.clone(),
                 renews: false,
                 status: status.clone(),
