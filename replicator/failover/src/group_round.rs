@@ -34,6 +34,15 @@ impl Reader {
                 && moved.offsets.get(topic).and_then(|offsets| offsets.get(partition)) != Some(offset)
         });
     }
+
+    /// The commits that take the group back to where each log is intact. Other records will take the offsets beyond that.
+    pub fn rewinds(&self, intact_until: &Offsets) -> BTreeMap<Place, (i64, String)> {
+        let beyond = self.offsets.iter().filter_map(|(place, offset)| {
+            let end = *intact_until.get(place).filter(|end| *end < offset)?;
+            Some((place.clone(), (end, self.metadata.get(place).cloned().unwrap_or_default())))
+        });
+        beyond.collect()
+    }
 }
 
 /// By group and partition: an offset with its metadata.
@@ -197,6 +206,14 @@ mod tests {
                 (round.moves[0].state.as_str(), offset, !round.held.is_empty()),
                 (state, committed, is_held)
             );
+        }
+    }
+
+    #[test]
+    fn only_an_offset_beyond_the_intact_records_is_rewound() {
+        for (offset, rewound) in [(4, None), (5, None), (6, Some(5))] {
+            let commits = reader(offset, false).rewinds(&[(place(), 5)].into());
+            assert_eq!(commits.get(&place()).map(|(offset, _)| *offset), rewound);
         }
     }
 

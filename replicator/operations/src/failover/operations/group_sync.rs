@@ -92,6 +92,13 @@ impl Steps {
                     (None, _) => {}
                 }
             }
+            // An offset that the group has only at the other side stays, and may lie before refilled records that it has read.
+            for (place, offset) in there.into_iter().flat_map(|there| &there.offsets) {
+                if translation.is_refilled(place) && wanted.iter().all(|(_, arrival, _)| arrival != place) {
+                    let landing = Landing::At { offset: *offset, repeats: Repeats::Unknown };
+                    wanted.push((place, place.clone(), landing));
+                }
+            }
             let before = findings.groups.iter().find(|moved| moved.group == reader.id);
             round.add(reader, there, wanted, before);
         }
@@ -219,6 +226,32 @@ impl Steps {
             }
         }
         Ok(())
+    }
+
+    /// Rewinds the groups that had read records which the source has lost. A move back replaces only the offsets that a group also has
+    /// at the target, and any other would make it skip the records that are copied back.
+    pub(super) async fn rewind_groups_at_source(
+        &self,
+        intact_until: &Offsets,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let (alias, mut commits) = (self.alias(Side::Source)?, Commits::new());
+        for reader in self.readers_at(Side::Source).await? {
+            let rewinds = reader.rewinds(intact_until);
+            if rewinds.is_empty() || reader.left_behind.is_some() {
+                continue;
+            }
+            if reader.has_members {
+                findings.note_gap(format!(
+                    "group {} has read records that {alias} has lost, and may skip those that take their offsets; \
+                     it has members there, so Strait could not rewind it",
+                    reader.id
+                ));
+            } else {
+                commits.insert(reader.id, rewinds);
+            }
+        }
+        commit(&self.cluster(Side::Source).await?, &alias, &commits).await
     }
 
     /// Gives the groups the newest offsets that are known, without asking the source.

@@ -121,6 +121,17 @@ impl Steps {
         if !copied_twice.is_empty() {
             findings.note_gap(format!("{flow} had written to {} before the refill began, so the records at some offsets may be there twice: {}", back.flow.target, named(&copied_twice)));
         }
+        // The source may also have lost records that were never copied, which only its end shows.
+        if repair.is_some() || point.is_unplanned {
+            let mut intact_until = home_ends.clone();
+            intact_until.extend(
+                repair
+                    .iter()
+                    .flat_map(|repair| repair.places())
+                    .map(|(place, damage)| (place, damage.lost_from)),
+            );
+            self.rewind_groups_at_source(&intact_until, findings).await?;
+        }
         back.store_positions(records).await?;
         match repair {
             Some(repair) => self.note_refill_begun(repair).await,

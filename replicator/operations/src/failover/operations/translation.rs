@@ -63,6 +63,11 @@ impl Translation {
         (self.out.remote_topic(topic), *partition)
     }
 
+    /// Whether this partition at the side that clients move to had lost records.
+    pub(super) fn is_refilled(&self, arrival: &Place) -> bool {
+        self.repair.as_ref().is_some_and(|repair| repair.damage(arrival).is_some())
+    }
+
     pub(super) async fn landings(&self, asked: &Asked) -> Result<BTreeMap<(Place, i64), Landing>, NotDone> {
         let own = self.out_map.translate(Way::ToTarget, asked).await?;
         let arriving = asked.iter().map(|(place, offset)| (self.arrival(place), *offset)).collect();
@@ -123,8 +128,7 @@ impl Translation {
                 Some(point) => point.end_of(&arrival.0, arrival.1),
                 None => arrival_ends.get(&arrival).copied(),
             };
-            let is_intact = kept_until >= Some(range.end)
-                && self.repair.as_ref().is_none_or(|repair| repair.damage(&arrival).is_none());
+            let is_intact = kept_until >= Some(range.end) && !self.is_refilled(&arrival);
             if copy_end == Some(range.start)
                 && is_intact
                 && self.is_next_record(place, *offset, range.end).await?
