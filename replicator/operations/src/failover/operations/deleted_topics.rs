@@ -15,33 +15,40 @@ use super::progress::{Leg, ends_at, selection_of};
 use super::steps::Steps;
 use crate::control::{ControlError, Document};
 use crate::failover::context::FailoverContext;
-use crate::failover::pair::LEFTOVERS;
+use crate::failover::pair::{LEFTOVERS, SWITCH_POINT};
 
-/// The topics that the flow last showed as `orphaned`, for a failover, which cannot list the source.
+/// The topics that were deleted at the flow's source, for a failover, which cannot list that cluster.
 const ORPHANED: &Document<BTreeSet<String>> = &Document::new("pair-orphaned");
 
 /// One warning names at most this many topics.
 const MOST_NAMED: usize = 10;
 
-/// Stores the orphaned topics of a flow that runs in this daemon.
-pub(super) async fn store_orphaned(context: &FailoverContext, flow: &str) -> Result<(), ControlError> {
+/// Stores the deleted topics of a flow that runs in this daemon. The caller has just listed the topics of its source.
+pub(super) async fn store_orphaned(context: &FailoverContext, leg: &Leg) -> Result<(), ControlError> {
+    let (control, flow) = (&context.control, leg.flow.id());
     let Some(status) = context
         .status
-        .flow(flow)
+        .flow(&flow)
         .filter(|status| !status.is_synced_elsewhere && !status.partitions.is_empty())
     else {
         return Ok(());
     };
-    let orphaned = status
-        .not_copied
-        .iter()
-        .filter(|one| one.state == TopicState::Orphaned)
-        .map(|one| one.topic.clone())
-        .collect();
-    if context.control.intact_document(flow, ORPHANED).unwrap_or_default() == orphaned {
+    // A flow that copies back into an original never shows it as orphaned, but the move to its source has noted the topic.
+    let (opened, listed) =
+        (control.intact_document(&leg.flow.reversed().id(), SWITCH_POINT), leg.source.metadata().await);
+    let mut orphaned = BTreeSet::from_iter(opened.into_iter().flat_map(|point| point.ends.into_keys()));
+    orphaned.retain(|topic| !listed.topics.contains_key(topic));
+    for one in status.not_copied.iter() {
+        if one.state == TopicState::Orphaned {
+            orphaned.insert(one.topic.clone());
+        } else {
+            orphaned.remove(&one.topic);
+        }
+    }
+    if control.intact_document(&flow, ORPHANED).unwrap_or_default() == orphaned {
         return Ok(());
     }
-    context.control.write_document(flow, ORPHANED, &orphaned).await
+    control.write_document(&flow, ORPHANED, &orphaned).await
 }
 
 /// The topics that only the side to which clients move still has, each with its name at the other side.

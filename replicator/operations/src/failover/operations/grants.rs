@@ -298,7 +298,7 @@ pub(super) async fn store_for_failover(context: &FailoverContext, leg: &Leg) -> 
     if control.document(&id, FOR_TARGET).map(Option::unwrap_or_default).as_ref() != Ok(&needs) {
         control.write_document(&id, FOR_TARGET, &needs).await.map_err(NotDone::not_yet)?;
     }
-    deleted_topics::store_orphaned(context, &id).await.map_err(NotDone::not_yet)
+    deleted_topics::store_orphaned(context, leg).await.map_err(NotDone::not_yet)
 }
 
 /// A source that has lost its data has also lost the ACLs that a failover has to create.
