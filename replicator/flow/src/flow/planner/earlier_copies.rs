@@ -208,6 +208,7 @@ impl Planner {
                     Emptiness::Certain => {
                         let copier = self.context.take_over.as_ref();
                         disproved += usize::from(copier.is_some_and(|copier| copier.knows(&name)));
+                        fresh.entry(name).and_modify(|found| found.is_remote_empty = true);
                     }
                     Emptiness::UncertainUntil(look_again_at) => {
                         let unsettled = Some(Unsettled { source_offset: 0, look_again_at, idle_at: None });

@@ -22,6 +22,8 @@ use crate::flow::copy_end::Resumed;
 pub(super) struct Fresh {
     topic_id: Uuid,
     recreated_at: Option<i64>,
+    /// The remote partition is known to have never had a record.
+    pub(super) is_remote_empty: bool,
 }
 
 impl Planner {
@@ -91,12 +93,12 @@ impl Planner {
         if let Some(begun) = self.begun.get(name) {
             // The copy task knows how far the old topic was copied, and says so.
             let is_same = begun.position.source_topic_id == topic_id;
-            return Ok((!is_same).then_some(Fresh { topic_id, recreated_at: None }));
+            return Ok((!is_same).then_some(Fresh { topic_id, recreated_at: None, is_remote_empty: false }));
         }
         let remote = self.remote(name);
         let stored = self.context.stored.get(name).filter(|stored| !stored.is_of_other_topic(&remote.0));
         let Some(position) = stored.filter(|stored| self.succession.trusts(&remote, stored)).cloned() else {
-            return Ok(Some(Fresh { topic_id, recreated_at: None }));
+            return Ok(Some(Fresh { topic_id, recreated_at: None, is_remote_empty: false }));
         };
         let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.copy_delivery()) {
             Ok(beginning) => {
@@ -106,7 +108,7 @@ impl Planner {
             Err(stopped_at) => stopped_at,
         };
         self.record_recreated(name, stopped_at).await?;
-        Ok(Some(Fresh { topic_id, recreated_at: Some(stopped_at) }))
+        Ok(Some(Fresh { topic_id, recreated_at: Some(stopped_at), is_remote_empty: false }))
     }
 
     /// For a partition that is shown and not copied.
@@ -138,7 +140,7 @@ impl Planner {
     ) -> Result<(), PlanError> {
         let mut records = Vec::new();
         let mut begun = Vec::new();
-        for (name, offset) in self.start_offsets(&fresh).await? {
+        for (name, offset) in self.start_offsets(listing, &fresh).await? {
             let Some(found) = fresh.get(&name) else { continue };
             let position = match resumed.remove(&name) {
                 Some(Resumed { source_offset, target_offset, .. }) => {
@@ -178,10 +180,11 @@ impl Planner {
     /// Where each partition begins: a topic that was recreated at its beginning, others as the flow says.
     async fn start_offsets(
         &self,
+        listing: &Listing,
         fresh: &BTreeMap<TopicPartition, Fresh>,
     ) -> Result<Vec<(TopicPartition, i64)>, PlanError> {
         let mut by_start: BTreeMap<i64, Vec<(String, i32)>> = BTreeMap::new();
-        let mut stored_ends = BTreeMap::new();
+        let (mut stored_ends, mut offsets) = (BTreeMap::new(), Vec::new());
         for (name, found) in fresh {
             let start = match self.context.flow.start_setting(&name.topic) {
                 _ if self.was_begun(name, fresh) => Start::Earliest,
@@ -196,9 +199,17 @@ impl Planner {
                 },
                 (start, _) => start,
             };
+            // The copy of an empty original has only records that were to return. Any that it has deleted are a retention gap.
+            if matches!(start, Start::Earliest)
+                && found.is_remote_empty
+                && self.is_original(listing, &name.topic, &self.remote(name).0)
+            {
+                offsets.push((name.clone(), 0));
+                continue;
+            }
             by_start.entry(order_of(start)).or_default().push((name.topic.clone(), name.partition));
         }
-        let mut offsets = self.within_logs(stored_ends).await?;
+        offsets.extend(self.within_logs(stored_ends).await?);
         for (order, partitions) in by_start {
             let mut behind_end = Vec::new();
             for ((topic, partition), offset) in self.list(&partitions, start_at(order)).await? {
