@@ -237,6 +237,11 @@ impl Sides {
         self.flow.has_producer_id().then(|| self.others.own.clone())
     }
 
+    /// Whether the flow in the other direction has written copies without a producer id to the source.
+    pub(super) fn has_anonymous_copies(&self) -> bool {
+        self.anonymous_until.is_some()
+    }
+
     /// Producers whose records are no part of the copy.
     pub(super) fn others(&self) -> &OtherProducers {
         &self.others

@@ -76,7 +76,9 @@ impl Work<'_> {
             let reason = "the source's topic was deleted and recreated, and is not copied yet";
             return Ok(Opened::NotComparable(reason));
         }
-        let target = if is_whole { target.complete_until(i64::MAX) } else { target };
+        // The source's anonymous copies include those of the records that a third cluster has sent to the target.
+        let copied_back_until = if sides.has_anonymous_copies() { copied.begin.target } else { 0 };
+        let target = target.complete_until(if is_whole { i64::MAX } else { copied_back_until });
         Ok(Opened::Both(Logs { source, target: target.without_schema_ids(&record_rules), rules }))
     }
 }
