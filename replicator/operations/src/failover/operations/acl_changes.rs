@@ -109,14 +109,31 @@ pub(super) async fn sync_once_more(context: &FailoverContext, flow: &Flow, findi
 }
 
 /// Stores what has changed at the side that clients leave. This happens once, before closing that side changes its ACLs.
-pub(super) async fn note_departure(steps: &Steps, side: Side) -> Result<(), NotDone> {
+pub(super) async fn note_departure(steps: &Steps, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
     let control = &steps.context.control;
     if !follows_changes(control, &steps.flow()?) || changes(steps)?.is_some() {
         return Ok(());
     }
     control.read_documents_at(&steps.alias(side)?, &steps.id).await.map_err(NotDone::not_yet)?;
-    let found = read_changes(control, &steps.leg(side.outgoing()).await?).await?;
+    let leg = steps.leg(side.outgoing()).await?;
+    if has_lost_arrival(steps, &leg).await? {
+        let Flow { source, target, .. } = &leg.flow;
+        findings.note_gap(format!(
+            "{source} no longer has the list of its ACLs from when clients arrived, so ACLs that were changed there are not carried \
+             over; compare the ACLs of {source} and {target} yourself"
+        ));
+    }
+    let found = read_changes(control, &leg).await?;
     steps.store(CHANGES, &StoredChanges { operation: steps.asked.id.clone(), ..found }).await
+}
+
+/// Clients come to the source of a way back only by a move. One of version 0.3.0 stored no list, and counted no term.
+async fn has_lost_arrival(steps: &Steps, Leg { flow, source, .. }: &Leg) -> Result<bool, NotDone> {
+    let control = &steps.context.control;
+    Ok(control.is_derived(&flow.id())
+        && steps.context.active_record(flow).is_ok_and(|record| record.is_some_and(|record| record.term > 0))
+        && at_arrival(control, &flow.source, flow)?.is_none()
+        && read_acls(source, &flow.source).await?.is_some())
 }
 
 /// If a user has configured both flows, each cluster has applications of its own.

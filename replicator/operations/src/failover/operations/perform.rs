@@ -201,7 +201,7 @@ impl Steps {
             if let Some(flow) = outgoing {
                 acl_changes::sync_once_more(&self.context, &flow, findings).await;
             }
-            acl_changes::note_departure(self, side).await?;
+            acl_changes::note_departure(self, side, findings).await?;
             self.needs_at_destination().await?;
         }
         let closed = self.close_cluster(side, operation, findings).await?;
