@@ -174,9 +174,13 @@ impl Observer {
         facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
         // A cluster that has lost its ACLs does not show which of the missing ones were revoked afterwards.
-        let has_unknown_acls = report.findings.gaps.iter().any(|gap| gap.contains("no longer has the list of its ACLs"));
+        let has_unknown_acls =
+            report.findings.gaps.iter().any(|gap| gap.contains("no longer has the list of its ACLs"));
         if is_done && has_unknown_acls && facts.has(Circumstance::Damage) {
-            let moved = facts.topics.iter_mut().filter(|(topic, _)| running.asked.only.is_none_or(|only| only == **topic));
+            let moved = facts
+                .topics
+                .iter_mut()
+                .filter(|(topic, _)| running.asked.only.is_none_or(|only| only == **topic));
             moved.for_each(|(_, state)| state.rights.clear());
         }
         if is_done

@@ -109,7 +109,11 @@ pub(super) async fn sync_once_more(context: &FailoverContext, flow: &Flow, findi
 }
 
 /// Stores what has changed at the side that clients leave. This happens once, before closing that side changes its ACLs.
-pub(super) async fn note_departure(steps: &Steps, side: Side, findings: &mut Findings) -> Result<(), NotDone> {
+pub(super) async fn note_departure(
+    steps: &Steps,
+    side: Side,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
     let control = &steps.context.control;
     if !follows_changes(control, &steps.flow()?) || changes(steps)?.is_some() {
         return Ok(());

@@ -48,7 +48,10 @@ impl FailoverOperations {
             return Ok(operation);
         }
         if !asked.topics.is_empty() && self.context.control.is_derived(&id) {
-            return Err(asked.wrong_topics(format!("no topics for an operation of the reverse flow {id}; `strait move` can move single topics once both clusters are up to date")));
+            return Err(asked.wrong_topics(match asked.is_emergency() {
+                true => format!("no topics, because all topics that have moved to {} fail over from it together", flow.source),
+                false => format!("no topics for an operation of the reverse flow {id}; `strait move` can move single topics once both clusters are up to date"),
+            }));
         }
         let at_target =
             record.filter(|record| record.flow() == id).map_or(TopicSet::NONE, ActiveRecord::at_target);
