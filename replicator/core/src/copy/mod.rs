@@ -87,6 +87,6 @@ pub use start::{ProducerIdLost, Restored, StartStep, StartUp};
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;
 pub use transaction::{
-    BlockedIds, TransactionConditions, TransactionCycle, TransactionEffect, TransactionEvent,
+    BlockedIds, FailedCommits, TransactionConditions, TransactionCycle, TransactionEffect, TransactionEvent,
     TransactionPacing, TransactionRequest, TransactionalId,
 };

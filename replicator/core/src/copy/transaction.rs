@@ -4,6 +4,8 @@
 //! of a compacted source can't be counted a second time. A transaction solves both: its coordinator fences what an earlier instance left
 //! behind, and a position that is committed together with the records needs no counting.
 
+// How long a shard waits after failed commits.
+mod failed_commits;
 // A shard's transactional ids, and which of them are blocked.
 mod ids;
 // How fast a broker gets transactional batches.
@@ -17,6 +19,7 @@ use super::position::Sequence;
 use super::publishing::{PositionPublisher, PositionToStore};
 use super::slot::PartitionSlot;
 use super::state::PartitionState;
+pub use failed_commits::FailedCommits;
 pub use ids::{BlockedIds, TransactionalId};
 pub use pacing::TransactionPacing;
 

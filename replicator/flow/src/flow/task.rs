@@ -11,14 +11,16 @@ mod shared;
 // Its tasks, on clusters that are ready.
 mod start;
 
+use std::cell::RefCell;
 use std::io;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::{ClientError, Cluster};
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::copy::{FailedCommits, StateName};
 use strait_replicator_core::shares::Shard;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -116,6 +118,7 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
     let mut parts = parts.clone();
     let shard = parts.shard.clone();
     let shard = &shard;
+    let failed_commits = Rc::new(RefCell::new(FailedCommits::default()));
     while !*shutdown.borrow() {
         let settings = parts.settings.borrow_and_update().clone();
         parts.flow = (*settings.flow).clone();
@@ -128,7 +131,7 @@ async fn run_until_stopped(parts: &ShardContext, mut shutdown: watch::Receiver<b
             }
             continue;
         }
-        match parts.attempt(settings, &mut shutdown).await {
+        match parts.attempt(settings, failed_commits.clone(), &mut shutdown).await {
             // It was told to, or starts again with other settings.
             Ok(CopyTaskEnd::Stopped { .. }) if *shutdown.borrow() => return Ended::Stopped,
             Ok(CopyTaskEnd::Stopped { .. }) => {
@@ -159,6 +162,7 @@ impl ShardContext {
     async fn attempt(
         &self,
         settings: FlowSettings,
+        failed_commits: Rc<RefCell<FailedCommits>>,
         shutdown: &mut watch::Receiver<bool>,
     ) -> Result<CopyTaskEnd, StartError> {
         let (mut newer, mut told, started_with) = (self.settings.clone(), shutdown.clone(), settings.clone());
@@ -182,7 +186,7 @@ impl ShardContext {
             return Ok(CopyTaskEnd::Stopped { is_clean });
         }
         let started = tokio::select! {
-            started = start::start(self, clusters, &ownership) => started?,
+            started = start::start(self, clusters, &ownership, failed_commits) => started?,
             () = &mut ended => {
                 let is_clean = ownership.follows_clean_stop;
                 ownership.release(is_clean).await;

@@ -65,6 +65,7 @@ mod target_end;
 // The flow's transaction, for batches that sequences can't protect.
 mod transaction;
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::pin;
 use std::rc::Rc;
@@ -75,8 +76,8 @@ use futures_util::future::{FutureExt, LocalBoxFuture};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
-    Abilities, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher, Route, Settings,
-    Side, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
+    Abilities, FailedCommits, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher,
+    Route, Settings, Side, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
@@ -155,6 +156,7 @@ pub(super) struct CopyContext {
     pub(super) follows_clean_stop: bool,
     /// The transactional ids under which the previous owner could not be fenced at the start.
     pub(super) unfenced: Vec<TransactionalId>,
+    pub(super) failed_commits: Rc<RefCell<FailedCommits>>,
     pub(super) lease: watch::Receiver<Lease>,
     pub(super) bounds: Bounds,
     /// Age from which on records go in transactions.

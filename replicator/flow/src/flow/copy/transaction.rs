@@ -114,6 +114,12 @@ impl CopyTask {
         if !self.context.unfenced.is_empty() {
             return self.fence_predecessor();
         }
+        let last_error =
+            self.context.failed_commits.borrow().reason_to_wait(self.now_ms()).map(str::to_owned);
+        if let Some(error) = last_error {
+            return self
+                .answer_at_once(TransactionAnswer::Initialized(Err(TransactionError::CommitsFail(error))));
+        }
         let Some(spare) = self.transaction_client.blocked.first_free() else {
             return self
                 .answer_at_once(TransactionAnswer::Initialized(Err(TransactionError::Blocked(Vec::new()))));
@@ -269,6 +275,9 @@ impl CopyTask {
         let reload_reason = self.transaction.reload_reason();
         // The first try of a commit often meets a coordinator that is still busy with the transaction before.
         if let Some(error) = error.filter(|_| !is_of_commit || reload_reason.is_some()) {
+            if is_of_commit {
+                self.context.failed_commits.borrow_mut().on_failure(error.clone());
+            }
             self.report(error);
         }
         match reload_reason {
@@ -357,6 +366,7 @@ impl CopyTask {
                 indexes.into_iter().for_each(|index| self.touch(index));
             }
             TransactionEffect::Committed(members) => {
+                self.context.failed_commits.borrow_mut().on_success();
                 members.into_iter().for_each(|(index, progress)| self.count_copied(index, progress));
                 if let Some(stored) = self.transaction_client.stored_chunks.take() {
                     self.on_chunks_stored(stored);

@@ -1,8 +1,10 @@
 //! What the tasks of a shard have in common.
 
+use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use strait_replicator_core::copy::FailedCommits;
 use tokio::sync::{Mutex, Notify, watch};
 
 use super::ShardContext;
@@ -32,6 +34,7 @@ pub(super) struct Shared {
     pub(super) refresh: Arc<Notify>,
     pub(super) losses: Losses,
     pub(super) schema_ids: Rc<KnownSchemaIds>,
+    pub(super) failed_commits: Rc<RefCell<FailedCommits>>,
 }
 
 impl Shared {

@@ -1,12 +1,13 @@
 //! The tasks of a part: what the flow left is read, then each gets what it needs.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::future::LocalBoxFuture;
 use strait_client::Cluster;
-use strait_replicator_core::copy::{FlowProducers, Position, Settings, TransactionalId};
+use strait_replicator_core::copy::{FailedCommits, FlowProducers, Position, Settings, TransactionalId};
 use strait_replicator_core::distance::MOST_IN_FLIGHT;
 use strait_replicator_core::state_record::RemoteTopic;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -46,6 +47,7 @@ pub(super) async fn start(
     context: &ShardContext,
     Ready { ends: clusters, state, is_one_cluster }: Ready,
     ownership: &Ownership,
+    failed_commits: Rc<RefCell<FailedCommits>>,
 ) -> Result<Running, StartError> {
     let (shard, generation) = (context.shard.clone(), ownership.generation);
     let flow = with_former_names(context.flow.clone(), &clusters).await?;
@@ -87,6 +89,7 @@ pub(super) async fn start(
         refresh: Arc::new(Notify::new()),
         losses,
         schema_ids: Rc::default(),
+        failed_commits,
     });
     let peers = PeerOffsets::new(&shard, &shared.clusters, state.clone(), chunk_topic.clone());
     let (translator, questions) = Translator::new(chunk_topic, peers);
@@ -155,6 +158,7 @@ impl Shared {
             generation: self.generation,
             follows_clean_stop: self.follows_clean_stop,
             unfenced,
+            failed_commits: self.failed_commits.clone(),
             translator,
             lease: self.lease.clone(),
             bounds,

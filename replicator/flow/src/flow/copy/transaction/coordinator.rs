@@ -33,6 +33,9 @@ pub(in crate::flow) enum TransactionError {
          write the topic __transaction_state"
     )]
     NoCoordinator,
+    /// With the error of the last commit.
+    #[error("several commits have failed in a row, so the next transaction is delayed: {0}")]
+    CommitsFail(String),
     /// With the partitions that lack their marker.
     #[error(
         "an earlier transaction cannot end, because the target cannot write its marker to every partition"
