@@ -171,16 +171,18 @@ pub(super) fn circulated<'a>(
 }
 
 /// The flows into the source whose records were produced to the target during a move, but to other topics than those that this flow writes.
-/// In a triangle, the target has a copy of a topic for each path, and clients write to only one of them.
+/// In a triangle or a diamond, the target has a copy of a topic for each path, and clients write to only one of them.
 pub(super) fn from_sibling_topics<'a>(route: &Route, source: &'a State) -> BTreeSet<&'a str> {
     let (mut siblings, mut others) = (BTreeSet::new(), BTreeSet::new());
-    for record in source.iter_from(first_key("")).take_while(|_| route.extends_names) {
+    let Some((prefix, suffix)) = &route.affixes else { return siblings };
+    for record in source.iter_from(first_key("")) {
         let (Key::Feed { flow, origin_cluster_id, remote_topic: topic, .. }, Value::Feed(feed)) = record
         else {
             break;
         };
         if *origin_cluster_id == route.target_cluster_id {
-            let is_sibling = feed.returned_from.as_ref().is_some_and(|first| !extends(first, topic));
+            let written = format!("{prefix}{topic}{suffix}");
+            let is_sibling = feed.returned_from.as_ref().is_some_and(|first| *first != written);
             if is_sibling { &mut siblings } else { &mut others }.insert(flow.as_str());
         }
     }

@@ -434,13 +434,14 @@ mod tests {
         for (produced_to, extends_names, verdict) in [
             ("east.orders", true, OWN),
             ("east.orders", false, Verdict::Return),
+            ("south.east.orders", true, OWN),
             ("west.east.orders", true, Verdict::Return),
             ("orders", true, Verdict::Return),
         ] {
             let east = pass(route("north", "east"), produced_to, "orders", &State::default());
             let west = pass(route("east", "west"), "orders", "east.orders", &east);
-            let producers =
-                FlowProducers::new(Route { extends_names, ..route("west", "north") }, Delivery::Once);
+            let affixes = extends_names.then(|| ("west.".to_owned(), String::new()));
+            let producers = FlowProducers::new(Route { affixes, ..route("west", "north") }, Delivery::Once);
             let asked = BatchProducer { producer_id: 4, is_transactional: false };
             assert_eq!(producers.classify(&west, &[asked]), Ok(vec![(asked, verdict)]), "{produced_to}");
         }

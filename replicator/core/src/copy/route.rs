@@ -14,8 +14,8 @@ pub struct Route {
     pub flow: String,
     pub source_cluster_id: String,
     pub target_cluster_id: String,
-    /// Each remote topic has the name of its source topic with a prefix or a suffix.
-    pub extends_names: bool,
+    /// The prefix and the suffix, if each remote topic has the name of its source topic between them. At most one is empty.
+    pub affixes: Option<(String, String)>,
 }
 
 impl Route {

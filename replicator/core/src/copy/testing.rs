@@ -20,12 +20,7 @@ pub(super) fn identity(producer_id: i64) -> Identity {
 /// A flow between two clusters whose ids are their aliases.
 pub(super) fn route(source: &str, target: &str) -> Route {
     let flow = format!("{source}--{target}");
-    Route {
-        flow,
-        source_cluster_id: source.to_owned(),
-        target_cluster_id: target.to_owned(),
-        extends_names: false,
-    }
+    Route { flow, source_cluster_id: source.to_owned(), target_cluster_id: target.to_owned(), affixes: None }
 }
 
 impl PartitionSlot for PartitionReplicator {

@@ -137,7 +137,11 @@ impl Flow {
         let extends_names = matches!(self.rename, Rename::Default | Rename::Template)
             && self.remote_topic_names.is_empty()
             && kept_name(self).is_none();
-        Route { flow: self.id(), source_cluster_id, target_cluster_id, extends_names }
+        let affixes = extends_names.then(|| self.policy().ok()).flatten().and_then(|policy| {
+            let name = policy.remote_topic(self.name_of_source(), "{topic}");
+            name.split_once("{topic}").map(|(prefix, suffix)| (prefix.to_owned(), suffix.to_owned()))
+        });
+        Route { flow: self.id(), source_cluster_id, target_cluster_id, affixes }
     }
 
     /// How the rules of the copy treat what the target holds beyond a position.

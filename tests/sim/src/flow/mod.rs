@@ -142,7 +142,7 @@ impl FlowContext {
         Rc::new(Self {
             flow: flow.clone(),
             route: Route {
-                extends_names: false,
+                affixes: None,
                 flow: flow.id.clone(),
                 source_cluster_id: flow.source_id.clone(),
                 target_cluster_id: flow.target_id.clone(),
