@@ -130,6 +130,16 @@ impl BeforeMove {
             LogId { site: self.asked.flow.source, name: account.topic.clone(), partition: account.partition };
         let is_forward = matches!(self.asked.operation, Operation::Promote | Operation::Failover);
         let entries = &facts.logs.get(&log).filter(|_| is_forward && !log.is_of(Topic::Prices))?.entries;
+        // A failover can only speak of the earlier topic if its source was lost before anybody could see the new one.
+        let was_deleted = facts.has(Circumstance::DeletedTopic)
+            && facts.ever_in(&log).any(|id| facts.records[id].is_optional);
+        let is_unseen = |at: Duration| !facts.reachable.has_synced(at);
+        if self.asked.operation == Operation::Failover
+            && was_deleted
+            && facts.topics[&Topic::named(&log.name)?].changed_at.is_some_and(is_unseen)
+        {
+            return None;
+        }
         let copied = facts.ever_copied();
         let (offset, wrong) = entries.iter().find_map(|entry| {
             let (id, offset) = (entry.record?, entry.offset);
