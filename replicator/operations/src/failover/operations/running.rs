@@ -24,7 +24,7 @@ use super::steps::Steps;
 use super::waiting::Waiting;
 use super::{deleted_topics, settle};
 use crate::control::Edit;
-use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
+use crate::failover::way_back::{Reverse, derive_for_role, narrowed, with_moved_topics};
 
 /// The states of a flow that copies.
 const COPYING: [StateName; 6] = [
@@ -383,8 +383,8 @@ impl Steps {
         })
     }
 
-    /// Waits until a flow copies. A worker whose own shards are empty stays `waiting`, and a daemon can stay `fenced`, so there
-    /// the owners of the shards count.
+    /// Waits until a flow copies. A flow without topics and a worker whose own shards are empty stay `waiting`, and a daemon can
+    /// stay `fenced`, so there the owners of the shards count.
     async fn await_copying(&self, id: &str, writes_to: Side) -> Result<(), NotDone> {
         let status =
             self.context.status.flow(id).ok_or_else(|| NotDone::not_yet(format!("{id} has not started")))?;
@@ -392,8 +392,10 @@ impl Steps {
             return Ok(());
         }
         let is_shared = !self.context.control.configuration().worker_group.is_empty();
-        if is_shared && status.state == StateName::Waiting && status.errors.is_empty()
-            || status.state == StateName::Fenced
+        let is_waiting = status.state == StateName::Waiting && status.errors.is_empty();
+        if status.state == StateName::Fenced
+            || is_waiting
+                && (is_shared || self.copied_by(&with_moved_topics(self.configured_flow()?)).await?.is_empty())
         {
             let (target, known) = (self.cluster(writes_to).await?, self.state(&status.target));
             let state = known.read(&target, &status.target, Isolation::OutsideTransactions).await?;
