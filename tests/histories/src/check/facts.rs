@@ -8,7 +8,7 @@ use std::time::Duration;
 use strait_client::Acl;
 
 use super::{ActiveSide, Circumstance, FlowStatus, PartitionStatus, Readiness};
-use crate::history::{Authorizer, Delivery, Group, Move, Operation, Pair, Setup, Site, Topic, User};
+use crate::history::{Authorizer, Delivery, Group, Pair, Setup, Site, Topic, User};
 
 /// After this long without a disturbance, Strait has synced every earlier offset and ACL. Its longest interval is 10 s.
 const SYNC_TIME: Duration = Duration::from_secs(15);
@@ -334,14 +334,6 @@ impl Facts {
 
     pub(crate) fn has(&self, circumstance: Circumstance) -> bool {
         self.circumstances.contains(&circumstance)
-    }
-
-    /// A cluster outside the pair of an operation at which the clients work that it is to move.
-    pub(crate) fn third_cluster(&self, asked: Move) -> Option<Site> {
-        let moved = self.topics.iter().filter(|(topic, _)| {
-            asked.operation != Operation::Reverse && asked.only.is_none_or(|only| only == **topic)
-        });
-        moved.map(|(_, topic)| topic.producers_at).find(|site| !asked.flow.has(*site))
     }
 
     pub(crate) fn disturb(&mut self) {

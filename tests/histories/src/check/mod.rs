@@ -23,7 +23,7 @@ pub(crate) use health::{can_be_held_up, check_protection, check_stop, check_veri
 pub(crate) use known::KnownFailures;
 pub(crate) use moves::BeforeMove;
 pub(crate) use permissions::{acl, check_open_sides};
-pub(crate) use routes::{readable_names, written_name};
+pub(crate) use routes::{carries, readable_names, third_cluster, written_name};
 
 /// What must hold at all times.
 pub(crate) fn check_always(facts: &Facts) -> Vec<Failure> {

@@ -1,7 +1,7 @@
 //! Which logs are copies of which, and under which names applications use a topic at each cluster.
 
 use super::{Facts, LogId};
-use crate::history::{Flow, Naming, Pair, Site, Topic};
+use crate::history::{Flow, Move, Naming, Operation, Pair, Site, Topic};
 
 /// `to` should have every record that `from` has.
 pub(super) struct Route<'a> {
@@ -45,6 +45,26 @@ pub(super) fn routes(facts: &Facts) -> Vec<Route<'_>> {
         }
     }
     routes
+}
+
+/// Whether a move between these clusters concerns the topic. A flow that closes a ring does not copy a topic whose name shows that
+/// it came from the flow's target.
+pub(crate) fn carries(facts: &Facts, pair: Pair, topic: Topic) -> bool {
+    let flow = facts.setup.flow(pair).or(facts.setup.flow(pair.reversed()));
+    flow.is_none_or(|flow| {
+        facts.setup.is_two_way(pair)
+            || flow.remote_name(&written_name(facts, flow.pair.source, topic)).is_some()
+    })
+}
+
+/// A cluster outside the pair of an operation at which the clients work that it is to move.
+pub(crate) fn third_cluster(facts: &Facts, asked: Move) -> Option<Site> {
+    let moved = facts.topics.iter().filter(|(topic, _)| {
+        asked.operation != Operation::Reverse
+            && asked.only.is_none_or(|only| only == **topic)
+            && carries(facts, asked.flow, **topic)
+    });
+    moved.map(|(_, topic)| topic.producers_at).find(|site| !asked.flow.has(*site))
 }
 
 /// The name to which producers write while they are at `site`.

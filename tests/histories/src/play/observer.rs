@@ -12,7 +12,7 @@ use super::logs::read_logs;
 use super::rest::Rest;
 use crate::check::{
     ActiveSide, Circumstance, Facts, Failure, FlowStatus, LogId, Loss, Named, PartitionStatus, Readiness,
-    Report, Symptom, written_name,
+    Report, Symptom, carries, third_cluster, written_name,
 };
 use crate::history::{
     Authorizer, Delivery, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic,
@@ -71,7 +71,7 @@ impl Observer {
     }
 
     pub(super) fn watch_move(&mut self, facts: &mut Facts, asked: Move, id: String) {
-        self.running = Some(RunningMove { asked, id, third_cluster: facts.third_cluster(asked) });
+        self.running = Some(RunningMove { asked, id, third_cluster: third_cluster(facts, asked) });
         (self.last_report, self.unconfirmed) = (None, None);
         facts.moved.extend(
             [asked.flow, asked.flow.reversed()].into_iter().filter(|pair| facts.setup.flow(*pair).is_some()),
@@ -294,7 +294,7 @@ async fn follow_settings(rest: &Rest, facts: &RefCell<Facts>, pair: Pair) -> Res
 async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) -> Result<bool> {
     let flow = asked.flow;
     for &topic in Topic::VARIANTS {
-        if !flow.has(facts.borrow().topics[&topic].producers_at) {
+        if !flow.has(facts.borrow().topics[&topic].producers_at) || !carries(&facts.borrow(), flow, topic) {
             continue;
         }
         let name = written_name(&facts.borrow(), flow.source, topic);

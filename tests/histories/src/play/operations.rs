@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::applications::Applications;
 use super::settle::{AWAITS_CLEANER, CLEANING};
 use super::stage::Stage;
-use crate::check::{BeforeMove, Circumstance, Failure, Symptom};
+use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
 use crate::history::{Authorizer, Move, Operation, Pair, Unsent};
 
 /// Twice the time that an operation needs if each of its steps runs into its timeout.
@@ -52,7 +52,7 @@ fn must_be_ready(asked: Move) -> Option<Pair> {
 
 /// The command shows the warnings of a dry run before it asks for confirmation. The operator heeds this one only if it is true.
 async fn is_warned_of_second_cluster(stage: &mut Stage, asked: Move) -> bool {
-    if stage.facts().third_cluster(asked).is_none() {
+    if third_cluster(&stage.facts(), asked).is_none() {
         return false;
     }
     let plan = stage

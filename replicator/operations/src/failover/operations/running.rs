@@ -395,7 +395,8 @@ impl Steps {
         let is_waiting = status.state == StateName::Waiting && status.errors.is_empty();
         if status.state == StateName::Fenced
             || is_waiting
-                && (is_shared || self.copied_by(&with_moved_topics(self.configured_flow()?)).await?.is_empty())
+                && (is_shared
+                    || self.copied_by(&with_moved_topics(self.configured_flow()?)).await?.is_empty())
         {
             let (target, known) = (self.cluster(writes_to).await?, self.state(&status.target));
             let state = known.read(&target, &status.target, Isolation::OutsideTransactions).await?;
