@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use strait_replicator_core::acl_plan::EVERY_TOPIC;
 use strait_replicator_core::rename::{HEARTBEATS_TOPIC, ReplicationPolicy};
-use strait_replicator_core::selection::{FlowSelection, TopicFilter, full_match};
+use strait_replicator_core::selection::{ExclusionReason, FlowSelection, Selection, TopicFilter, full_match};
 
 /// Topics of the source, each with its remote topic.
 pub type CopiedTopics = BTreeMap<String, String>;
@@ -151,6 +152,12 @@ pub fn is_moved_pattern(pattern: &str) -> bool {
     let list = pattern.strip_prefix("(?!").and_then(|rest| rest.strip_suffix("$).*")).unwrap_or(pattern);
     let names = list.strip_prefix("(?:(?:").and_then(|rest| rest.strip_suffix("))"));
     names.is_some_and(|names| !names.contains(['(', '[', '*', '+', '?']))
+}
+
+/// Whether a flow leaves a topic out because its clients have moved to the target.
+pub fn has_moved(selection: &FlowSelection, topic: &str) -> bool {
+    topic != EVERY_TOPIC
+        && matches!(selection.selects(topic), Selection::Excluded(ExclusionReason::ExcludedBy { pattern }) if is_moved_pattern(&pattern))
 }
 
 #[cfg(test)]

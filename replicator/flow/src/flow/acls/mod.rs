@@ -14,7 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::{BrokerError, ClientError, Cluster};
-use strait_replicator_core::acl_plan::{AclOrigin, AclPlan, AclRules, AclSides, OwnAccess, TopicAcl};
+use strait_failover::way_back::has_moved;
+use strait_replicator_core::acl_plan::{
+    AclOrigin, AclPlan, AclRules, AclSides, OwnAccess, PatternType, TopicAcl,
+};
 use strait_replicator_core::copy::Side;
 use strait_wire::error_code::ErrorCode;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -156,6 +159,7 @@ impl AclTask {
             let copied_to_source = self.copied_to_source().await?;
             planned = plan(&copied_to_source, &self.context.made, &self.context.rules);
         }
+        planned.remove.retain(|acl| !self.is_of_moved_topic(acl));
         self.check_removals(&planned).await?;
         let (first, mut refused) = (planned.first_acls(&target), Refused::new());
         if !first.is_empty() {
@@ -174,6 +178,14 @@ impl AclTask {
         }
         refused.extend(self.apply(&planned).await?);
         Ok((planned, refused))
+    }
+
+    /// The clients of such a topic work at the target, so the source no longer decides what they may do.
+    fn is_of_moved_topic(&self, acl: &TopicAcl) -> bool {
+        let AclContext { made, rules, .. } = &self.context;
+        made.get(acl).is_some_and(|origin| {
+            origin.topics.kind == PatternType::Literal && has_moved(&rules.selection, &origin.topics.name)
+        })
     }
 
     /// A source that has lost its data has lost its ACLs too, and nobody has revoked them.
