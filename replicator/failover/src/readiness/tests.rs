@@ -743,6 +743,16 @@ fn a_failed_over_flow_names_the_next_step_and_never_advises_to_resume() {
 }
 
 #[test]
+fn a_topic_that_a_held_flow_has_yet_to_create_is_a_warning() {
+    let mut facts = well();
+    facts.next_step_if_inactive = Some("run `strait flow reverse east--west`".to_owned());
+    facts.target_topics.as_mut().expect("they are known").topics.clear();
+    let checks = Readiness::of(&facts).checks;
+    let found = checks.iter().find(|one| one.check == Check::RemoteTopics).expect("every check has a result");
+    assert!(found.level == Level::Warning && found.found.starts_with("the target has no topic"), "{found:?}");
+}
+
+#[test]
 fn offsets_that_are_ahead_of_a_changelog_are_named() {
     let cases = [
         ("billing-totals-changelog", true, Some(1.0), None),

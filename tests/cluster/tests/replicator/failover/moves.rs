@@ -323,6 +323,23 @@ fn a_move_does_not_await_a_topic_that_a_group_no_longer_reads() -> Result<()> {
 }
 
 #[test]
+fn a_failed_check_stops_a_move_in_either_direction() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::None)?;
+    for (flow, topic, to) in [("east--west", "orders", "west"), ("west--east", "east.orders", "east")] {
+        let route = format!("/v1/flows/{flow}");
+        pair.strait.change("POST", &format!("{route}/topics/{topic}/pause"), &json!({}))?;
+        pair.strait.wait_answer(&format!("{route}/readiness"), |readiness| {
+            readiness["checks"].to_string().contains(&format!("{topic}-0 is paused"))
+        })?;
+        let refusal = format!("{:?}", pair.strait.begin_operation(flow, "move", &json!({ "to": to })));
+        ensure!(refusal.contains("the flow is not ready: "), "{refusal}");
+        pair.strait.change("POST", &format!("{route}/topics/{topic}/resume"), &json!({}))?;
+        pass(&pair, to, "")?;
+    }
+    Ok(())
+}
+
+#[test]
 fn either_flow_shows_and_aborts_a_running_move() -> Result<()> {
     let mut pair = Pair::start(Authorizer::None)?;
     pass(&pair, "west", "")?;
@@ -397,7 +414,7 @@ fn a_source_that_was_emptied_under_its_own_id_counts_as_lost_and_revokes_nothing
     pair.west.write("east.orders", "b", 2, false)?;
     await_reverse(&mut pair, "east--west")?;
     await_records(&pair.east, "orders", 12)?;
-    run_move(&pair, "--to east")?;
+    pass(&pair, "east", "")?;
     pair.east.write("orders", "c", 2, false)?;
     await_records(&pair.west, "east.orders", 14)
 }
