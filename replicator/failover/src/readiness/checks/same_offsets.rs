@@ -35,7 +35,8 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
                  records that the target's log cleaner has not removed yet"
             );
             let fix = "wait a few minutes: with sync_topic_configs, Strait shortens max.compaction.lag.ms of the remote topic until \
-                 the duplicates are gone; lower its min.compaction.lag.ms if that keeps the log cleaner waiting";
+                 the duplicates are gone. If the flow copies back into an original topic, set that config to 60000 yourself for this \
+                 time. Lower min.compaction.lag.ms too if that keeps the log cleaner waiting";
             findings.failure(found, fix);
         }
     }
