@@ -1,6 +1,7 @@
 //! Plays a history in a world, and then lets the faults end and the system settle.
 
 mod applications;
+mod cleaner;
 mod clients;
 mod faults;
 mod logs;

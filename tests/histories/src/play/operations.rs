@@ -6,7 +6,7 @@ use anyhow::Result;
 use serde_json::{Value, json};
 
 use super::applications::Applications;
-use super::settle::{AWAITS_CLEANER, CLEANING};
+use super::cleaner::await_cleaner;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
 use crate::history::{Authorizer, Move, Operation, Pair, Unsent};
@@ -71,21 +71,6 @@ fn options_of(asked: Move) -> Value {
         options["topics"] = json!([format!(".*{topic}.*")]);
     }
     options
-}
-
-/// The runbook says to repeat the check of readiness until it passes.
-async fn await_cleaner(stage: &mut Stage, flow: Pair) -> Result<()> {
-    let (route, deadline) = (format!("flows/{flow}/readiness:evaluate"), stage.now() + CLEANING);
-    while let Some(rest) = stage.rest().filter(|_| stage.now() < deadline)
-        && rest
-            .post(&route, Value::Null)
-            .await
-            .is_ok_and(|answer| answer.to_string().contains(AWAITS_CLEANER))
-    {
-        stage.wait(Duration::from_secs(15)).await?;
-        stage.look().await?;
-    }
-    Ok(())
 }
 
 /// The route of `strait move` and its own fields. It takes either flow of a pair, and only the configured one always exists.

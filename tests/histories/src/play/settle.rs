@@ -7,6 +7,7 @@ use serde_json::json;
 use strum::VariantArray;
 
 use super::applications::Applications;
+use super::cleaner::{AWAITS_CLEANER, CLEANING, shorten_lag_of_original};
 use super::observer::evaluate_readiness;
 use super::operations::await_operation;
 use super::operator::Operator;
@@ -21,9 +22,6 @@ use crate::history::{Disk, Pair, Records, Topic, Write};
 const POLL: Duration = Duration::from_secs(4);
 /// Longer than Strait's waits for a lease, for late requests and for an open transaction together.
 const PATIENCE: Duration = Duration::from_secs(80);
-/// The copies that fill compaction holes are to be removed within minutes.
-pub(super) const CLEANING: Duration = Duration::from_secs(300);
-pub(super) const AWAITS_CLEANER: &str = "log cleaner has not removed";
 /// Long enough for Strait to notice that a cluster is back, and to close it.
 const NOTICE: Duration = Duration::from_secs(16);
 
@@ -73,11 +71,23 @@ pub(super) async fn settle(
                     stage.fail(failures)?;
                     return verify(stage).await;
                 }
+                for flow in flows_awaiting_cleaner(stage) {
+                    shorten_lag_of_original(stage, flow).await?;
+                }
             }
         }
         stage.pause(POLL + (stage.now() - changed_at) / 4).await?;
         stage.look().await?;
     }
+}
+
+fn flows_awaiting_cleaner(stage: &Stage) -> Vec<Pair> {
+    let facts = stage.facts();
+    let waiting =
+        facts.status.readiness.iter().filter(|(.., readiness)| {
+            readiness.checks.iter().any(|check| check.found.contains(AWAITS_CLEANER))
+        });
+    waiting.map(|(_, flow, _)| *flow).collect()
 }
 
 fn awaits_next_record(stage: &Stage) -> bool {
