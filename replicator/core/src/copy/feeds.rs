@@ -11,6 +11,7 @@ use strait_wire::ids::Uuid;
 use super::identity::Origin;
 use super::route::Route;
 use crate::state_record::{Key, State, StoredFeed, Value};
+use crate::topic_origin::extends;
 
 /// A source topic with its remote topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -187,10 +188,6 @@ pub(super) fn from_sibling_topics<'a>(route: &Route, source: &'a State) -> BTree
         }
     }
     &siblings - &others
-}
-
-fn extends(longer: &str, name: &str) -> bool {
-    longer.len() > name.len() && longer.contains(name)
 }
 
 /// The origins whose records a flow may, or must not, copy to one remote topic.

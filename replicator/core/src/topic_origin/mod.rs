@@ -78,12 +78,19 @@ impl TopicOrigins {
         remote_topic: &str,
     ) -> BTreeSet<ClusterTopic> {
         let mut origins = self.renamed.get(topic).cloned().unwrap_or_default();
+        // A topic that clients created during a move got its own name on the way back. It is an original for all further flows.
+        origins.retain(|origin| !extends(&origin.topic, topic));
         if remote_topic != topic && origins.len() < MOST_ORIGINS {
             let (cluster_id, topic) = (source_cluster_id.to_owned(), topic.to_owned());
             origins.insert(ClusterTopic { cluster_id, topic });
         }
         origins
     }
+}
+
+/// Whether `longer` is `name` with a prefix or a suffix.
+pub(crate) fn extends(longer: &str, name: &str) -> bool {
+    longer.len() > name.len() && longer.contains(name)
 }
 
 #[cfg(test)]

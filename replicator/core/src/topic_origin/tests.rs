@@ -151,3 +151,18 @@ fn a_copy_knows_its_original_under_any_name() {
     assert_eq!(origins.upstream_clusters("orders").collect::<Vec<_>>(), ["a", "z"]);
     assert_eq!(origins.upstream_clusters("a.users").collect::<Vec<_>>(), ["a"]);
 }
+
+#[test]
+fn a_topic_that_was_created_during_a_move_takes_the_other_path_too() {
+    let copy = |origins: &TopicOrigins, source: &str, topic: &str, remote_topic: &str| {
+        let origins = origins.of_copy(source, topic, remote_topic);
+        TopicOrigins {
+            renamed: BTreeMap::from([(remote_topic.to_owned(), origins)]),
+            ..TopicOrigins::default()
+        }
+    };
+    let at_a = copy(&TopicOrigins::default(), "c", "a.orders", "orders");
+    let at_b = copy(&at_a, "a", "orders", "a.orders");
+    assert_eq!(at_b.original_at("c", "a.orders", "b.a.orders"), None);
+    assert_eq!(at_b.original_at("a", "a.orders", "b.a.orders"), Some("orders"));
+}
