@@ -218,6 +218,8 @@ impl GroupTask {
         let names: BTreeMap<String, (Arc<str>, Arc<str>)> = asked.keys().map(both_names).collect();
 
         let mut answers = self.context.translator.translate(Direction::ToTarget, asked).await?;
+        // Other workers' partitions are translated by stored positions, which a topic keeps after it has moved or was excluded.
+        answers.retain(|topic, _| self.topics.selects(topic).is_selected());
         let translated = groups.into_iter().map(|group| {
             let topics = group.offsets.into_iter().filter_map(|(topic, partitions)| {
                 let (source, remote) = names.get(&topic)?;
