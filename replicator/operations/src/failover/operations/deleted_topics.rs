@@ -117,8 +117,15 @@ pub(super) async fn mark_leftovers(steps: &Steps, findings: &mut Findings) -> Re
         return Ok(());
     }
     let (side, moving) = (steps.asked.kind.leaves().other(), steps.asked.moving());
+    let listed = match steps.asked.kind {
+        OperationKind::Failover => None,
+        _ => Some(steps.cluster(side.other()).await?.metadata().await),
+    };
+    // The leftover of an earlier move stays one until its counterpart is created again. Nothing else remembers that deletion.
     leftovers.retain(|topic, counterpart| {
-        !moving.contains(if side == Side::Source { topic } else { counterpart })
+        let is_outdated = found.contains_key(topic)
+            || listed.as_ref().is_some_and(|listed| listed.topics.contains_key(counterpart));
+        !is_outdated || !moving.contains(if side == Side::Source { topic } else { counterpart })
     });
     let cluster = steps.cluster(side).await?;
     let ends = ends_at(
