@@ -233,10 +233,19 @@ impl PartitionReader {
         &self,
         leader: &Leader,
         from: i64,
+        take: impl FnMut(Record) -> bool,
+    ) -> Result<(), PartitionError> {
+        self.read_until(leader, from..self.offset(ListOffsetsAt::Latest).await?, take).await
+    }
+
+    /// The same for a caller that has listed the end. The last fetch may give records beyond it.
+    pub async fn read_until(
+        &self,
+        leader: &Leader,
+        offsets: Range<i64>,
         mut take: impl FnMut(Record) -> bool,
     ) -> Result<(), PartitionError> {
-        let end = self.offset(ListOffsetsAt::Latest).await?;
-        let mut offset = from;
+        let (mut offset, end) = (offsets.start, offsets.end);
         while offset < end {
             if self.skipped.contains(&offset) {
                 offset = self.skipped.end;

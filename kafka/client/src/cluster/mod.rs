@@ -187,10 +187,12 @@ impl Cluster {
         if !all_topics && response.topics.is_empty() && current.has_brokers_of(&response) {
             return Ok(current.clone());
         }
-        let mut metadata = if all_topics { Metadata::default() } else { (**current).clone() };
-        metadata.update(response, all_topics);
-        lock(&self.inner.unreachable).keep(|id| metadata.brokers.contains_key(&id));
-        *current = Arc::new(metadata);
+        if all_topics {
+            *current = Arc::default();
+        }
+        // A copy of all topics is made only if somebody still holds the last metadata.
+        Arc::make_mut(&mut current).update(response, all_topics);
+        lock(&self.inner.unreachable).keep(|id| current.brokers.contains_key(&id));
         Ok(current.clone())
     }
 

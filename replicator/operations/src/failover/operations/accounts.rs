@@ -11,7 +11,7 @@ use strait_replicator_core::rename::is_canary_topic;
 
 use super::export::EXPORTED;
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, places_of, read_from, selection_of};
+use super::progress::{Leg, Offsets, places_of, read_each, read_from, selection_of};
 use super::steps::Steps;
 use crate::failover::reports::REPORT;
 
@@ -132,8 +132,11 @@ impl Steps {
             .source
             .list_offsets(&places, ListOffsetsAt::Timestamp(moved_at_ms), IsolationLevel::ReadCommitted)
             .await;
-        let copies = Arc::new(back.producers_at_source().await?);
-        for (place, since) in since.map_err(|error| back.source_failed(&error))? {
+        let (copies, since) = (
+            &Arc::new(back.producers_at_source().await?),
+            since.map_err(|error| back.source_failed(&error))?,
+        );
+        let stranded = read_each(since, |(place, since)| async move {
             let since =
                 since.map_err(|error| NotDone::not_yet(format!("{}-{}: {error}", place.0, place.1)))?.offset;
             let mut is_stranded = false;
@@ -145,13 +148,12 @@ impl Steps {
                 })
                 .await?;
             }
-            if is_stranded {
-                let (id, alias) = (back.flow.id(), &back.flow.source);
-                findings.note_gap(format!(
-                    "applications wrote to {} at {alias}, which {id} does not copy back",
-                    place.0
-                ));
-            }
+            Ok(is_stranded.then_some(place.0))
+        });
+        let (id, alias) = (back.flow.id(), &back.flow.source);
+        for topic in BTreeSet::from_iter(stranded.await?.into_iter().flatten()) {
+            findings
+                .note_gap(format!("applications wrote to {topic} at {alias}, which {id} does not copy back"));
         }
         Ok(())
     }

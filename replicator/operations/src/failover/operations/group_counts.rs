@@ -9,7 +9,7 @@ use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, read_from};
+use super::progress::{Leg, Offsets, Place, read_each, read_from};
 use super::steps::Steps;
 use crate::failover::reports::REPORT;
 
@@ -116,11 +116,14 @@ impl Steps {
 }
 
 async fn count_all(leg: &Leg, ranges: Ranges, groups: usize) -> Result<Vec<u64>, NotDone> {
-    let mut counts = vec![0; groups];
-    for (place, mut ranges) in ranges {
+    let counted = read_each(ranges, |(place, mut ranges)| async move {
         ranges.retain(|(_, range)| !range.is_empty());
         ranges.sort_by_key(|(_, range)| range.start);
-        count_ranges(&leg.copied_reader(&place).committed(), &ranges, &mut counts).await?;
+        count_ranges(&leg.copied_reader(&place).committed(), &ranges).await
+    });
+    let mut counts = vec![0; groups];
+    for (index, records) in counted.await?.into_iter().flatten() {
+        counts[index] += records;
     }
     Ok(counts)
 }
@@ -129,9 +132,8 @@ async fn count_all(leg: &Leg, ranges: Ranges, groups: usize) -> Result<Vec<u64>,
 async fn count_ranges(
     reader: &PartitionReader,
     ranges: &[(usize, Range<i64>)],
-    counts: &mut [u64],
-) -> Result<(), NotDone> {
-    let mut counted_until = 0;
+) -> Result<Vec<(usize, u64)>, NotDone> {
+    let (mut counts, mut counted_until) = (Vec::from_iter(ranges.iter().map(|(index, _)| (*index, 0))), 0);
     for (_, range) in ranges {
         if range.end <= counted_until {
             continue;
@@ -141,9 +143,10 @@ async fn count_ranges(
         counted_until = i64::MAX;
         read_from(reader, from, |record| {
             let mut is_counted = false;
-            for (index, _) in ranges.iter().filter(|(_, range)| range.contains(&record.offset)) {
-                counts[*index] += 1;
-                is_counted = true;
+            for ((_, range), (_, count)) in ranges.iter().zip(&mut counts) {
+                if range.contains(&record.offset) {
+                    (*count, is_counted) = (*count + 1, true);
+                }
             }
             if !is_counted {
                 counted_until = record.offset;
@@ -152,5 +155,5 @@ async fn count_ranges(
         })
         .await?;
     }
-    Ok(())
+    Ok(counts)
 }

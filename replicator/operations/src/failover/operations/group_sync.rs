@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 use super::offset_map::Asked;
 use super::outcome::{NotDone, Tried, changed, counted, unchanged};
-use super::progress::{Offsets, Place, named};
+use super::progress::{Offsets, Place, named, read_each};
 use super::waiting::Waiting;
 
 use super::rewinds;
@@ -114,10 +114,13 @@ impl Steps {
         if awaits_readers {
             self.await_end_of_reading(&translation, &readers, &ends).await?;
         }
-        let mut counts = Vec::new();
-        for (place, repeats) in round.to_count() {
-            counts.push(translation.count(place, repeats).await?);
-        }
+        let to_count = Vec::from_iter(
+            round.to_count().into_iter().map(|(place, repeats)| (place.clone(), repeats.clone())),
+        );
+        let translation = &translation;
+        let counts =
+            read_each(to_count, |(place, repeats)| async move { translation.count(&place, &repeats).await })
+                .await?;
         findings.groups = round.counted(&counts, translation.leaves_unsent_out);
         let (moved, left): (Vec<GroupMove>, Vec<GroupMove>) =
             findings.groups.iter().cloned().partition(GroupMove::is_synced);
@@ -137,7 +140,7 @@ impl Steps {
         readers: &[Reader],
         ends: &Offsets,
     ) -> Result<(), NotDone> {
-        let (leg, mut behind, mut read) = (&translation.out, Offsets::new(), 0_i64);
+        let (leg, mut unread, mut read) = (&translation.out, Vec::new(), 0_i64);
         let is_behind = |reader: &Reader| reader.offsets.iter().any(|(place, at)| ends.get(place) > Some(at));
         let asked = Vec::from_iter(
             readers
@@ -164,18 +167,21 @@ impl Steps {
                 }
                 read = read.saturating_add(*offset);
                 let left = ends.get(place).map_or(0, |end| end - offset);
-                // Consumers do not commit past the markers and aborted records at the end of a log.
-                let has_records = left > MOST_MARKERS
-                    || left > 0
-                        && !matches!(
-                            first_in(&leg.source_reader(place).committed(), *offset..offset + left).await,
-                            Ok(None)
-                        );
-                if has_records {
-                    behind.insert((format!("{}: {}", reader.id, place.0), place.1), left);
+                if left > 0 {
+                    unread.push((reader.id.clone(), place.clone(), *offset, left));
                 }
             }
         }
+        let behind = read_each(unread, |(group, place, offset, left)| async move {
+            // Consumers do not commit past the markers and aborted records at the end of a log.
+            let has_records = left > MOST_MARKERS
+                || !matches!(
+                    first_in(&leg.source_reader(&place).committed(), offset..offset + left).await,
+                    Ok(None)
+                );
+            Ok(has_records.then(|| ((format!("{group}: {}", place.0), place.1), left)))
+        });
+        let behind = Offsets::from_iter(behind.await?.into_iter().flatten());
         match behind.is_empty() {
             true => Ok(()),
             false => Err(NotDone::not_yet(format!(

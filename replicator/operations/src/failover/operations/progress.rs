@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::try_join3;
+use futures_util::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
 use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
 use strait_replicator_core::selection::FlowSelection;
@@ -502,22 +504,33 @@ async fn offsets_at(
     Ok(offsets)
 }
 
+/// Runs one read for each of many partitions, several at a time. The results keep their order, and the first error ends all reads.
+pub(super) async fn read_each<T, R, F: Future<Output = Result<R, NotDone>>>(
+    items: impl IntoIterator<Item = T>,
+    read: impl FnMut(T) -> F,
+) -> Result<Vec<R>, NotDone> {
+    stream::iter(items).map(read).buffered(READ_AT_ONCE).try_collect().await
+}
+
 /// Passes each record from an offset on to `take`, as long as that returns true.
 pub(super) async fn read_from(
     reader: &PartitionReader,
     from: i64,
     take: impl FnMut(Record) -> bool,
 ) -> Result<(), NotDone> {
-    let leader = reader.leader().await.map_err(NotDone::not_yet)?;
-    let leader = leader.ok_or_else(|| {
-        NotDone::not_yet(format!(
-            "{}-{} has no leader, or its topic was deleted",
-            reader.topic, reader.partition
-        ))
-    })?;
+    let leader = async {
+        reader.leader().await.map_err(NotDone::not_yet)?.ok_or_else(|| {
+            NotDone::not_yet(format!(
+                "{}-{} has no leader, or its topic was deleted",
+                reader.topic, reader.partition
+            ))
+        })
+    };
+    let bound = |at| reader.offset(at).map_err(NotDone::not_yet);
+    let (leader, start, end) =
+        try_join3(leader, bound(ListOffsetsAt::Earliest), bound(ListOffsetsAt::Latest)).await?;
     // Retention may have removed the first records.
-    let from = from.max(reader.offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?);
-    reader.read(&leader, from, take).await.map_err(NotDone::not_yet)
+    reader.read_until(&leader, from.max(start)..end, take).await.map_err(NotDone::not_yet)
 }
 
 pub(super) fn application_topics(selection: &FlowSelection, source: &Metadata) -> Vec<String> {

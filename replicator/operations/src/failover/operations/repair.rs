@@ -3,7 +3,6 @@
 //! The damage is found before anything is copied back, and is stored until the flow runs again. The reverse flow refills the
 //! source from the target. The flow then continues at the first offset that the source had lost.
 
-use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
 use strait_failover::operation::Direction;
 use strait_failover::operation::{Operation, OperationKind, Options, Side};
@@ -16,9 +15,7 @@ use strait_replicator_flow::state_topic::Isolation;
 use super::damage_search::Search;
 use super::deleted_topics;
 use super::outcome::NotDone;
-use super::progress::{
-    Leg, Offsets, Place, READ_AT_ONCE, equal_offsets, named, newest_source_id, position_at,
-};
+use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_source_id, position_at, read_each};
 use super::steps::Steps;
 use crate::control::Document;
 
@@ -61,14 +58,14 @@ impl Steps {
                 && leg.is_source_emptied().await?;
         let (recreated, search, ends) =
             (&self.recreated_topics().await?, &Search::open(self, leg, &ends).await?, &ends);
-        let found = stream::iter(positions).map(|(place, position)| async move {
+        let found = read_each(positions, |(place, position)| async move {
             let mut survey = Survey::default();
             (survey.is_same_topic, survey.end) = (is_intact(&place, &position), ends.get(&place).copied());
             survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
             let damage = search.damage(&place, &position, survey.need(is_rebuilt)).await?;
             Ok::<_, NotDone>(damage.map(|damage| (place, damage)))
-        });
-        let found: Vec<_> = found.buffered(READ_AT_ONCE).try_collect().await?;
+        })
+        .await?;
         let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, found.into_iter().flatten()) else {
             return Ok(None);
         };

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
 use strait_failover::unsent_range::UnsentRange;
@@ -11,7 +10,7 @@ use strait_replicator_core::state_record::{State, StoredPosition};
 use strait_replicator_core::topic_partition::TopicPartition;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, starts_at};
+use super::progress::{Leg, Place, read_each, starts_at};
 use super::returned_ranges;
 use super::steps::Steps;
 use crate::failover::records::first_in;
@@ -41,10 +40,10 @@ pub(super) async fn pass_returned(
         let unsent = UnsentRange::new(position.source_offset..returned.start, log_start, ledger);
         Some((Resting { place, position, unsent }, passed))
     }));
-    let checked = stream::iter(partitions).map(|(resting, passed)| async move {
+    let checked = read_each(partitions, |(resting, passed)| async move {
         Ok::<_, NotDone>(resting.is_settled(leg).await?.then_some((resting, passed)))
-    });
-    let checked: Vec<_> = checked.buffered(READ_AT_ONCE).try_collect().await?;
+    })
+    .await?;
     let (mut records, mut losses) = (Vec::new(), Vec::new());
     for (resting, passed) in checked.into_iter().flatten() {
         losses.extend(

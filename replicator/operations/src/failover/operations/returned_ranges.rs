@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, places_of, starts_at};
+use super::progress::{Leg, Place, READ_AT_ONCE, places_of, read_each, starts_at};
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::FailoverContext;
@@ -194,30 +194,29 @@ pub(super) async fn confirmed(
 /// Only the opposite flow's map says where copies without a producer id begin. A range in which an application is seen to have written is left out.
 async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place, Range<i64>>, NotDone> {
     let (copies, map) =
-        (steps.leg(Direction::Back).await?.stored().await?, steps.offset_map(Direction::Back).await?);
+        (&steps.leg(Direction::Back).await?.stored().await?, &steps.offset_map(Direction::Back).await?);
     let is_growing = steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|flow| !flow.paused);
-    let positions = leg.stored().await?;
-    let mut found = BTreeMap::new();
-    for (place, start) in
-        starts_at(&leg.source, &leg.flow.source, &places_of(&leg.source, &leg.topics().await?).await).await?
-    {
+    let (positions, places) = (&leg.stored().await?, places_of(&leg.source, &leg.topics().await?).await);
+    let starts = starts_at(&leg.source, &leg.flow.source, &places).await?;
+    let found = read_each(starts, |(place, start)| async move {
         let remote = (leg.remote_topic(&place.0), place.1);
-        let Some((position, copied)) = positions.get(&place).zip(copies.get(&remote)) else { continue };
+        let Some((position, copied)) = positions.get(&place).zip(copies.get(&remote)) else {
+            return Ok(None);
+        };
         let Some(original) = map.next_copied_one(&remote, position.source_offset).await?.offset() else {
-            continue;
+            return Ok(None);
         };
         let first = map.translate_one(ToTarget, &remote, original).await?.exact();
         let is_copied = map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
         let Some(first) = first.filter(|first| is_copied && *first >= position.source_offset) else {
-            continue;
+            return Ok(None);
         };
         let end = if is_growing { i64::MAX } else { copied.copy_end() };
         let others = leg.source_reader(&place).committed().without(Arc::new([NO_PRODUCER_ID].into()));
-        if first_in(&others, first.max(start)..end).await.map_err(NotDone::not_yet)?.is_none() {
-            found.insert(place, first..end);
-        }
-    }
-    Ok(found)
+        let original = first_in(&others, first.max(start)..end).await.map_err(NotDone::not_yet)?;
+        Ok(original.is_none().then_some((place, first..end)))
+    });
+    Ok(found.await?.into_iter().flatten().collect())
 }
 
 /// Keeps the ranges of each resting flow up to date, if its opposite flow runs in this daemon.

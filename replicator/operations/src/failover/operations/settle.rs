@@ -10,7 +10,7 @@ use strait_replicator_core::copy::StateName;
 use super::export::export;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
-use super::progress::{Leg, Offsets, Place, places_of, read_from};
+use super::progress::{Leg, Offsets, Place, places_of, read_each, read_from};
 use super::resumption::pass_returned;
 use super::steps::Steps;
 use super::waiting::Waiting;
@@ -255,25 +255,23 @@ pub(super) async fn compacted_topics(
 async fn outdated_ranges(
     steps: &Steps,
     direction: Direction,
-    unsent: Vec<SkippedRange>,
+    mut unsent: Vec<SkippedRange>,
 ) -> Result<Vec<SkippedRange>, NotDone> {
     let leg = &steps.leg(direction).await?;
     let compacted =
         compacted_topics(leg, unsent.iter().map(|((topic, _), ..)| topic.clone()).collect()).await?;
-    let point = steps.context.control.document(&leg.flow.id(), SWITCH_POINT)?.unwrap_or_default();
+    let point = &steps.context.control.document(&leg.flow.id(), SWITCH_POINT)?.unwrap_or_default();
     let remote_topics =
         leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
-    let copies_at_source = Arc::new(leg.producers_at_source().await?);
-    let copies_at_target = Arc::new(steps.leg(direction.opposite()).await?.producers_at_source().await?);
-    let stored = leg.stored().await?;
-    let mut ranges: Vec<SkippedRange> = Vec::new();
-    for (place, first_offset, last_offset) in unsent {
+    let copies_at_source = &Arc::new(leg.producers_at_source().await?);
+    let copies_at_target = &Arc::new(steps.leg(direction.opposite()).await?.producers_at_source().await?);
+    let stored = &leg.stored().await?;
+    unsent.retain(|((topic, partition), ..)| {
+        let remote = remote_topics.topics.get(&leg.remote_topic(topic));
+        compacted.contains(topic) && remote.is_some_and(|remote| remote.partitions.contains_key(partition))
+    });
+    let ranges = read_each(unsent, |(place, first_offset, last_offset)| async move {
         let (remote, mut records) = (leg.remote_topic(&place.0), Vec::new());
-        if !compacted.contains(&place.0)
-            || !remote_topics.topics.get(&remote).is_some_and(|topic| topic.partitions.contains_key(&place.1))
-        {
-            continue;
-        }
         let source = leg.copied_reader(&place).committed().without(copies_at_source.clone());
         read_from(&source, first_offset, |record| {
             // A copy of the key, because the record shares the memory of its whole batch.
@@ -283,7 +281,7 @@ async fn outdated_ranges(
         .await?;
         records.retain(|(offset, _)| *offset <= last_offset);
         if records.is_empty() {
-            continue;
+            return Ok(Vec::new());
         }
         let mut current: HashSet<&[u8]> = records.iter().filter_map(|(_, key)| key.as_deref()).collect();
         // Records before the switch point may be unsent ones of an even earlier failover.
@@ -299,11 +297,10 @@ async fn outdated_ranges(
         .await?;
         let is_outdated = |key: &Option<Vec<u8>>| key.as_deref().is_some_and(|key| !current.contains(key));
         let runs = records.chunk_by(|one, next| is_outdated(&one.1) == is_outdated(&next.1));
-        ranges.extend(
-            runs.filter(|run| is_outdated(&run[0].1))
-                .map(|run| (place.clone(), run[0].0, run[run.len() - 1].0)),
-        );
-    }
+        let outdated = runs.filter(|run| is_outdated(&run[0].1));
+        Ok(Vec::from_iter(outdated.map(|run| (place.clone(), run[0].0, run[run.len() - 1].0))))
+    });
+    let ranges: Vec<SkippedRange> = ranges.await?.concat();
     if ranges.len() > MOST_OUTDATED_RANGES {
         return Err(NotDone::lasting(format!(
             "{} ranges of unsent records have keys with newer values, and a replay leaves out at most {MOST_OUTDATED_RANGES}; use `--unsent export`",

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Unsent};
 use strait_failover::repair::Repair;
@@ -16,7 +15,7 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 
 use super::offset_map::{Asked, OffsetMap};
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, ends_at, read_from};
+use super::progress::{Leg, Place, ends_at, read_each, read_from};
 
 use super::steps::Steps;
 use crate::failover::records::first_in;
@@ -90,11 +89,11 @@ impl Translation {
             let own = own.get(one).copied().unwrap_or(Translated::NotCopied);
             translated.push((one.clone(), own, unread));
         }
-        let landings = stream::iter(translated).map(|(one, own, unread)| async move {
+        let landings = read_each(translated, |(one, own, unread)| async move {
             let landing = self.landing(&one.0, one.1, own, unread).await?;
             Ok((one, landing))
         });
-        landings.buffered(READ_AT_ONCE).try_collect().await
+        Ok(BTreeMap::from_iter(landings.await?))
     }
 
     /// An offset after the last record that was written at the side that is left lands where the copy of that record ends, which
@@ -107,9 +106,9 @@ impl Translation {
             Landing::At { repeats: Repeats::Originals(range), .. } => Some((one, range)),
             _ => None,
         });
-        let (early, mut read_until) = (Vec::from_iter(early), BTreeMap::new());
+        let (early, mut candidates) = (Vec::from_iter(early), Vec::new());
         if early.is_empty() {
-            return Ok(read_until);
+            return Ok(BTreeMap::new());
         }
         // These ends are newer than the landings, so they cover every record whose copy can be within a range.
         let ends = self.out.ends_to_copy().await?;
@@ -120,7 +119,7 @@ impl Translation {
         let (target, alias) = (&self.out.target, &self.out.flow.target);
         target.refresh(None).await.map_err(|error| NotDone::at_cluster(alias, &error))?;
         let arrival_ends = ends_at(target, alias, &topics, IsolationLevel::ReadUncommitted).await?;
-        for (one @ (place, offset), range) in early {
+        for (one @ (place, _), range) in early {
             let arrival = self.arrival(place);
             let copy_end = ends.get(place).and_then(|end| copied.get(&(place.clone(), *end))?.exact());
             // The other flow's map may name offsets that the other side has lost since.
@@ -129,14 +128,14 @@ impl Translation {
                 None => arrival_ends.get(&arrival).copied(),
             };
             let is_intact = kept_until >= Some(range.end) && !self.is_refilled(&arrival);
-            if copy_end == Some(range.start)
-                && is_intact
-                && self.is_next_record(place, *offset, range.end).await?
-            {
-                read_until.insert(one.clone(), range.end);
+            if copy_end == Some(range.start) && is_intact {
+                candidates.push((one.clone(), range.end));
             }
         }
-        Ok(read_until)
+        let confirmed = read_each(candidates, |(one, until)| async move {
+            Ok(self.is_next_record(&one.0, one.1, until).await?.then_some((one, until)))
+        });
+        Ok(confirmed.await?.into_iter().flatten().collect())
     }
 
     async fn landing(

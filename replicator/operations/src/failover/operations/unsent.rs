@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use futures_util::{StreamExt, TryStreamExt, stream};
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::repair::Repair;
@@ -15,7 +14,7 @@ use strait_wire::batch::Record;
 use super::damage_search::pass;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
-use super::progress::{Leg, Offsets, Place, READ_AT_ONCE, named, read_from, starts_at};
+use super::progress::{Leg, Offsets, Place, named, read_each, read_from, starts_at};
 use super::steps::Steps;
 use super::{returned_ranges, settle, stretches};
 use crate::failover::reports::REPORT;
@@ -54,15 +53,15 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         returned.get(place).filter(|range| range.contains(from)).map_or(*from, |range| range.end)
             < ends[place]
     });
-    let counted = stream::iter(begun).map(|(place, from)| {
+    let counted = read_each(begun, |(place, from)| {
         let reader = leg
             .copied_reader(&place)
             .committed()
             .without(producers.clone())
             .skipping(returned.get(&place).cloned().unwrap_or_default());
         async move { count_partition(&reader, from).await }
-    });
-    let counted: Vec<Option<UnsentPartition>> = counted.buffered(READ_AT_ONCE).try_collect().await?;
+    })
+    .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     let records: u64 = unsent.iter().map(|partition| partition.records).sum();
@@ -149,7 +148,7 @@ async fn copied_until(
     let (stored, metadata) = (&leg.stored().await?, &leg.source.metadata().await);
     let remote_topics =
         &leg.target.refresh(None).await.map_err(|error| NotDone::at_cluster(&leg.flow.target, &error))?;
-    let positions = stream::iter(ends.clone()).map(|(place, end)| async move {
+    let positions = read_each(ends.clone(), |(place, end)| async move {
         let topic_id = metadata.topics.get(&place.0).map(|topic| topic.id);
         let stored = stored.get(&place).filter(|stored| Some(stored.source_topic_id) == topic_id);
         let offset = match (repair.and_then(|repair| repair.damage(&place)), stored) {
@@ -174,7 +173,7 @@ async fn copied_until(
         };
         Ok((place, offset))
     });
-    positions.buffered(READ_AT_ONCE).try_collect().await
+    Ok(Offsets::from_iter(positions.await?))
 }
 
 async fn count_partition(reader: &PartitionReader, from: i64) -> Result<Option<UnsentPartition>, NotDone> {
