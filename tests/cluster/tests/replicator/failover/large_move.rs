@@ -1,5 +1,5 @@
-//! Planned moves of 5,000 partitions and 1,000 groups between clusters that are 150 ms apart. The daemon runs next to west. The test
-//! prints how long each step took.
+//! Planned moves and a failover of 5,000 partitions and 1,000 groups between clusters that are 150 ms apart. The daemon runs next to
+//! west. The test prints how long each step took.
 
 use std::time::Duration;
 
@@ -56,7 +56,35 @@ fn thousands_of_partitions_move_to_a_far_cluster_and_back() -> Result<()> {
             "{name}"
         );
     }
-    Ok(())
+    fail_over_and_return(&mut strait, (&east, &west), &topics)
+}
+
+/// Every partition has unsent records, and every group has read some of them.
+fn fail_over_and_return(
+    strait: &mut Strait,
+    (east, west): (&Kafka, &Kafka),
+    topics: &[String],
+) -> Result<()> {
+    let route = format!("/v1/flows/{FLOW}");
+    strait.change("PATCH", &route, &json!({ "paused_topics": topics }))?;
+    for (topic, partition) in topics.iter().zip(0..) {
+        strait.wait_partition(FLOW, (topic, partition), "paused", LIMIT)?;
+    }
+    write(east, topics)?;
+    commit(east, topics, 10)?;
+    operate(strait, "failover", &json!({ "force": true }))?;
+    check_groups(west, topics, 8)?;
+    strait.change("PATCH", &route, &json!({ "paused_topics": [] }))?;
+    write(west, topics)?;
+    commit(west, topics, 10)?;
+
+    let report = operate(strait, "move", &json!({ "to": "east", "unsent": "drop" }))?;
+    ensure!(report["result"] == "passed", "{}: {:#}", report["findings"]["gaps"], report["operation"]);
+    let unsent = report["findings"]["unsent"].as_array().context("unsent records")?;
+    ensure!(
+        unsent.len() == TOPICS * PARTITIONS as usize && unsent.iter().all(|one| one["records"] == RECORDS)
+    );
+    check_groups(east, topics, 14)
 }
 
 fn write(kafka: &Kafka, topics: &[String]) -> Result<()> {
@@ -100,30 +128,35 @@ fn check_groups(kafka: &Kafka, topics: &[String], offset: i64) -> Result<()> {
     })
 }
 
-/// The steps are those that close one side, open the other, and start the copy from there.
-fn move_clients(strait: &mut Strait, to: &str, [close, open, copy]: [&str; 3]) -> Result<()> {
-    let begin =
-        |strait: &Strait| strait.begin_operation(FLOW, "move", &json!({ "to": to })).map(Attempt::Done);
-    let id = strait.wait("readiness", LIMIT, begin)?;
+/// Runs an operation as soon as Strait accepts it, and returns its report.
+fn operate(strait: &mut Strait, verb: &str, options: &Value) -> Result<Value> {
+    let id = strait
+        .wait("readiness", LIMIT, |strait| strait.begin_operation(FLOW, verb, options).map(Attempt::Done))?;
     let report: Value = strait.wait("the report", LIMIT, |strait| {
         strait.get(&format!("/v1/flows/{FLOW}/reports/{id}")).map(Attempt::Done)
     })?;
     let steps = report["operation"]["steps"].as_array().context("steps")?;
-    let time = |name: &str, field: &str| {
-        steps
-            .iter()
-            .find(|step| step["step"] == name)
-            .and_then(|step| step[field].as_i64())
-            .with_context(|| format!("{name} in {:#}", report["operation"]))
-    };
     for name in steps.iter().filter_map(|step| step["step"].as_str()) {
-        println!("{name}: {} ms", time(name, "ended_at_ms")? - time(name, "started_at_ms")?);
+        println!(
+            "{name}: {} ms",
+            time(&report, name, "ended_at_ms")? - time(&report, name, "started_at_ms")?
+        );
     }
-    println!(
-        "to {to}: writes were closed for {} ms",
-        time(open, "ended_at_ms")? - time(close, "started_at_ms")?
-    );
+    Ok(report)
+}
+
+fn time(report: &Value, name: &str, field: &str) -> Result<i64> {
+    let mut steps = report["operation"]["steps"].as_array().into_iter().flatten();
+    let step = steps.find(|step| step["step"] == name);
+    step.and_then(|step| step[field].as_i64()).with_context(|| format!("{name} in {:#}", report["operation"]))
+}
+
+/// The steps are those that close one side, open the other, and start the copy from there.
+fn move_clients(strait: &mut Strait, to: &str, [close, open, copy]: [&str; 3]) -> Result<()> {
+    let report = operate(strait, "move", &json!({ "to": to }))?;
+    let closed_ms = time(&report, open, "ended_at_ms")? - time(&report, close, "started_at_ms")?;
+    println!("to {to}: writes were closed for {closed_ms} ms");
     ensure!(report["result"] == "passed", "{}: {:#}", report["findings"]["gaps"], report["operation"]);
-    ensure!(time(copy, "ended_at_ms")? <= time("compare_records", "started_at_ms")?);
+    ensure!(time(&report, copy, "ended_at_ms")? <= time(&report, "compare_records", "started_at_ms")?);
     Ok(())
 }
