@@ -48,6 +48,14 @@ impl Repair {
         (!repair.damages.is_empty()).then_some(repair)
     }
 
+    /// Adds a partition whose topic has another id than the flow's position names. A rebuilt source has lost it too, even if the flow
+    /// did not select the topic when the damage was found.
+    pub fn add_replaced(&mut self, (topic, partition): &Place) {
+        if self.is_rebuilt {
+            self.damages.entry(topic.clone()).or_default().entry(*partition).or_insert(Damage::new(0, 0));
+        }
+    }
+
     /// What remains to be done for the other topics.
     pub fn without(mut self, is_repaired: impl Fn(&str) -> bool) -> Option<Self> {
         self.damages.retain(|topic, _| !is_repaired(topic));

@@ -115,7 +115,7 @@ impl Steps {
 
     /// Moves the flow's positions to where the source has lost records. Nobody may write for the flow meanwhile.
     pub(super) async fn finish_repair(&self) -> Result<(), NotDone> {
-        let Some(repair) = self.pending_repair()? else { return Ok(()) };
+        let Some(mut repair) = self.pending_repair()? else { return Ok(()) };
         let leg = self.leg(Direction::Forward).await?;
         let metadata = leg.source.refresh(None).await.map_err(|error| leg.source_failed(&error))?;
         let source_cluster_id = leg.source_id().await?;
@@ -123,6 +123,11 @@ impl Steps {
         let returned = self.leg(Direction::Back).await?.stored().await?;
         let (mut positions, mut written) = (Vec::new(), Vec::new());
         let (earlier, mut removed) = (leg.stored().await?, Vec::new());
+        for (place, position) in &earlier {
+            if metadata.topics.get(&place.0).is_some_and(|topic| topic.id != position.source_topic_id) {
+                repair.add_replaced(place);
+            }
+        }
         for (place, damage) in repair.places().filter(|((topic, _), _)| is_moved(topic)) {
             let topic_id = metadata.topics.get(&place.0).map(|topic| topic.id);
             let Some(source_topic_id) =
