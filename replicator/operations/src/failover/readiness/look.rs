@@ -130,6 +130,13 @@ impl Looker {
         };
         let is_shared =
             !context.control.configuration().worker_group.is_empty() || status.is_synced_elsewhere;
+        // A move has named the topics of such a flow, so a missing one was deleted, and is no mistake that a user could correct.
+        let selection = selection.map(|mut found| {
+            if is_split && context.control.is_derived(&flow.id()) {
+                found.missing_topics.clear();
+            }
+            found
+        });
         let has_handed_over = is_split && selection.as_ref().is_ok_and(|selection| !selection.has_topics);
         let problems = status.not_copied.iter().filter(|topic| topic.state.is_problem());
         Some(Facts {
