@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::topic_set::TopicSet;
+
 /// The last move of clients to the target.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -40,6 +42,12 @@ impl SwitchPoint {
     /// Whether this operation has stored its final point, after which applications may have written.
     pub fn is_final_for(&self, operation: &str) -> bool {
         self.operation == operation && !self.is_before_jump
+    }
+
+    /// Forgets the remote topics that are not `at_target`. Their clients have returned, and the next move may leave them out.
+    pub fn retain(&mut self, at_target: &TopicSet) {
+        self.ends.retain(|topic, _| at_target.contains(topic));
+        self.topic_ids.retain(|topic, _| at_target.contains(topic));
     }
 
     /// Whether the move is known to have left this topic out.

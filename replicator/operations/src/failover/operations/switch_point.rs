@@ -12,6 +12,7 @@ use super::outcome::NotDone;
 use super::progress::{Offsets, ends_at};
 use super::steps::Steps;
 use crate::failover::pair::SWITCH_POINT;
+use crate::failover::way_back::selection_of;
 
 impl Steps {
     /// Version 0.2.0 stored none, so nothing is known about its moves.
@@ -49,6 +50,14 @@ impl Steps {
             if asked.others_at_target() == TopicSet::NONE || self.context.control.is_derived(&self.id) {
                 self.forget_outdated_repair().await?;
                 point = SwitchPoint::at(asked.started_at_ms);
+            } else {
+                let flow = self.configured_flow()?;
+                let policy = selection_of(&flow).map_err(NotDone::lasting)?.policy;
+                point.retain(
+                    &asked
+                        .others_at_target()
+                        .renamed(|topic| policy.remote_topic(flow.name_of_source(), topic)),
+                );
             }
             match self.ends_of_moving_topics().await {
                 Ok(ends) => add_ends(&mut point, &self.cluster(Side::Target).await?, ends).await,
