@@ -1,7 +1,33 @@
-//! Chooses the operation that moves clients to a cluster. The rule is the same in both directions.
+//! Chooses the operation that moves clients to a cluster, and finds what a user must decide first. The rules are the same in both
+//! directions.
 
 use crate::active_side::ActiveRecord;
 use crate::operation::{OperationKind, Side};
+
+/// The state of the cluster that clients are to leave.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Origin {
+    #[default]
+    Unreachable,
+    /// A cluster with another id answers at its address.
+    Replaced,
+    /// It has kept its id, and lost its records.
+    Emptied,
+    Intact,
+}
+
+/// Why a move does not begin as it was asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Objection {
+    /// The user has not accepted that the destination lacks the origin's last records.
+    Loss,
+    /// Topics that have failed over to the destination have no copy yet.
+    NotCopiedBack,
+    /// Clients are at the destination, and the cluster that needs a copy does not answer.
+    CannotCopyBack,
+    /// This many records exist only at the destination.
+    Unsent(u64),
+}
 
 /// What is known about two clusters when somebody asks for a move from one to the other.
 #[derive(Clone, Copy, Debug, Default)]
@@ -11,13 +37,17 @@ pub struct Situation<'a> {
     pub record: Option<&'a ActiveRecord>,
     /// Clients are known never to have moved, and no flow copies to the destination.
     pub have_never_left: bool,
-    /// The cluster that clients are to leave answers.
-    pub is_origin_up: bool,
+    pub origin: Origin,
     pub is_operation_running: bool,
     /// A flow copies from the destination to the other cluster.
     pub is_destination_copied: bool,
     /// Clients are back at the source of the configured flow, and no failback has to settle their last stay at its target.
     pub is_at_rest: bool,
+    /// Single topics are at the destination, and a failover has taken some of them there.
+    pub has_failed_over_topics: bool,
+    /// The unsent records at the destination about which the user has not decided, if they have been counted.
+    pub undecided_records: Option<u64>,
+    pub accepts_loss: bool,
 }
 
 impl Situation<'_> {
@@ -35,11 +65,28 @@ impl Situation<'_> {
             record.source == destination
                 && (record.writes != Some(Side::Source) || !record.moved_topics.is_empty())
         });
-        Some(match (self.is_origin_up, have_left_it && !self.is_at_rest) {
+        Some(match (self.origin == Origin::Intact, have_left_it && !self.is_at_rest) {
             (false, _) => OperationKind::Failover,
             (true, true) => OperationKind::Failback,
             (true, false) => OperationKind::Promote,
         })
+    }
+
+    /// What keeps the chosen operation from beginning. A failback counts the unsent records itself, and so stops later if their
+    /// number is not known here.
+    pub fn objection_to(&self, kind: OperationKind) -> Option<Objection> {
+        match kind {
+            OperationKind::Failover => (!self.accepts_loss).then_some(Objection::Loss),
+            // Only a reverse looks for records that the source has lost, and a promote would start the reverse flow behind them.
+            OperationKind::Promote => (self.has_failed_over_topics && !self.is_destination_copied)
+                .then_some(Objection::NotCopiedBack),
+            OperationKind::Reverse => {
+                (self.origin == Origin::Unreachable).then_some(Objection::CannotCopyBack)
+            }
+            OperationKind::Failback => {
+                self.undecided_records.filter(|records| *records > 0).map(Objection::Unsent)
+            }
+        }
     }
 }
 
@@ -69,19 +116,46 @@ mod tests {
             ] {
                 let down = Situation { record, is_destination_copied: true, ..Situation::default() };
                 assert_eq!(
-                    Situation { is_origin_up: true, ..down }.operation_to(destination),
+                    Situation { origin: Origin::Intact, ..down }.operation_to(destination),
                     planned,
                     "{record:?}"
                 );
-                assert_eq!(down.operation_to(destination), unplanned, "{record:?}");
+                for origin in [Origin::Unreachable, Origin::Replaced, Origin::Emptied] {
+                    assert_eq!(
+                        Situation { origin, ..down }.operation_to(destination),
+                        unplanned,
+                        "{record:?}"
+                    );
+                }
             }
             let none = Situation::default();
             assert_eq!(Situation { record: Some(&moved), ..none }.operation_to(away), Some(Reverse));
             assert_eq!(Situation { have_never_left: true, ..none }.operation_to(home), None);
-            let at_rest = Situation { record: Some(&moved), is_origin_up: true, is_at_rest: true, ..none };
+            let at_rest =
+                Situation { record: Some(&moved), origin: Origin::Intact, is_at_rest: true, ..none };
             assert_eq!(at_rest.operation_to(home), Some(Promote));
             let interrupted = Situation { record: Some(&at_home), is_operation_running: true, ..none };
             assert_eq!(interrupted.operation_to(home), Some(Failover));
+        }
+    }
+
+    #[test]
+    fn a_move_waits_for_the_decisions_that_only_a_user_can_make() {
+        let down = Situation::default();
+        let split = Situation { origin: Origin::Intact, has_failed_over_topics: true, ..down };
+        for (situation, kind, expected) in [
+            (down, Failover, Some(Objection::Loss)),
+            (Situation { accepts_loss: true, ..down }, Failover, None),
+            (down, Reverse, Some(Objection::CannotCopyBack)),
+            (Situation { origin: Origin::Replaced, ..down }, Reverse, None),
+            (Situation { origin: Origin::Emptied, ..down }, Reverse, None),
+            (split, Promote, Some(Objection::NotCopiedBack)),
+            (Situation { is_destination_copied: true, ..split }, Promote, None),
+            (Situation { undecided_records: Some(3), ..split }, Failback, Some(Objection::Unsent(3))),
+            (Situation { undecided_records: Some(0), ..split }, Failback, None),
+            (split, Failback, None),
+        ] {
+            assert_eq!(situation.objection_to(kind), expected, "{kind:?} in {situation:?}");
         }
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::duty::CopyBack;
-use strait_failover::move_choice::Situation;
+use strait_failover::move_choice::{Objection, Origin, Situation};
 use strait_failover::operation::{Operation, OperationKind, Options, Unsent};
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_flow::clock::unix_ms;
@@ -73,34 +73,29 @@ impl FailoverOperations {
         };
         let (context, from, outbound) = (&self.context, &inbound.source, inbound.reversed().id());
         context.control.read_documents_at(&to, flow).await?;
-        let mut is_origin_up = context.answers(from).await;
-        // The first attempt fails if the connection was made to an earlier cluster at this address.
-        if is_origin_up && context.control.read_documents_at(from, flow).await.is_err() {
-            match context.control.read_documents_at(from, flow).await {
-                // A cluster that has lost its ACLs answers, but does not let Strait in.
-                Err(_) if accepts_loss => is_origin_up = false,
-                read => read?,
-            }
-        }
+        let is_origin_up = self.is_readable(from, flow, accepts_loss).await?;
         if is_origin_up {
             drop(timeout(REVERSE_LIMIT, self.await_own_reverse(&inbound)).await);
         }
         let (record, mut situation) = (context.active_record(&inbound).ok().flatten(), Situation::default());
         let record = self.as_seen_by(&topics, record);
-        situation.record = record.as_ref();
+        (situation.record, situation.accepts_loss) = (record.as_ref(), accepts_loss);
         situation.have_never_left = context.applied_flow(&inbound.id()).is_none()
             && context.active_record(&inbound.reversed()) == Ok(None);
-        let steps = Steps::watching(context.clone(), &inbound.id(), &TopicSet::ALL);
-        let is_replaced = is_origin_up && self.is_replaced(&steps, &inbound, situation.record).await;
-        let is_emptied = is_origin_up && !is_replaced && self.is_emptied(&steps).await;
-        situation.is_origin_up = is_origin_up && !is_replaced && !is_emptied;
+        if is_origin_up {
+            situation.origin = self.inspect_origin(&inbound, situation.record).await;
+        }
+        let (role, leaving) = (context.control.role(&outbound), context.control.role(&inbound.id()));
         situation.is_operation_running = self.running_of(&inbound).is_some();
         situation.is_destination_copied = self.is_copied_back(&inbound);
-        let role = context.control.role(&outbound);
         situation.is_at_rest = (role.is_settled_way_back() || role.derived.is_some() && !topics.is_empty())
             && self.is_copied_back(&inbound.reversed());
-        let kind = situation.operation_to(&to);
-        let kind = kind.ok_or_else(|| {
+        situation.has_failed_over_topics = leaving.has_unsent && leaving.split().is_some();
+        situation.undecided_records =
+            role.unsent_records.filter(|_| options.unsent == Unsent::Ask).and_then(|all| {
+                if topics.is_empty() { Some(all) } else { counted_in(context, &outbound, &topics) }
+            });
+        let kind = situation.operation_to(&to).ok_or_else(|| {
             OperationError::Undecided(format!("the clients of {flow} already work at {to}"))
         })?;
         if let Some(Operation { flow, kind, .. }) = self
@@ -110,40 +105,65 @@ impl FailoverOperations {
             return Err(OperationError::Running { flow, kind });
         }
         let flow = if kind == OperationKind::Failback { outbound } else { inbound.id() };
-        // Only a reverse looks for records that the source has lost, and a promote would start the reverse flow behind them.
-        let leaving = context.control.role(&inbound.id());
-        let has_unsettled_topics =
-            leaving.has_unsent && leaving.split().is_some() && !situation.is_destination_copied;
-        let refusal = match kind {
-            OperationKind::Failover if !accepts_loss && is_replaced => Some(format!(
+        let refusal = situation.objection_to(kind).map(|one| self.explain(one, situation.origin, &inbound));
+        let asked = Asked { kind, options, topics, is_drill: false, is_move: true, author };
+        Ok(Chosen { flow, asked, refusal: refusal.map(OperationError::Undecided) })
+    }
+
+    /// Words the objection to a move along the `inbound` flow.
+    fn explain(&self, objection: Objection, origin: Origin, inbound: &Flow) -> String {
+        let (flow, from, to) = (inbound.id(), &inbound.source, &inbound.target);
+        match (objection, origin) {
+            (Objection::Loss, Origin::Replaced) => format!(
                 "{from} has a new cluster id, so {to} would lack the records of the earlier cluster that Strait had not yet copied, and all \
                  records of the new one. Check the address of {from}. To move anyway, add --accept-loss"
-            )),
-            OperationKind::Failover if !accepts_loss && is_emptied => Some(format!(
+            ),
+            (Objection::Loss, Origin::Emptied) => format!(
                 "{from} shows Strait no records, so it has lost its data or Strait's permissions. {to} would lack the records that \
                  Strait had not yet copied. To move anyway, add --accept-loss"
-            )),
-            OperationKind::Failover if !accepts_loss => Some(format!(
+            ),
+            (Objection::Loss, _) => format!(
                 "{from} does not answer, so the records that it has accepted and Strait has not yet copied would be missing at {to} \
                  (estimate: {}). To move anyway, add --accept-loss",
                 self.estimated_loss(&flow)
-            )),
-            OperationKind::Promote if has_unsettled_topics => Some(format!(
+            ),
+            (Objection::NotCopiedBack, _) => format!(
                 "some topics have failed over to {to} and are not copied back yet; run `strait flow reverse {flow}` first"
-            )),
-            OperationKind::Reverse if !is_origin_up => Some(format!(
+            ),
+            (Objection::CannotCopyBack, _) => format!(
                 "clients already work at {to}, and Strait cannot copy back to {from} because it does not answer"
-            )),
-            OperationKind::Failback if options.unsent == Unsent::Ask => {
-                let unsent = role.unsent_records.and_then(|all| {
-                    if topics.is_empty() { Some(all) } else { counted_in(context, &flow, &topics) }
-                });
-                unsent.filter(|records| *records > 0).map(|records| undecided(records, &to))
-            }
-            _ => None,
-        };
-        let asked = Asked { kind, options, topics, is_drill: false, is_move: true, author };
-        Ok(Chosen { flow, asked, refusal: refusal.map(OperationError::Undecided) })
+            ),
+            (Objection::Unsent(records), _) => undecided(records, to),
+        }
+    }
+
+    /// Whether a cluster answers, and lets Strait read its documents.
+    async fn is_readable(&self, alias: &str, flow: &str, accepts_loss: bool) -> Result<bool, OperationError> {
+        let read = || self.context.control.read_documents_at(alias, flow);
+        if !self.context.answers(alias).await {
+            return Ok(false);
+        }
+        // The first attempt fails if the connection was made to an earlier cluster at this address.
+        if read().await.is_ok() {
+            return Ok(true);
+        }
+        match read().await {
+            // A cluster that has lost its ACLs answers, but does not let Strait in.
+            Err(_) if accepts_loss => Ok(false),
+            read => Ok(read.map(|()| true)?),
+        }
+    }
+
+    /// The state of a flow's source that answers.
+    async fn inspect_origin(&self, flow: &Flow, record: Option<&ActiveRecord>) -> Origin {
+        let steps = Steps::watching(self.context.clone(), &flow.id(), &TopicSet::ALL);
+        if self.is_replaced(&steps, flow, record).await {
+            Origin::Replaced
+        } else if self.is_emptied(&steps).await {
+            Origin::Emptied
+        } else {
+            Origin::Intact
+        }
     }
 
     /// Whether another cluster answers at the address of a flow's source than the one at which clients have worked.
