@@ -144,15 +144,18 @@ impl FailoverOperations {
     pub async fn check_deletable(&self, flow: &Flow, topic: Option<&str>) -> Result<(), ControlError> {
         let id = flow.id();
         self.context.control.read_documents_at(&flow.target, &id).await?;
-        let has_stayed =
-            self.context.active_record(flow).ok().flatten().zip(topic).is_some_and(|(record, topic)| {
-                record.flow() == id && record.sides_of(topic).0 == Some(Side::Source)
-            });
+        let record = self.context.active_record(flow).ok().flatten();
+        let has_stayed = record.as_ref().zip(topic).is_some_and(|(record, topic)| {
+            record.flow() == id && record.sides_of(topic).0 == Some(Side::Source)
+        });
         if has_stayed && !self.runs(flow) || !self.is_failed_over(flow)? {
             return Ok(());
         }
+        let (moved, home) =
+            record.map_or((id.clone(), flow.source.clone()), |record| (record.flow(), record.source));
         Err(ControlError::Conflict(format!(
-            "the clients of {id} are failed over, so its remote topics may hold records that exist nowhere else; fail back first"
+            "the clients of {moved} are failed over, so the remote topics of {id} may hold records that exist nowhere else; fail back \
+             first with `strait move {moved} --to {home}`"
         )))
     }
 
