@@ -12,7 +12,7 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::flow::Direction::{ToSource, ToTarget};
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place};
+use super::progress::{Leg, Offsets, Place, ends_at};
 use super::steps::Steps;
 
 /// Divides each partition, and enters the offsets that the target will never get into the ledger and the report.
@@ -29,6 +29,8 @@ pub(super) async fn account(
     let (opposite, opened) = (steps.context.applied_flow(&leg.flow.reversed().id()), steps.switch_point()?);
     let is_way_back = steps.context.control.is_derived(id);
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
+    let readable =
+        if is_way_back && opened.is_unplanned { readable_ends(leg).await? } else { Offsets::new() };
     let (mut found, mut ended_refills) = (BTreeMap::new(), Vec::new());
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
@@ -51,7 +53,9 @@ pub(super) async fn account(
                 sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
             opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
         });
-        facts.remote_end = sent.and_then(|at| at.lost_at_target()).into_iter().chain(opened_at).min();
+        let readable_until = opened_at.and(readable.get(&remote).copied());
+        facts.remote_end =
+            [sent.and_then(|at| at.lost_at_target()), opened_at, readable_until].into_iter().flatten().min();
         let kept_until = match facts.remote_loss() {
             Some(end) => counterpart(steps, &place, &remote, end).await?,
             None => None,
@@ -83,6 +87,13 @@ pub(super) async fn account(
     }
     leg.store_positions(ended_refills).await?;
     Ok(found)
+}
+
+/// Where consumers stop in the remote partitions. A log that has lost a commit marker has also lost the records of that transaction,
+/// because it can only be aborted.
+async fn readable_ends(leg: &Leg) -> Result<Offsets, NotDone> {
+    let topics = Vec::from_iter(leg.topics().await?.iter().map(|topic| leg.remote_topic(topic)));
+    ends_at(&leg.target, &leg.flow.target, &topics, leg.flow.isolation.into()).await
 }
 
 /// The source offset for an offset of the target, by the maps of both flows.
