@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use strait_failover::operation::{Direction, Operation, OperationKind, OperationState, Side, Step};
 use strait_failover::report::Findings;
+use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
 
 use super::age_limits;
@@ -13,7 +14,6 @@ use super::progress::Offsets;
 use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
-
 use super::{FailoverOperations, acl_changes, settle, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
@@ -87,6 +87,12 @@ impl Steps {
         findings.readiness = with.readiness.latest(&id);
         if self.asked.kind == OperationKind::Failover {
             self.note_stopped_partitions(findings);
+            if !self.asked.flow_ran && self.context.control.role(&flow.reversed().id()).has_unsent {
+                let Flow { source, target, .. } = &flow;
+                findings.note(format!(
+                    "Strait has not checked whether {target} lost records before clients left it; the next reverse compares it with {source}"
+                ));
+            }
         }
         for doubt in Surroundings::of(with, &flow, self.asked.kind).doubts() {
             findings.note(doubt);
