@@ -90,6 +90,12 @@ pub fn has_writer(acls: &BTreeSet<TopicAcl>, topic: &str) -> bool {
     acls.iter().any(|acl| lets_write(acl) && acl.topics.matches(topic))
 }
 
+/// The topics that an ACL for writers names in full, whether or not they exist.
+pub fn writable_names(acls: &BTreeSet<TopicAcl>) -> BTreeSet<String> {
+    let literal = acls.iter().filter(|acl| lets_write(acl) && acl.topics.prefix().is_none());
+    literal.map(|acl| acl.topics.name.clone()).collect()
+}
+
 fn lets_write(acl: &TopicAcl) -> bool {
     acl.permission == Permission::Allow && acl.operation.grants(Operation::WRITE)
 }
@@ -164,6 +170,18 @@ mod tests {
         let closing = close(&BTreeSet::from([everybody]), &topics, &[]);
         assert_eq!(closing.open_to_everybody, BTreeSet::from(["orders".to_owned()]));
         assert_eq!(closing.deny, BTreeSet::new());
+    }
+
+    #[test]
+    fn only_a_literal_acl_for_writers_names_a_topic() {
+        let acls = [
+            (TopicPattern::literal("orders"), Operation::ALL),
+            (TopicPattern::literal("prices"), Operation::READ),
+            (TopicPattern::literal("*"), Operation::WRITE),
+            (TopicPattern::prefixed("audit"), Operation::WRITE),
+        ];
+        let acls = acls.map(|(topics, operation)| acl(topics, "User:shop", operation, Permission::Allow));
+        assert_eq!(writable_names(&acls.into()), BTreeSet::from(["orders".to_owned()]));
     }
 
     #[test]

@@ -54,7 +54,8 @@ impl CreatedAcls {
                 && !steps.asked.already_moved.is_empty()
                 && steps.asked.kind == OperationKind::Promote
         {
-            let topics = BTreeSet::from_iter(steps.topics_at(side).await?);
+            let names = made.iter().map(|acl| acl.topics.name.clone()).collect();
+            let topics = BTreeSet::from_iter(steps.topics_with_absent(side, &names).await?);
             made.retain(|acl| acl.topics.prefix().is_none() && topics.contains(&acl.topics.name));
         }
         let statuses = steps.context.status.cluster_statuses();

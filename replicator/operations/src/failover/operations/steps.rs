@@ -190,10 +190,25 @@ impl Steps {
 
     /// The topics that applications write to at a side. The source is asked only for its own.
     pub(super) async fn topics_at(&self, side: Side) -> Result<Vec<String>, NotDone> {
+        self.topics_with_absent(side, &BTreeSet::new()).await
+    }
+
+    /// The same, and those of the `names` that would be among them if somebody created such a topic.
+    pub(super) async fn topics_with_absent(
+        &self,
+        side: Side,
+        names: &BTreeSet<String>,
+    ) -> Result<Vec<String>, NotDone> {
         let (alias, cluster) = (self.alias(side)?, self.cluster(side).await?);
         let metadata = cluster.refresh(None).await.map_err(|error| NotDone::at_cluster(&alias, &error))?;
         let outgoing = selection_of(&self.flow_of(side.outgoing()).await?)?;
         let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
+        let absent = names.iter().filter(|name| !metadata.topics.contains_key(*name));
+        topics.extend(
+            absent
+                .filter(|name| outgoing.selects(name).is_selected() && outgoing.is_of_applications(name))
+                .cloned(),
+        );
         // The reverse flow creates a topic again that the source has deleted, so that one is closed too.
         let copied = self.copied_by(&self.flow()?).await?.into_iter();
         topics.extend(copied.map(|(topic, remote)| if side == Side::Source { topic } else { remote }));

@@ -41,7 +41,8 @@ pub(super) async fn close(steps: &Steps, side: Side, findings: &mut Findings) ->
         steps.note_revoked(granted.into_iter()).await?;
     }
     let revoked = made.delete(|acl| acl.permission == Permission::Allow).await?;
-    let topics = steps.topics_at(side).await?;
+    // An ACL outlives its topic, and the copy back creates that topic if applications begin to use it at the other side.
+    let topics = steps.topics_with_absent(side, &permissions::writable_names(&known)).await?;
     let configuration = steps.context.control.configuration();
     let own = Vec::from_iter(likely_own_principal(&configuration, alias).await);
     let closing = permissions::close(&known, &topics, &own);
