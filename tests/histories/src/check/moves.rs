@@ -57,12 +57,17 @@ impl BeforeMove {
     }
 
     pub(crate) fn check_refusal(&self, reason: &str) -> Option<Failure> {
-        (self.should_pass || self.should_take_topics && reason.contains("expected no topics")).then(|| {
-            Failure::new(
-                Symptom::HealthyMoveFailed,
-                format!("the {} was refused: {reason}", self.asked.operation),
-            )
-        })
+        // Readiness fails until a drill that the operator has aborted is repeated.
+        let is_advised = reason.contains("is not ready: drill: ")
+            && reason.contains("aborted: by ")
+            && !reason.contains("same_offsets: ");
+        (self.should_pass && !is_advised || self.should_take_topics && reason.contains("expected no topics"))
+            .then(|| {
+                Failure::new(
+                    Symptom::HealthyMoveFailed,
+                    format!("the {} was refused: {reason}", self.asked.operation),
+                )
+            })
     }
 
     pub(crate) fn check_report(&self, facts: &Facts, report: &Report) -> Vec<Failure> {
