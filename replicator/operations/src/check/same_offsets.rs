@@ -28,7 +28,7 @@ pub(super) async fn check(
         let (source, target) =
             (Cluster::connect(clusters[0].clone()).await?, Cluster::connect(clusters[1].clone()).await?);
         let scratch = scratch_topic(&format!("check of {}", flow.id()));
-        let abilities = probe(&target, &scratch, flow.replication_factor, padding_codec(flow)).await;
+        let abilities = probe(&target, &scratch, flow.replication_factor, padding_codec(flow)).await?;
         let translated = translated_topics(flow, &target, &topics).await;
         Ok::<_, ClientError>((abilities, translated, needs(&source, &target, &topics).await?))
     };

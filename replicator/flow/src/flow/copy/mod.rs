@@ -206,7 +206,7 @@ enum Event {
     Produced(i32, usize, Result<ProduceResponse, ConnectionError>),
     RoundConnected(i32, Result<Connection, ConnectionError>),
     Round(i32, rounds::RoundEnded),
-    Probed(Abilities),
+    Probed(Result<Abilities, ClientError>),
     /// Partitions with the offset at which the target no longer has a copy.
     CopiesRemoved(Vec<(usize, i64)>),
     /// Something can start that waited for its time.
@@ -495,7 +495,7 @@ impl CopyTask {
             Event::Produced(id, pipeline, result) => self.on_produced(id, pipeline, result),
             Event::RoundConnected(id, opened) => self.on_round_connected(id, opened),
             Event::Round(id, ended) => self.on_round(id, ended),
-            Event::Probed(abilities) => self.on_probed(abilities),
+            Event::Probed(probed) => self.on_probed(probed),
             Event::CopiesRemoved(removed) => self.on_copies_removed(removed),
             Event::Timer => {}
             Event::SettingsChanged => self.follow_settings(),

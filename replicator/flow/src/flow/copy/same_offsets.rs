@@ -2,10 +2,12 @@
 //! log cleaner to remove copies, and reports late records.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use strait_client::ClientError;
 use strait_replicator_core::copy::{Abilities, AtTarget, PartitionState, SameOffsetRules, StateName};
 use strait_wire::batch::Compression;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tracing::{debug, error, info};
 
 use super::losses::stored_record;
@@ -18,6 +20,8 @@ use crate::status::{PartitionStatus, SameOffsetsStatus};
 
 /// Ticks between two probes while a partition lacks an ability.
 const PROBE_TICKS: u64 = 150;
+/// The pause after a probe that did not reach the target.
+const AFTER_FAILED_PROBE: Duration = Duration::from_secs(1);
 /// Ticks between two looks for copies at the target.
 const COPIES_TICKS: u64 = 30;
 /// Ticks between two attempts to roll the segment with the last copy. The broker logs each one as a refused batch.
@@ -65,16 +69,23 @@ impl CopyTask {
             let (target, flow) = (self.context.target.clone(), &self.context.flow);
             let topic = scratch_topic(&self.context.route.transactional_id(&self.context.shard));
             let (factor, codec) = (flow.replication_factor, padding_codec(flow));
-            self.events
-                .push(Box::pin(async move { Event::Probed(probe(&target, &topic, factor, codec).await) }));
+            self.events.push(Box::pin(async move {
+                let probed = probe(&target, &topic, factor, codec).await;
+                if probed.is_err() {
+                    sleep(AFTER_FAILED_PROBE).await;
+                }
+                Event::Probed(probed)
+            }));
         }
         if self.is_due(COPIES_TICKS) && !self.same_offsets.is_looking_for_copies {
             self.look_for_copies();
         }
     }
 
-    pub(super) fn on_probed(&mut self, abilities: Abilities) {
+    pub(super) fn on_probed(&mut self, probed: Result<Abilities, ClientError>) {
         self.same_offsets.is_probing = false;
+        // The flow's status already shows that the target is unreachable.
+        let Ok(abilities) = probed else { return };
         if self.same_offsets.abilities.as_deref() == Some(&abilities) {
             return;
         }

@@ -3,7 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use strait_client::{Cluster, Connection, ConnectionError, ListOffsetsAt, NewTopic};
+use strait_client::{ClientError, Cluster, Connection, ConnectionError, ListOffsetsAt, NewTopic};
 use strait_replicator_core::copy::{Abilities, Identity, Outgoing, Round, RoundOutcome, filler_batch};
 use strait_wire::batch::{Compression, Stamp};
 use strait_wire::error_code::ErrorCode;
@@ -31,11 +31,20 @@ pub fn scratch_topic(owner: &str) -> String {
     format!("__strait_scratch_{:08x}", hasher.finish() as u32)
 }
 
-/// Creates the scratch topic, tries each ability and deletes the topic. An ability that could not be tried counts as missing.
-pub async fn probe(target: &Cluster, topic: &str, replication_factor: i16, codec: Compression) -> Abilities {
+/// Creates the scratch topic, tries each ability and deletes the topic. An ability that could not be tried counts as missing, unless
+/// the target is unreachable, which is an error.
+pub async fn probe(
+    target: &Cluster,
+    topic: &str,
+    replication_factor: i16,
+    codec: Compression,
+) -> Result<Abilities, ClientError> {
     let tried = timeout(LIMIT, try_each(target, topic, replication_factor, codec)).await;
     let deleted = timeout(LIMIT, target.delete_topics(&[topic.to_owned()])).await;
     let tried = tried.unwrap_or_else(|_| Err(format!("the target did not answer within {LIMIT:?}")));
+    if tried.as_ref() != Ok(&Abilities::ALL) {
+        target.refresh(Some(&[])).await?;
+    }
     let is_deleted =
         deleted.is_ok_and(|results| results.is_ok_and(|results| results.iter().all(|(_, one)| one.is_ok())));
     if tried.is_ok() && !is_deleted {
@@ -44,7 +53,7 @@ pub async fn probe(target: &Cluster, topic: &str, replication_factor: i16, codec
             "failed to delete Strait's temporary test topic at the target; delete it when convenient"
         );
     }
-    tried.unwrap_or_else(|reason| {
+    Ok(tried.unwrap_or_else(|reason| {
         let reason = format!("the test on the temporary topic {topic} could not be run: {reason}");
         Abilities {
             fillers: Err(reason.clone()),
@@ -52,7 +61,7 @@ pub async fn probe(target: &Cluster, topic: &str, replication_factor: i16, codec
             closes_on_refusal: false,
             refuses_negative_epochs: false,
         }
-    })
+    }))
 }
 
 async fn try_each(
