@@ -77,16 +77,17 @@ impl<'a> Search<'a> {
             Some(kept) => self.behind_last_kept(place, kept.offset).await?,
             None => (lost_from == 0).then_some(0),
         };
-        let mut refill_from = [copied, returned.exact(), behind_copy].into_iter().flatten().min().ok_or_else(|| {
+        let mapped = [copied, returned.exact(), behind_copy].into_iter().flatten().min();
+        let is_exact = behind_copy.is_some() || mapped.is_some() && returned.exact() == mapped;
+        let searched =
+            if is_exact { None } else { self.behind_last_returned(place, kept, mapped.unwrap_or(0)).await? };
+        let refill_from = searched.or(mapped).ok_or_else(|| {
             NotDone::lasting(format!(
                 "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
                  to restore it completely, rebuild the source and run `strait flow reverse` again",
                 place.0, place.1
             ))
         })?;
-        if behind_copy.is_none() && returned.exact() != Some(refill_from) {
-            refill_from = self.behind_last_returned(place, kept, refill_from).await?.unwrap_or(refill_from);
-        }
         Ok(Some(Damage::new(lost_from, refill_from.max(self.target_start(place).await?))))
     }
 
