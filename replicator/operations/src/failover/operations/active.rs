@@ -256,8 +256,15 @@ impl FailoverOperations {
         }
         let (Flow { source, target, .. }, copies_back) = (flow, self.is_copied_back(flow));
         let is_move = self.stored(&id).is_some_and(|operation| operation.is_move);
+        let is_reversing =
+            self.running_of(flow).is_some_and(|running| running.kind == OperationKind::Reverse);
         let next_step = match (is_failed_over, copies_back, is_move) {
             (false, ..) => format!("nothing to do; the next move to {source} resumes this flow"),
+            (true, false, _) if is_reversing => {
+                format!(
+                    "Strait is bringing {source} up to date; `strait flow operation {id}` shows what it is waiting for"
+                )
+            }
             (true, true, true) if let Some(records @ 1..) = self.context.control.role(&id).unsent_records => {
                 format!(
                     "{records} records exist only at {source} and wait for your decision; to move clients there, run \
