@@ -417,6 +417,11 @@ impl Facts {
             && record.destroyed_at.contains(&record.log.site)
         {
             record.stay = self.stay;
+            // If clients have left meanwhile, it is as stray as the later records of its producer.
+            if self.topics[&record.topic].producers_at != record.log.site {
+                record.is_optional = true;
+                self.circumstances.insert(Circumstance::StrayWrite);
+            }
         }
         (record.offset, record.fate) = (Some(offset), fate);
         if fate == Fate::Acknowledged {
