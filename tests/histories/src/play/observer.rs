@@ -280,9 +280,10 @@ async fn follow_settings(rest: &Rest, facts: &RefCell<Facts>, pair: Pair) -> Res
     let Some(flow) = facts.setup.flows.iter_mut().find(|flow| flow.pair == pair) else { return Ok(()) };
     flow.naming = serde_json::from_value::<Naming>(value("rename"))?;
     flow.delivery = serde_json::from_value::<Delivery>(value("delivery"))?;
-    if flow.offsets != Offsets::SameByTopic {
-        flow.offsets = serde_json::from_value(value("offsets"))?;
-    }
+    flow.offsets = match value("topic_settings")[0]["offsets"] == "same" {
+        true => Offsets::SameByTopic,
+        false => serde_json::from_value(value("offsets"))?,
+    };
     facts.circumstances.extend(flow.keeps_offsets().then_some(Circumstance::SameOffsets));
     facts.mistyped.retain(|mistyped| {
         *mistyped != pair || value("topics").to_string().contains(crate::history::MISTYPED_PATTERN)

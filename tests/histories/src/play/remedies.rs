@@ -16,7 +16,9 @@ use super::operations::run_move;
 use super::stage::Stage;
 use super::topic_commands::change_topic;
 use crate::check::{Circumstance, Failure, FlowStatus, Symptom, check_stop, is_second_path};
-use crate::history::{Command, Disk, Move, Operation, Pair, Process, Signal, Topic, TopicCommand, Unsent};
+use crate::history::{
+    Command, Disk, Flow, Move, Offsets, Operation, Pair, Process, Signal, Topic, TopicCommand, Unsent,
+};
 
 /// The states in which a partition waits for a person.
 const STOPPED: [&str; 6] = ["retention_gap", "recreated", "truncated", "diverged", "refused", "shifted"];
@@ -172,7 +174,8 @@ impl Remedies {
         let details =
             Vec::from_iter(stage.facts().status.partitions.iter().map(|(_, one)| one.detail.clone()));
         let mut texts = [&summary].into_iter().chain(&details);
-        let words = texts.find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
+        let words =
+            texts.clone().find_map(|text| quoted_command(text, "strait flow update ")).unwrap_or_default();
         let Some((flow, settings)) = words.split_first() else { return false };
         let settings = Vec::from_iter(settings.iter().filter_map(|setting| setting.split_once('=')));
         if settings.is_empty()
@@ -180,6 +183,9 @@ impl Remedies {
             || self.attempt(words.join(" ")) != Some(false)
         {
             return false;
+        }
+        if texts.any(|text| text.contains("remove `offsets` from `topic_settings`")) {
+            remove_offsets_from_tables(stage, flow).await;
         }
         update(stage, flow, &settings).await;
         stage.note(Circumstance::Edit);
@@ -317,6 +323,14 @@ async fn abort_open_transactions(admin: &Cluster, place: TopicPartition) -> Resu
     });
     broker.call(&WriteTxnMarkersRequest { markers: markers.collect() }).await?;
     Ok(())
+}
+
+async fn remove_offsets_from_tables(stage: &mut Stage, id: &str) {
+    let Some(flow) = Pair::parse(id).and_then(|pair| stage.facts().setup.flow(pair).copied()) else { return };
+    let keys = Flow { offsets: Offsets::Translated, ..flow }.keys();
+    let tables = keys.get("topic_settings").cloned().unwrap_or_else(|| json!([]));
+    stage.tell(format_args!("$ strait flow update {id} 'topic_settings={tables}'"));
+    drop(stage.call(Method::PATCH, &format!("flows/{id}"), json!({ "topic_settings": tables })).await);
 }
 
 async fn update(stage: &mut Stage, flow: &str, settings: &[(&str, &str)]) {
