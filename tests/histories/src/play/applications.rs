@@ -18,6 +18,8 @@ use crate::history::{
 use crate::world::daemon_principal;
 
 const READ_AND_WRITE: &[i8] = &[acl::READ, acl::WRITE];
+/// Strait begins to watch a cluster for stray writes within this time after it answers again.
+const FIRST_LOOK: Duration = Duration::from_secs(8);
 
 /// The sessions that outlast their steps.
 #[derive(Default)]
@@ -105,7 +107,12 @@ impl Applications {
             (Err(error), _) => stage.tell_result(format_args!("The producer failed: {error}")),
             (Ok(()), Some(flow)) if write.records != Records::Aborted => {
                 stage.note(Circumstance::StrayWrite);
-                stage.facts().strayed.insert(flow);
+                let mut facts = stage.facts();
+                // Before Strait has seen the cluster again, a record with an old timestamp looks like an unsent one.
+                let looks_unsent = write.records == Records::Old
+                    && facts.has(Circumstance::Failover)
+                    && !facts.reachable.has_lasted(FIRST_LOOK, facts.now);
+                facts.strayed.extend((!looks_unsent).then_some(flow));
             }
             _ => {}
         }
