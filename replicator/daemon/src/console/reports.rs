@@ -27,8 +27,7 @@ pub(super) fn clients(failover: &Failover, flow: &FlowStatus) -> view::Clients {
 }
 
 fn progress(operation: &Operation) -> Progress {
-    let Operation { kind, options, steps: begun, .. } = operation;
-    let steps = if operation.is_drill { kind.drill_steps(*options) } else { kind.steps(*options) };
+    let (Operation { kind, steps: begun, .. }, steps) = (operation, operation.planned_steps());
     Progress {
         kind: kind.as_str(),
         state: operation.state.as_str(),

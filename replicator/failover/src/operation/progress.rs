@@ -220,6 +220,20 @@ impl Operation {
         [Side::Source, Side::Target].into_iter().find(|side| self.is_open(*side))
     }
 
+    /// All steps of the operation, in their order.
+    pub fn planned_steps(&self) -> Vec<Step> {
+        if self.is_drill { self.kind.drill_steps(self.options) } else { self.kind.steps(self.options) }
+    }
+
+    /// Whether this is a planned move, and `step` is the last one before it closes the side that clients leave.
+    pub fn closes_after(&self, step: Step) -> bool {
+        let is_planned = matches!(self.kind, OperationKind::Promote | OperationKind::Failback);
+        let next = self.planned_steps().into_iter().skip_while(|one| *one != step).nth(1);
+        is_planned
+            && self.state == OperationState::Running
+            && next.and_then(Step::opens) == Some((self.kind.leaves(), false))
+    }
+
     /// What is to be done next.
     pub fn next(&self) -> Next {
         match self.state {
@@ -227,11 +241,7 @@ impl Operation {
                 Next::Nothing
             }
             OperationState::Running => {
-                let steps = match self.is_drill {
-                    true => self.kind.drill_steps(self.options),
-                    false => self.kind.steps(self.options),
-                };
-                let next = steps.into_iter().find(|step| !self.has_finished(*step));
+                let next = self.planned_steps().into_iter().find(|step| !self.has_finished(*step));
                 next.map_or(Next::Nothing, Next::Do)
             }
             OperationState::Aborting => {

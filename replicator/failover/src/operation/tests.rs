@@ -213,3 +213,18 @@ fn producers_are_sent_to_a_side_only_once_it_has_been_opened() {
     operation.finish(String::new(), true, 2);
     assert!(!operation.is_yet_to_open(Side::Target));
 }
+
+#[test]
+fn only_a_planned_move_prepares_the_closing_of_the_side_that_clients_leave() {
+    for (kind, is_drill, expected) in [
+        (OperationKind::Promote, false, Some(Step::PauseReverse)),
+        (OperationKind::Failback, false, Some(Step::CatchUpBack)),
+        (OperationKind::Failback, true, Some(Step::CopyCanary)),
+        (OperationKind::Failover, false, None),
+        (OperationKind::Reverse, false, None),
+    ] {
+        let operation = Operation { is_drill, ..operation(kind) };
+        let preparing = Step::VARIANTS.iter().copied().filter(|step| operation.closes_after(*step));
+        assert_eq!(Vec::from_iter(preparing), Vec::from_iter(expected), "{kind:?}");
+    }
+}

@@ -25,28 +25,16 @@ impl Steps {
     pub(super) async fn await_quiet(&self, direction: Direction, operation: &Operation) -> Tried {
         let (leg, quiet) = (self.leg(direction).await?, Duration::from_millis(operation.options.quiet_ms));
         let topics = leg.topics().await?;
+        let before = leg.ends(&topics, IsolationLevel::ReadUncommitted).await?;
+        let (readers, watched) = tokio::join!(
+            Box::pin(self.readers_at(operation.kind.leaves())),
+            watch_ends(&leg, &topics, &before, quiet)
+        );
         // A later step tells by these offsets which groups without members are still reading.
-        for reader in self.readers_at(operation.kind.leaves()).await? {
+        for reader in readers? {
             self.group_progress.is_reading(&reader);
         }
-        let (since, mut before) = (Instant::now(), leg.ends(&topics, IsolationLevel::ReadUncommitted).await?);
-        while since.elapsed() < quiet {
-            tokio::time::sleep(LOOK_INTERVAL.min(quiet)).await;
-            let ends = leg.ends(&topics, IsolationLevel::ReadUncommitted).await?;
-            let grown: Offsets = ends
-                .iter()
-                .filter(|(place, end)| before.get(*place) != Some(*end))
-                .map(|(place, end)| (place.clone(), end - before.get(place).copied().unwrap_or(0)))
-                .collect();
-            if !grown.is_empty() {
-                return Err(NotDone::not_yet(format!(
-                    "producers are still writing to {}: {}; stop them",
-                    leg.flow.source,
-                    named(&grown)
-                )));
-            }
-            before = ends;
-        }
+        watched?;
         let committed = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
         let open: Offsets = before
             .iter()
@@ -70,10 +58,14 @@ impl Steps {
         let ends = leg.ends_to_copy().await?;
         let behind = leg.behind(&self.context, &ends).await?;
         if behind.is_empty() {
-            leg.check_nothing_is_hidden().await?;
-            leg.check_source_kept_log(&ends).await?;
-            leg.check_padded(&ends).await?;
-            leg.check_target_kept_copy(&self.context).await?;
+            // Producers are waiting, and checks that run together share their reads of the state topic.
+            let (listed, kept_log, padded, kept_copy) = tokio::join!(
+                leg.check_nothing_is_hidden(),
+                leg.check_source_kept_log(&ends),
+                leg.check_padded(&ends),
+                leg.check_target_kept_copy(&self.context)
+            );
+            listed.and(kept_log).and(padded).and(kept_copy)?;
             return unchanged(format!(
                 "the copy has reached the end of {}",
                 counted(ends.len(), "partition")
@@ -161,6 +153,28 @@ impl Steps {
             }
         }
     }
+}
+
+/// Fails as soon as a partition ends elsewhere than `before`, until the `quiet` time has passed.
+async fn watch_ends(leg: &Leg, topics: &[String], before: &Offsets, quiet: Duration) -> Result<(), NotDone> {
+    let since = Instant::now();
+    while since.elapsed() < quiet {
+        tokio::time::sleep(LOOK_INTERVAL.min(quiet)).await;
+        let ends = leg.ends(topics, IsolationLevel::ReadUncommitted).await?;
+        let grown: Offsets = ends
+            .iter()
+            .filter(|(place, end)| before.get(*place) != Some(*end))
+            .map(|(place, end)| (place.clone(), end - before.get(place).copied().unwrap_or(0)))
+            .collect();
+        if !grown.is_empty() {
+            return Err(NotDone::not_yet(format!(
+                "producers are still writing to {}: {}; stop them",
+                leg.flow.source,
+                named(&grown)
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// The reverse flow never adds partitions to an original topic, because that changes the partition of each key.

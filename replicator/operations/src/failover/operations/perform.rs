@@ -9,17 +9,20 @@ use tokio::time::timeout;
 
 use super::age_limits;
 use super::deleted_topics;
+use super::grants::Needs;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Offsets;
 use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
-use super::{FailoverOperations, acl_changes, settle, unsent, writes};
+use super::{FailoverOperations, acl_changes, producer_ids, settle, unsent, writes};
 
 /// How long a failover waits for something that it can do without.
 const SHORT_LIMIT: Duration = Duration::from_secs(1);
 /// The same for a check without which the failover is incomplete.
 const CHECK_LIMIT: Duration = Duration::from_secs(5);
+/// How long a planned move prepares before it closes a side. Every attempt of a step has at least this much time to spare.
+const PREPARATION_LIMIT: Duration = Duration::from_secs(8);
 
 impl Steps {
     pub(super) async fn perform(
@@ -34,7 +37,7 @@ impl Steps {
         if step == Step::CloseSource && operation.kind != OperationKind::Failover {
             self.restore_selection().await?;
         }
-        match step {
+        let done = match step {
             Step::Check => self.check(with, findings),
             Step::CloseSource => self.close(Side::Source, operation, findings).await,
             Step::CloseTarget => self.close(Side::Target, operation, findings).await,
@@ -77,7 +80,36 @@ impl Steps {
             Step::CountUnsent => unsent::count(self, findings).await,
             Step::SettleUnsent if left == Side::Source => settle::settle_waiting(self, findings).await,
             Step::SettleUnsent => settle::settle(self, findings).await,
+        }?;
+        if operation.closes_after(step) {
+            // The closing step repeats whatever fails here, and reports the error.
+            drop(timeout(PREPARATION_LIMIT, Box::pin(self.prepare_move(findings))).await);
         }
+        Ok(done)
+    }
+
+    /// Does ahead of time what would otherwise keep the producers waiting.
+    async fn prepare_move(&self, findings: &mut Findings) -> Result<(), NotDone> {
+        let left = self.asked.kind.leaves();
+        self.restore_selection().await?;
+        let needs = self.read_permissions(left, findings).await?;
+        producer_ids::use_up(&self.cluster(left.other()).await?, &needs.producer_id_blocks)
+            .await
+            .map_err(NotDone::not_yet)
+    }
+
+    /// Reads and stores the ACLs of the side that clients leave, before closing that side changes them. Each part is done only once.
+    async fn read_permissions(&self, side: Side, findings: &mut Findings) -> Result<Needs, NotDone> {
+        let flow = self.configured_flow()?;
+        let outgoing =
+            if side == Side::Source { Some(flow) } else { self.context.applied_flow(&flow.reversed().id()) };
+        if let Some(flow) = outgoing {
+            self.last_acl_sync
+                .get_or_init(|| acl_changes::sync_once_more(&self.context, &flow, findings))
+                .await;
+        }
+        acl_changes::note_departure(self, side, findings).await?;
+        Ok(self.needs_at_destination().await?.1)
     }
 
     /// Notes the readiness of the direction in which clients move.
@@ -198,17 +230,7 @@ impl Steps {
 
     async fn close(&self, side: Side, operation: &Operation, findings: &mut Findings) -> Tried {
         if side == operation.kind.leaves() && operation.kind != OperationKind::Failover {
-            let flow = self.configured_flow()?;
-            let outgoing = if side == Side::Source {
-                Some(flow)
-            } else {
-                self.context.applied_flow(&flow.reversed().id())
-            };
-            if let Some(flow) = outgoing {
-                acl_changes::sync_once_more(&self.context, &flow, findings).await;
-            }
-            acl_changes::note_departure(self, side, findings).await?;
-            self.needs_at_destination().await?;
+            self.read_permissions(side, findings).await?;
         }
         let closed = self.close_cluster(side, operation, findings).await?;
         with_schemas(closed, self.close_schemas(side, operation, findings).await)

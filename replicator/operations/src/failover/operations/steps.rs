@@ -35,6 +35,8 @@ pub(super) struct Steps {
     identified: [OnceCell<()>; 2],
     /// By alias.
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
+    /// Set once a planned move has had the ACLs synced for the last time.
+    pub(super) last_acl_sync: OnceCell<()>,
     pub(super) liveness: OwnerLiveness,
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
@@ -50,6 +52,7 @@ impl Steps {
             clusters: Mutex::default(),
             identified: Default::default(),
             states: std::sync::Mutex::default(),
+            last_acl_sync: OnceCell::new(),
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),
