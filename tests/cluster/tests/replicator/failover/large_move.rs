@@ -1,6 +1,7 @@
 //! Planned moves and a failover of 5,000 partitions and 1,000 groups between clusters that are 150 ms apart. The daemon runs next to
 //! west. The test prints how long each step took.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -45,11 +46,11 @@ fn thousands_of_partitions_move_to_a_far_cluster_and_back() -> Result<()> {
     })?;
 
     move_clients(&mut strait, "west", ["close_source", "open_target", "run_reverse"])?;
-    check_groups(&west, &topics, 2)?;
+    check_groups(&west, &topics, 2..=2)?;
     write(&west, &topics)?;
     commit(&west, &topics, 6)?;
     move_clients(&mut strait, "east", ["close_target", "open_source", "run_flow"])?;
-    check_groups(&east, &topics, 6)?;
+    check_groups(&east, &topics, 6..=6)?;
     for (kafka, name) in topics.iter().flat_map(|name| [(&east, name), (&west, name)]) {
         ensure!(
             topic::ends(kafka, name)?.into_values().all(|end| end.unsigned_abs() == 2 * RECORDS),
@@ -73,7 +74,8 @@ fn fail_over_and_return(
     write(east, topics)?;
     commit(east, topics, 10)?;
     operate(strait, "failover", &json!({ "force": true }))?;
-    check_groups(west, topics, 8)?;
+    // The last sync may or may not have seen the newest commits.
+    check_groups(west, topics, 6..=8)?;
     strait.change("PATCH", &route, &json!({ "paused_topics": [] }))?;
     write(west, topics)?;
     commit(west, topics, 10)?;
@@ -84,7 +86,7 @@ fn fail_over_and_return(
     ensure!(
         unsent.len() == TOPICS * PARTITIONS as usize && unsent.iter().all(|one| one["records"] == RECORDS)
     );
-    check_groups(east, topics, 14)
+    check_groups(east, topics, 14..=14)
 }
 
 fn write(kafka: &Kafka, topics: &[String]) -> Result<()> {
@@ -120,10 +122,13 @@ fn commit(kafka: &Kafka, topics: &[String], offset: i64) -> Result<()> {
     })
 }
 
-fn check_groups(kafka: &Kafka, topics: &[String], offset: i64) -> Result<()> {
+fn check_groups(kafka: &Kafka, topics: &[String], offsets: RangeInclusive<i64>) -> Result<()> {
     for_each_group(topics, |group, places| {
         let found = Vec::from_iter(groups::committed(kafka, group, places)?.into_values());
-        ensure!(found == vec![offset; places.len()], "{group} has {found:?}");
+        ensure!(
+            found.len() == places.len() && found.iter().all(|offset| offsets.contains(offset)),
+            "{group} has {found:?}"
+        );
         Ok(())
     })
 }
