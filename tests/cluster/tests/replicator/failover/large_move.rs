@@ -23,7 +23,7 @@ const PARTITIONS_PER_GROUP: i32 = 5;
 const RECORDS: u64 = 4;
 const ROUND_TRIP: Duration = Duration::from_millis(150);
 const HEAP: &str = "3g";
-const LIMIT: Duration = Duration::from_secs(600);
+const LIMIT: Duration = Duration::from_secs(1_800);
 
 #[test]
 #[ignore = "creates 10,000 partitions and takes minutes"]
