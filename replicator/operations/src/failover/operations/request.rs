@@ -466,7 +466,12 @@ impl FailoverOperations {
             _ if asked.options.force || asked.is_emergency() => None,
             OperationKind::Promote | OperationKind::Failover => Some(flow.id()),
             // A way back that does not run yet is started by the failback, which then waits for it.
-            OperationKind::Failback if asked.is_move && self.is_copied_back(flow) => {
+            // One that a user has configured fails a check as long as its source has no topics of its own.
+            OperationKind::Failback
+                if asked.is_move
+                    && self.is_copied_back(flow)
+                    && self.context.control.has_derived_flow(flow) =>
+            {
                 Some(flow.reversed().id())
             }
             OperationKind::Failback | OperationKind::Reverse => None,
