@@ -45,8 +45,9 @@ fn copy_deleted(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
 fn not_followed(facts: &Facts, route: &Route<'_>) -> Option<Failure> {
     let is_copying = facts.status.of(route.pair()).any(|flow| flow.state == "running");
     // A flow that keeps running for other topics leaves out those whose clients have moved to its target.
-    let has_moved = Topic::named(&route.from.name)
-        .is_some_and(|topic| facts.topics[&topic].producers_at == route.to.site);
+    let has_moved = facts.moved.contains(&route.pair())
+        && Topic::named(&route.from.name)
+            .is_some_and(|topic| facts.topics[&topic].producers_at == route.to.site);
     if !route.flow.follows_deletions || !is_copying || has_moved || is_held_back(facts, route.pair()) {
         return None;
     }
