@@ -74,12 +74,16 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
     }
     let records: i64 = written.iter().map(|(_, records)| records).sum();
     let is_replicated = tail.extent.is_none_or(|extent| extent.leader_end <= tail.log_end);
+    // Markers have no sequence. If the target has lost some, those behind an early batch can make up for them.
+    let may_hide_loss = position.alignment.is_some() && !position.is_gap_free();
     match (position.target_offset + records).cmp(&tail.log_end) {
         // There are no records, or they follow the position one by one.
         _ if basis == SequenceBasis::Adopted || records == 0 => {
             EndVerdict::Count(Uncounted::records(written, None))
         }
-        Ordering::Equal if is_replicated => EndVerdict::Count(Uncounted::records(written, None)),
+        Ordering::Equal if is_replicated && !may_hide_loss => {
+            EndVerdict::Count(Uncounted::records(written, None))
+        }
         Ordering::Greater
             if basis == SequenceBasis::Exact
                 && let Some(offset) = overwritten_from(position, tail) =>

@@ -13,7 +13,7 @@ use crate::copy::partition::copied::Copied;
 use crate::copy::partition::end_verdict::EndVerdict;
 use crate::copy::partition::rules::Rules;
 use crate::copy::partition::uncounted::{CountedOffsets, RemoteLog, Uncounted, possibly_late};
-use crate::copy::position::{Sequence, TargetEnd};
+use crate::copy::position::{Position, Sequence, TargetEnd};
 use crate::copy::state::PartitionState;
 use crate::offset_map::OffsetMap;
 
@@ -151,7 +151,9 @@ impl SameOffsets {
         copied: &mut Copied,
         rules: &Rules,
     ) -> Uncounted {
+        let markers = tail.extent.and_then(|extent| extent.own_markers).unwrap_or(0);
         if !rules.write.source_is_compacted {
+            copied.report_late(early(&copied.position, written.total(), tail.log_end - markers));
             return written;
         }
         let position = &mut copied.position;
@@ -167,7 +169,6 @@ impl SameOffsets {
             position.sequences.set(origin, sequence);
         }
         let next_sequence = position.sequences.get(Origin::SOURCE).advance(records);
-        let markers = tail.extent.and_then(|extent| extent.own_markers).unwrap_or(0);
         if !has_seen_excess && end - target_offset <= all + markers && target_offset == source_offset {
             return Uncounted::offsets(end - source_offset, CountedOffsets { next_sequence, records });
         }
@@ -180,4 +181,12 @@ impl SameOffsets {
         copied.report_late(Some(LateRange { first_offset: source_offset, last_offset: end - 1, shift }));
         Uncounted::default()
     }
+}
+
+/// The range of the `records` beyond the position, if they do not fit between it and `end`, the end of the log without the markers
+/// there. The target then accepted the first of them after it had lost earlier markers.
+fn early(position: &Position, records: i64, end: i64) -> Option<LateRange> {
+    let (first_offset, shift) = (position.source_offset, end - records - position.source_offset);
+    let is_early = records > 0 && end - records < position.target_offset && shift != 0;
+    is_early.then_some(LateRange { first_offset, last_offset: first_offset + records - 1, shift })
 }

@@ -100,6 +100,29 @@ fn records_that_the_search_did_not_reach_are_reported_unless_the_target_has_dele
     }
 }
 
+/// The target has lost the marker at offset 99, so the marker behind the next batch ends the log where that batch alone would.
+#[test]
+fn a_marker_does_not_hide_that_the_batch_before_it_is_early() {
+    let straddling = WrittenBatch {
+        origin: Origin::SOURCE,
+        base_sequence: Sequence::from_offset(100),
+        base_offset: 99,
+        records: 10,
+    };
+    // The search begins at offset 100, so it does not see a batch that ends there.
+    for (records, batches) in [(10, vec![straddling]), (1, vec![])] {
+        let mut partition =
+            started(Position { sequence_shift: Sequence::from_offset(-40), ..position() }, false);
+        let extent = LogExtent { log_start: 0, leader_end: 100 + records, own_markers: None };
+        let unsearched = TargetEnd { batches: None, extent: Some(extent), ..target(0, records) };
+        partition.on_target_end(&unsearched, 0);
+        assert!(partition.searches_batches());
+        let extent = Some(LogExtent { own_markers: Some(1), ..extent });
+        partition.on_target_end(&TargetEnd { batches: Some(batches), extent, ..unsearched }, 0);
+        assert_eq!(late(&partition), [(100, 99 + records, -1)], "{records} records");
+    }
+}
+
 #[test]
 fn a_hole_is_not_translated_to_an_offset_that_an_uncounted_record_may_have() {
     for (own_markers, expected) in
