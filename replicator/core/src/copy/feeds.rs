@@ -134,6 +134,21 @@ pub fn feeds_of<'a>(state: &'a State, topic: &'a str) -> impl Iterator<Item = (&
     })
 }
 
+/// Whether a topic of the source has records that were first produced to an earlier cluster under the alias of the flow's target.
+pub fn has_records_of_replaced_target(
+    route: &Route,
+    target_alias: &str,
+    source: &State,
+    topic: &str,
+) -> bool {
+    let begins_at_target =
+        |flow: &String| flow.strip_prefix(target_alias).is_some_and(|rest| rest.starts_with("--"));
+    feeds_of(source, topic).any(|(key, feed)| {
+        matches!(key, Key::Feed { origin_cluster_id, .. } if *origin_cluster_id != route.target_cluster_id)
+            && feed.path.first().is_some_and(begins_at_target)
+    })
+}
+
 /// The flow, the source and the origin of every claim.
 pub(super) fn claims(state: &State) -> BTreeSet<(&str, &str, &str)> {
     let claims = state.iter_from(first_key("")).map_while(|(key, _)| match key {
@@ -241,6 +256,27 @@ mod tests {
             conflict.contains("through east--north, and through east--west and then west--north"),
             "{conflict}"
         );
+    }
+
+    #[test]
+    fn a_ring_knows_the_records_of_the_cluster_that_its_target_has_replaced() {
+        let of_east = feed("east", "orders", 1);
+        let west = State::restored(vec![of_east.claim(&route("east", "west"), &State::default())]);
+        let north = State::restored(vec![of_east.claim(&route("west", "north"), &west)]);
+        let rebuilt = Route { target_cluster_id: "new".to_owned(), ..route("north", "east") };
+        for (route, alias, topic, expected) in [
+            (&rebuilt, "east", "orders", true),
+            (&rebuilt, "east", "prices", false),
+            (&route("north", "east"), "east", "orders", false),
+            (&route("north", "eas"), "eas", "orders", false),
+            (&route("north", "west"), "west", "orders", false),
+        ] {
+            assert_eq!(
+                has_records_of_replaced_target(route, alias, &north, topic),
+                expected,
+                "{route:?} {topic}"
+            );
+        }
     }
 
     #[test]

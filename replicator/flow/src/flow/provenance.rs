@@ -8,7 +8,8 @@ use strait_client::Cluster;
 use strait_failover::active_side::ActiveRecord;
 use strait_replicator_core::copy::{
     BatchProducer, CopiedTopic, Feed, FlowProducers, Identities, Identity, Origin, OtherWriters,
-    ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of, padded_ranges,
+    ProducerIdLost, Route, UnpublishedOrigin, Verdict, copying_producers, feeds_of,
+    has_records_of_replaced_target, padded_ranges,
 };
 use strait_replicator_core::state_record::Key;
 use strait_replicator_core::state_record::State;
@@ -224,8 +225,19 @@ impl Provenance {
         Ok(TopicOrigins::of_state(&self.source_view.state))
     }
 
+    /// Whether the records of a source topic are older than any that applications have written at the target, as the source's state topic
+    /// was last read. That is so if clients have moved to the target, or if the records come from the cluster that the target has replaced.
+    pub(super) fn is_outdated(&self, flow: &Flow, topic: &str) -> Result<bool, StateError> {
+        // A replay, which belongs to an operation of this flow, leaves outdated values out itself.
+        let is_target_active = self.active_record(flow)?.is_some_and(|record| {
+            record.has_all_at(&flow.target) && record.term > 0 && record.flow() != flow.id()
+        });
+        let (route, source) = (self.producers.route(), &self.source_view.state);
+        Ok(is_target_active || has_records_of_replaced_target(route, &flow.target, source, topic))
+    }
+
     /// Where clients work, as the source's state topic was last read.
-    pub(super) fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, StateError> {
+    fn active_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, StateError> {
         Ok(notes::document(&self.source_view.state, &flow.pair_id(), ACTIVE)?)
     }
 

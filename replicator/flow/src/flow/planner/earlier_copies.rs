@@ -131,19 +131,15 @@ impl Planner {
             comparisons.iter().for_each(|comparison| _ = fresh.remove(&comparison.name));
             return Ok(found);
         }
-        // A replay, which belongs to an operation of this flow, leaves outdated values out itself.
-        let flow = &self.context.flow;
-        let record =
-            self.context.provenance.lock().await.active_record(flow).map_err(PlanError::SourceState)?;
-        let is_target_active = record.is_some_and(|record| {
-            record.has_all_at(&flow.target) && record.term > 0 && record.flow() != flow.id()
-        });
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
             let Comparison { name, log, end, predecessors, .. } = comparison;
+            let is_outdated =
+                self.context.provenance.lock().await.is_outdated(&self.context.flow, &name.topic);
+            let is_outdated = is_outdated.map_err(PlanError::SourceState)?;
             let begin = match unsettled {
                 Some(_) => Err(PartitionState::Waiting),
-                None if is_target_active
+                None if is_outdated
                     && matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
                     && self.would_replace_values(listing, &name, &beside).await =>
                 {
