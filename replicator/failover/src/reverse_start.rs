@@ -37,6 +37,8 @@ pub struct PartitionFacts {
     pub has_anonymous_copies: bool,
     /// If the reverse flow has run since home was emptied, it has noticed that and copied every record.
     pub has_refilled: bool,
+    /// The remote cluster may have accepted records of its own before the move, which the reverse flow has not copied.
+    pub may_have_unsent: bool,
 }
 
 /// A new position for the reverse flow.
@@ -85,6 +87,8 @@ impl PartitionFacts {
         let earliest = behind_unsent.or(self.has_anonymous_copies.then_some(switched_at));
         match self.returned {
             Some(returned) => earliest.filter(|offset| returned.remote < *offset).map(at),
+            // The flow then begins as it does in any new partition, and leaves the copies out by their producer id.
+            None if self.may_have_unsent && earliest.is_none() && !self.keeps_offsets => None,
             None => Some(at(earliest.unwrap_or(switched_at.min(copied.remote)))),
         }
     }
@@ -111,6 +115,9 @@ mod tests {
         let cases = [
             (moved, at(20)),
             (PartitionFacts { returned: point(5, 5), ..moved }, None),
+            (PartitionFacts { may_have_unsent: true, ..moved }, None),
+            (PartitionFacts { may_have_unsent: true, ..anonymous }, at(1_020)),
+            (PartitionFacts { may_have_unsent: true, ..equal }, at(20)),
             (anonymous, at(1_020)),
             (PartitionFacts { returned: point(5, 5), ..anonymous }, at(1_020)),
             (PartitionFacts { returned: point(26, 1_026), ..anonymous }, None),

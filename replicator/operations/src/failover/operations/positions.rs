@@ -42,8 +42,10 @@ impl Steps {
         let copied = forward.newest_stored().await?;
         let kept =
             Vec::from_iter(remote_ends.keys().filter(|(topic, _)| back.flow.keeps_offsets(topic)).cloned());
+        let has_unsent = self.context.control.role(&flow).has_unsent;
+        let was_two_way = self.asked.reverse_ran && !self.context.control.has_derived_flow(&back.flow);
         // Records that an earlier failover left unsent must not be passed without an entry in the ledger.
-        let remote_starts = match kept.is_empty() || self.context.control.role(&flow).has_unsent {
+        let remote_starts = match kept.is_empty() || has_unsent {
             true => Offsets::new(),
             false => starts_at(&back.source, &back.flow.source, &kept).await?,
         };
@@ -80,6 +82,7 @@ impl Steps {
             facts.remote_start = remote_starts.get(&remote).copied();
             facts.keeps_offsets = back.flow.keeps_offsets(&remote.0);
             facts.has_anonymous_copies = !forward.flow.has_producer_id();
+            facts.may_have_unsent = has_unsent || was_two_way;
             facts.has_refilled =
                 is_new_cluster || begun.get(&remote).is_some_and(|known| known.refills_until() > 0);
 
