@@ -7,7 +7,7 @@ mod changes;
 // Topics that are open to everybody until a move gives them an ACL.
 mod first_acls;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_replicator_core::acl_plan::{ANY_HOST, EVERYBODY, Operation, Permission, TopicAcl, TopicPattern};
 
@@ -83,6 +83,13 @@ pub fn restated<'a>(
         applying.map(move |acl| TopicAcl { topics: TopicPattern::literal(new_name), ..acl.clone() })
     };
     names.into_iter().flat_map(of_topic).collect()
+}
+
+/// The same for another cluster. That cluster may not understand a DENY for a subnet, so a topic that has one gets no ACL at all.
+pub fn for_other_cluster(acls: &BTreeSet<TopicAcl>, names: &BTreeMap<String, String>) -> BTreeSet<TopicAcl> {
+    let has_subnet =
+        matcher(acls.iter().filter(|acl| acl.permission == Permission::Deny && acl.host.contains('/')));
+    restated(acls, names.iter().filter(|(topic, _)| !has_subnet(topic)))
 }
 
 /// Whether an ACL lets anybody write to the topic.

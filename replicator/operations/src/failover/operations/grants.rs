@@ -21,6 +21,7 @@ use super::deleted_topics;
 use super::outcome::NotDone;
 use super::producer_ids::blocks_in_use;
 use super::progress::{Leg, application_topics, selection_of};
+use super::repair::is_source_rebuilt;
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::cluster_acls::StoredAcl;
@@ -103,6 +104,12 @@ impl Needs {
             _ => !of_applications.contains(acl),
         })
         .collect()
+    }
+
+    /// Adds all ACLs of some topics, each of which is given with its name at the side that opens.
+    fn add_topic_acls(&mut self, acls: &ClusterAcls, names: &BTreeMap<String, String>) {
+        let acls = permissions::for_other_cluster(&acls.of_topics, names);
+        self.acls.extend(acls.iter().map(acl_as_request).map(StoredAcl::of));
     }
 
     /// Reads the needs of the applications that use `topics` at a cluster.
@@ -237,19 +244,12 @@ impl Steps {
         }
         if let Some(acls) = acls.filter(|_| flow.sync_topic_acls) {
             // A topic that was created at the target has no ACLs at the source, and neither has any topic of a rebuilt source.
-            let is_rebuilt = self.pending_repair()?.is_some_and(|repair| repair.is_rebuilt);
+            let is_rebuilt = is_source_rebuilt(&self.context, &self.id)?;
             let known = if is_rebuilt { CopiedTopics::new() } else { self.copied_by(&flow).await? };
             let mut new: BTreeMap<String, String> =
                 topics.into_iter().map(|topic| (topic.clone(), back.remote_topic(&topic))).collect();
             new.retain(|_, original| !known.contains_key(original));
-            // The source may not understand a DENY for a subnet, so such a topic gets no ACL at all.
-            let for_subnets = |acl: &&TopicAcl| acl.permission == Permission::Deny && acl.host.contains('/');
-            new.retain(|topic, _| {
-                !acls.of_topics.iter().filter(for_subnets).any(|acl| acl.topics.matches(topic))
-            });
-            needs.acls.extend(
-                permissions::restated(&acls.of_topics, &new).iter().map(acl_as_request).map(StoredAcl::of),
-            );
+            needs.add_topic_acls(&acls, &new);
         }
         Ok(needs)
     }
@@ -320,9 +320,16 @@ async fn read_at_source(
 ) -> Result<(Vec<WritePermission>, Needs), NotDone> {
     let (flow, topics) = (&leg.flow, leg.topics().await?);
     let acls = read_acls(&leg.source, &flow.source).await?;
-    let needs = Needs::read(context, flow, (&flow.source, &leg.source), &topics, acls.as_ref()).await?;
+    let mut needs = Needs::read(context, flow, (&flow.source, &leg.source), &topics, acls.as_ref()).await?;
     let Some(acls) = acls else { return Ok((Vec::new(), needs)) };
     let copied = topics.iter().map(|topic| (topic.clone(), leg.remote_topic(topic))).collect();
+    // The ACL sync of a way back leaves out the ACLs that came from its target, even if that cluster has lost them.
+    if flow.sync_topic_acls
+        && context.control.is_derived(&flow.id())
+        && is_source_rebuilt(context, &flow.reversed().id())?
+    {
+        needs.add_topic_acls(&acls, &copied);
+    }
     // In a two-way pair producers keep their topic names, and what they wrote to a remote topic would never return.
     let selection = match context.reverse_of(flow, &copied).map_err(NotDone::lasting)?.way_back {
         WayBack::TwoWay => {

@@ -18,6 +18,7 @@ use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_source_id, position_at, read_each};
 use super::steps::Steps;
 use crate::control::Document;
+use crate::failover::FailoverContext;
 
 const REPAIR: &Document<Repair> = &Document::new("pair-repair");
 
@@ -186,6 +187,11 @@ impl Steps {
             Some(repair) => self.store(REPAIR, &repair).await,
         }
     }
+}
+
+/// Whether the source of a flow has lost all its topics, and the flow has not run since.
+pub(super) fn is_source_rebuilt(context: &FailoverContext, flow: &str) -> Result<bool, NotDone> {
+    Ok(context.control.document(flow, REPAIR)?.is_some_and(|repair| repair.is_rebuilt))
 }
 
 /// The number of offsets that a flow has yet to refill in each partition.

@@ -19,6 +19,7 @@ use super::age_limits;
 use super::grants;
 use super::outcome::{Done, NotDone, Tried, unchanged};
 use super::progress::Leg;
+use super::repair::is_source_rebuilt;
 use super::resumption::pass_returned;
 use super::steps::Steps;
 use super::waiting::Waiting;
@@ -264,7 +265,7 @@ impl Steps {
             if role.has_unsent && !must_refill {
                 settle::skip_outdated_back(self, findings).await?;
             }
-            let is_emptied = self.pending_repair()?.is_some_and(|repair| repair.is_rebuilt);
+            let is_emptied = is_source_rebuilt(&self.context, &self.id)?;
             if (!role.has_unsent || is_emptied) && (existing.is_none() || role.is_held) {
                 self.note_reopened(Direction::Back).await?;
             }
