@@ -46,7 +46,15 @@ pub(super) async fn change_topic(
         } else {
             Circumstance::Edit
         });
+        // The move has left the topic behind on purpose, and Strait says that the resting flow does not copy it now.
+        let stays_behind = command == Add
+            && answer
+                .as_ref()
+                .is_ok_and(|change| change["warnings"].to_string().contains("is held by a move"));
         facts.each_record(Some(topic), |record| {
+            record
+                .not_expected_at
+                .extend((stays_behind && record.log.site == flow.source).then_some(flow.target));
             record.may_vanish |= is_deleted;
             record.is_optional |= is_deleted && is_latest;
             record.may_repeat |= command == ResetToEarliest;
