@@ -163,6 +163,11 @@ impl FlowSelection {
         !self.policy.is_heartbeats_topic(topic) && !is_canary_topic(topic)
     }
 
+    /// Whether the flow selects a topic, and applications use it. A move takes only such topics along.
+    pub fn moves(&self, topic: &str) -> bool {
+        self.selects(topic).is_selected() && self.is_of_applications(topic)
+    }
+
     /// Whether a topic of the source takes part in the flow.
     pub fn selects(&self, topic: &str) -> Selection {
         if is_canary_topic(topic) && topic == canary_topic(&self.target_alias) {

@@ -80,11 +80,9 @@ async fn find(steps: &Steps) -> Result<BTreeMap<String, String>, NotDone> {
         .await
         .map_err(|error| NotDone::at_cluster(&flow.target, &error))?;
     let selection = selection_of(&flow)?;
-    let moving = deleted.into_iter().filter(|topic| {
-        selection.selects(topic).is_selected()
-            && selection.is_of_applications(topic)
-            && !steps.asked.already_moved.contains(topic)
-    });
+    let moving = deleted
+        .into_iter()
+        .filter(|topic| selection.moves(topic) && !steps.asked.already_moved.contains(topic));
     let names = moving.map(|topic| (selection.policy.remote_topic(flow.name_of_source(), &topic), topic));
     Ok(names.filter(|(kept, _)| listed.topics.contains_key(kept)).collect())
 }

@@ -136,11 +136,7 @@ impl FailoverOperations {
             .context
             .reverse_of(&with_moved_topics(known.clone()), &copied)
             .map_err(OperationError::Target)?;
-        let steps = if asked.is_drill {
-            asked.kind.drill_steps(scoped.options)
-        } else {
-            asked.kind.steps(scoped.options)
-        };
+        let steps = scoped.planned_steps();
         let is_move_back = asked.is_move && asked.kind == OperationKind::Failback;
         let readiness = self.readiness.latest(&if is_move_back { reverse.flow.id() } else { known.id() });
         let surroundings = Surroundings::of(self, &known, asked.kind);

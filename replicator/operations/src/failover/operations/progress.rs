@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::try_join3;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
@@ -283,14 +284,11 @@ impl Leg {
 
     fn positions_in(&self, state: &State, source_id: Option<String>) -> BTreeMap<Place, StoredPosition> {
         let id = self.flow.id();
-        let is_copied = |topic: &str| {
-            self.selection.selects(topic).is_selected() && self.selection.is_of_applications(topic)
-        };
         let of_flow = state.iter().filter_map(|(key, value)| match (key, value) {
             (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
                 if *flow == id
                     && source_id.as_ref().is_none_or(|id| id == source_cluster_id)
-                    && is_copied(topic) =>
+                    && self.selection.moves(topic) =>
             {
                 Some(((topic.clone(), *partition), position.clone()))
             }
@@ -413,11 +411,7 @@ impl Leg {
                 ((self.remote_topic(&topic), partition), position.target_offset)
             })
             .collect();
-        let is_moving = |topic: &str| {
-            at_source.topics.contains_key(topic)
-                && self.selection.selects(topic).is_selected()
-                && self.selection.is_of_applications(topic)
-        };
+        let is_moving = |topic: &str| at_source.topics.contains_key(topic) && self.selection.moves(topic);
         let shown = context.status.flow(&id).into_iter().flat_map(|status| status.partitions);
         let shown = shown.filter(|one| one.state != StateName::Paused && is_moving(&one.topic));
         written.extend(shown.filter_map(|one| Some(((one.remote_topic, one.partition), one.target_offset?))));
@@ -457,6 +451,12 @@ impl Leg {
     pub(super) fn source_failed(&self, error: &strait_client::ClientError) -> NotDone {
         NotDone::at_cluster(&self.flow.source, error)
     }
+}
+
+/// These topics of a flow's source, by their names at its target.
+pub(super) fn remote_set(flow: &Flow, topics: &TopicSet) -> Result<TopicSet, NotDone> {
+    let policy = selection_of(flow)?.policy;
+    Ok(topics.renamed(|topic| policy.remote_topic(flow.name_of_source(), topic)))
 }
 
 pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, NotDone> {

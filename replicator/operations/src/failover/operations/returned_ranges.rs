@@ -102,7 +102,7 @@ impl<'a> Ranges<'a> {
         let behind = self.partitions.iter().filter(|(_, (range, end))| range.offsets().end < end.offset);
         let behind = Vec::from_iter(behind.map(|(place, _)| place.clone()));
         let (starts, this) = (starts_at(&self.leg.source, &self.leg.flow.source, &behind).await?, &*self);
-        let examined = stream::iter(starts).map(|(place, start)| async move {
+        let examined = read_each(starts, |(place, start)| async move {
             let Some((mut range, end)) = this.partitions.get(&place).copied() else { return Ok(None) };
             if start > range.offsets().end {
                 range = ReturnedRange::at(start);
@@ -122,9 +122,9 @@ impl<'a> Ranges<'a> {
                     break;
                 }
             }
-            Ok::<_, NotDone>(Some((place, (range, end))))
-        });
-        let examined: Vec<_> = examined.buffer_unordered(READ_AT_ONCE).try_collect().await?;
+            Ok(Some((place, (range, end))))
+        })
+        .await?;
         self.partitions.extend(examined.into_iter().flatten());
         Ok(())
     }

@@ -22,7 +22,7 @@ impl FailoverOperations {
         of_way_back.and_then(ActiveRecord::as_of_opposite_flow).or(record)
     }
 
-    /// The operation that is asked for, with nothing but its topics filled in.
+    /// The operation that is asked for, before its time and its author are filled in.
     pub(super) async fn scoped(
         &self,
         flow: &Flow,
@@ -31,7 +31,11 @@ impl FailoverOperations {
         copied: &CopiedTopics,
     ) -> Result<Operation, OperationError> {
         let (id, opposite) = (flow.id(), self.context.applied_flow(&flow.reversed().id()));
-        let mut operation = Operation::new(&id, asked.kind, asked.options, 0);
+        let mut operation = Operation {
+            is_drill: asked.is_drill,
+            is_move: asked.is_move,
+            ..Operation::new(&id, asked.kind, asked.options, 0)
+        };
         // Unlike the record, the role is known to a daemon that has never reached the lost cluster.
         let moved_here =
             self.context.control.role(&flow.reversed().id()).split().filter(|_| asked.is_emergency());
@@ -88,12 +92,11 @@ impl Asked {
         );
         let mut moved =
             moved.names().iter().chain(copied_back.values()).filter(|topic| moved.contains(topic));
-        match moved.find(|topic| !filter.includes(topic) && !by_remote_name.contains(topic)) {
-   Some(topic) if !self.topics.is_empty() => Err(self.wrong_topics(format!(
-                "no topics, or patterns that also match {topic}, because all topics that have moved to the lost cluster fail over together"
-            ))),
-   _ => Ok(()),
-  }
+        let unnamed = moved.find(|topic| !filter.includes(topic) && !by_remote_name.contains(topic));
+        let Some(topic) = unnamed.filter(|_| !self.topics.is_empty()) else { return Ok(()) };
+        Err(self.wrong_topics(format!(
+            "no topics, or patterns that also match {topic}, because all topics that have moved to the lost cluster fail over together"
+        )))
     }
 
     fn filter(&self, patterns: &[String]) -> Result<TopicFilter, OperationError> {

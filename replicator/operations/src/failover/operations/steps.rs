@@ -123,8 +123,7 @@ impl Steps {
             Key::Position { flow, topic, partition: 0, .. } if *flow == self.id => Some(topic),
             _ => None,
         });
-        let topics = topics
-            .filter(|topic| selection.selects(topic).is_selected() && selection.is_of_applications(topic));
+        let topics = topics.filter(|topic| selection.moves(topic));
         let names =
             topics.map(|topic| (topic.clone(), selection.policy.remote_topic(flow.name_of_source(), topic)));
         Ok(names.filter(|(_, remote)| metadata.topics.contains_key(remote)).collect())
@@ -207,11 +206,7 @@ impl Steps {
         let outgoing = selection_of(&self.flow_of(side.outgoing()).await?)?;
         let mut topics = BTreeSet::from_iter(application_topics(&outgoing, &metadata));
         let absent = names.iter().filter(|name| !metadata.topics.contains_key(*name));
-        topics.extend(
-            absent
-                .filter(|name| outgoing.selects(name).is_selected() && outgoing.is_of_applications(name))
-                .cloned(),
-        );
+        topics.extend(absent.filter(|name| outgoing.moves(name)).cloned());
         // The reverse flow creates a topic again that the source has deleted, so that one is closed too.
         let copied = self.copied_by(&self.flow()?).await?.into_iter();
         topics.extend(copied.map(|(topic, remote)| if side == Side::Source { topic } else { remote }));

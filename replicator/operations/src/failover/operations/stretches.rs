@@ -30,7 +30,7 @@ pub(super) async fn account(
     let is_way_back = steps.context.control.is_derived(id);
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
     let readable =
-        if is_way_back && opened.is_unplanned { readable_ends(leg).await? } else { Offsets::new() };
+        if is_way_back && opened.is_unplanned { readable_ends(leg, ends).await? } else { Offsets::new() };
     let (mut found, mut ended_refills) = (BTreeMap::new(), Vec::new());
     for (place, copied_until) in copied_until {
         let remote = (leg.remote_topic(&place.0), place.1);
@@ -91,8 +91,9 @@ pub(super) async fn account(
 
 /// Where consumers stop in the remote partitions. A log that has lost a commit marker has also lost the records of that transaction,
 /// because it can only be aborted.
-async fn readable_ends(leg: &Leg) -> Result<Offsets, NotDone> {
-    let topics = Vec::from_iter(leg.topics().await?.iter().map(|topic| leg.remote_topic(topic)));
+async fn readable_ends(leg: &Leg, at_source: &Offsets) -> Result<Offsets, NotDone> {
+    let mut topics = Vec::from_iter(at_source.keys().map(|(topic, _)| leg.remote_topic(topic)));
+    topics.dedup();
     ends_at(&leg.target, &leg.flow.target, &topics, leg.flow.isolation.into()).await
 }
 

@@ -9,10 +9,9 @@ use strait_failover::switch_point::SwitchPoint;
 use strait_failover::topic_set::TopicSet;
 
 use super::outcome::NotDone;
-use super::progress::{Offsets, ends_at};
+use super::progress::{Offsets, ends_at, remote_set};
 use super::steps::Steps;
 use crate::failover::pair::SWITCH_POINT;
-use crate::failover::way_back::selection_of;
 
 impl Steps {
     /// Version 0.2.0 stored none, so nothing is known about its moves.
@@ -51,13 +50,7 @@ impl Steps {
                 self.forget_outdated_repair().await?;
                 point = SwitchPoint::at(asked.started_at_ms);
             } else {
-                let flow = self.configured_flow()?;
-                let policy = selection_of(&flow).map_err(NotDone::lasting)?.policy;
-                point.retain(
-                    &asked
-                        .others_at_target()
-                        .renamed(|topic| policy.remote_topic(flow.name_of_source(), topic)),
-                );
+                point.retain(&remote_set(&self.configured_flow()?, &asked.others_at_target())?);
             }
             match self.ends_of_moving_topics().await {
                 Ok(ends) => add_ends(&mut point, &self.cluster(Side::Target).await?, ends).await,

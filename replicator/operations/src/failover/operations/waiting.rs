@@ -10,7 +10,7 @@ use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 
 use super::outcome::NotDone;
-use super::progress::selection_of;
+use super::progress::remote_set;
 use super::steps::Steps;
 
 use crate::failover::FailoverContext;
@@ -37,8 +37,7 @@ impl Waiting {
                 ..Self::default()
             });
         };
-        let policy = selection_of(flow)?.policy;
-        let remote = moving.renamed(|topic| policy.remote_topic(flow.name_of_source(), topic));
+        let remote = remote_set(flow, moving)?;
         let (moving, others) = role
             .waiting(count.findings.unsent.unwrap_or_default())
             .into_iter()
