@@ -10,8 +10,10 @@ pub mod active_side;
 pub mod third_cluster;
 // Which operation moves clients to a cluster.
 pub mod move_choice;
-// Whether an operation may begin.
+// Whether clients are where an operation takes them from.
 pub mod turn;
+// What else keeps it from beginning.
+pub mod admission;
 // What a cluster needs when it returns.
 pub mod duty;
 // What moves have made of a flow.

@@ -8,8 +8,6 @@ use crate::operation::{Operation, OperationKind, Side};
 #[non_exhaustive]
 pub struct Turn<'a> {
     pub record: Option<&'a ActiveRecord>,
-    /// A real failover is asked for.
-    pub is_emergency: bool,
     /// The flow is held, and a failover has stopped the opposite one.
     pub is_held_since_failover: bool,
     /// The opposite flow copies all topics that are at the target.
@@ -41,7 +39,9 @@ impl Turn<'_> {
         let is_split_by_opposite = opposite.is_some_and(ActiveRecord::is_split);
         match operation.kind.leaves() {
             // The topics of a lost cluster fail over to the one that has the others.
-            Side::Source if is_split_by_opposite && self.is_emergency && operation.topics.is_empty() => {
+            Side::Source
+                if is_split_by_opposite && operation.is_emergency() && operation.topics.is_empty() =>
+            {
                 Ok(())
             }
             Side::Source if is_at_target && operation.already_returned.is_none() => {
@@ -49,7 +49,9 @@ impl Turn<'_> {
             }
             Side::Source if is_split_by_opposite => Err(WrongTurn::PartlyReturned),
             Side::Source
-                if self.is_held_since_failover && is_opposite_at(Side::Target) && !self.is_emergency =>
+                if self.is_held_since_failover
+                    && is_opposite_at(Side::Target)
+                    && !operation.is_emergency() =>
             {
                 Err(WrongTurn::TargetOutdated)
             }
@@ -105,12 +107,7 @@ mod tests {
                     .map_or(TopicSet::NONE, ActiveRecord::at_target),
                 [],
             );
-            let turn = Turn {
-                record: record.as_ref(),
-                is_emergency: kind == Failover,
-                is_held_since_failover: true,
-                is_copied_back: false,
-            };
+            let turn = Turn { record: record.as_ref(), is_held_since_failover: true, is_copied_back: false };
             assert_eq!(turn.check(&operation), expected, "{kind:?} of {topic:?} after {record:?}");
         }
     }

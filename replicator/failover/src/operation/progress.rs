@@ -173,6 +173,18 @@ impl Operation {
         };
     }
 
+    /// A real failover. Nothing that has already gone wrong keeps anybody from it.
+    pub fn is_emergency(&self) -> bool {
+        self.kind == OperationKind::Failover && !self.is_drill
+    }
+
+    /// Only a failover of the whole flow takes the place of an unfinished operation, and not that of an equal one.
+    pub fn can_supersede(&self, running: &Self) -> bool {
+        self.is_emergency()
+            && self.topics.is_empty()
+            && (running.kind != self.kind || running.flow != self.flow)
+    }
+
     /// The topics whose clients it moves.
     pub fn moving(&self) -> TopicSet {
         match (&self.already_returned, self.kind.leaves()) {

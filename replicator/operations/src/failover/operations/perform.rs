@@ -242,7 +242,7 @@ impl Steps {
         if !operation.options.deny_writes {
             return unchanged("writes are not denied, as requested, so you must stop the producers yourself");
         }
-        if operation.kind != OperationKind::Failover || operation.is_drill {
+        if !operation.is_emergency() {
             return self.keep_out(side, operation, findings).await;
         }
         let mut reason = format!("{alias} did not answer");

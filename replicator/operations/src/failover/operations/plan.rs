@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
+use strait_failover::admission::Elsewhere;
 use strait_failover::operation::{Operation, OperationKind, Side, Step};
 use strait_failover::readiness::Readiness;
 use strait_failover::report::Findings;
@@ -146,7 +147,12 @@ impl FailoverOperations {
                 surroundings.moving_elsewhere(&scoped, &copied),
                 surroundings.closed_at_destination(&scoped, &copied)
             );
-            warnings.extend(origin.first().or(destination.first()).map(|one| one.warning()));
+            if let Some(Elsewhere { topic, cluster, .. }) = origin.first().or(destination.first()) {
+                warnings.push(format!(
+                    "the producers of {topic} work at {cluster} or beyond it, so this operation opens a second cluster for that topic; \
+                     move only consumers, unless {cluster} is lost"
+                ));
+            }
         }
         warnings.extend(deleted);
         if asked.kind == OperationKind::Failover {
@@ -164,7 +170,7 @@ impl FailoverOperations {
         }
         if asked.kind == OperationKind::Failback
             && self.is_copied_back(&known)
-            && self.flow_that_must_be_ready(&known, asked).is_none()
+            && self.flow_that_must_be_ready(&known, &scoped).is_none()
             && let Some(back) = self.readiness.latest(&reverse.flow.id())
         {
             warnings.extend(back.failures().map(|one| {

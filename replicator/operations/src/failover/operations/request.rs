@@ -4,25 +4,28 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use strait_failover::active_side::{ActiveRecord, UnknownSide};
+use strait_failover::admission::{Admission, Elsewhere, Refusal, must_be_ready};
 use strait_failover::operation::{
-    AbortError, Operation, OperationKind, OperationState, Options, Side, Unsent,
+    AbortError, Direction, Operation, OperationKind, OperationState, Options, Side,
 };
 use strait_failover::readiness::Check;
 use strait_failover::role::DerivedFlow;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::turn::{Turn, WrongTurn};
-use strait_failover::way_back::{CopiedTopics, WayBack};
+use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
 
 use super::progress::application_topics;
 use super::steps::Steps;
-use super::third_cluster::{Elsewhere, Surroundings};
+use super::third_cluster::Surroundings;
 use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION};
-use crate::failover::way_back::{derive, derive_for_role, narrowed, selection_of, with_moved_topics};
+use crate::failover::way_back::{
+    Reverse, derive, derive_for_role, narrowed, selection_of, with_moved_topics,
+};
 
 /// Asks that a running operation is aborted.
 pub(super) const ABORT: &Document<(String, String)> = &Document::new("operation-abort");
@@ -104,7 +107,7 @@ pub enum OperationError {
 }
 
 impl Asked {
-    /// A real failover. Nothing that has already gone wrong keeps anybody from it.
+    /// See [`Operation::is_emergency`].
     pub(super) fn is_emergency(&self) -> bool {
         self.kind == OperationKind::Failover && !self.is_drill
     }
@@ -124,19 +127,27 @@ impl Asked {
         Ok(())
     }
 
-    /// Refuses to move topics whose clients work at a third cluster.
-    fn check_origin(&self, elsewhere: Vec<Elsewhere>) -> Result<(), OperationError> {
-        // Existing scripts fail the readers of an aggregate cluster over, and must not be stopped in an emergency.
-        let may_move_copies = self.options.force || self.is_emergency() && !self.is_move;
-        // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
-        let is_allowed =
-            |one: &Elsewhere| if one.have_left { self.options.force && one.is_lost } else { may_move_copies };
-        match elsewhere.into_iter().find(|one| !is_allowed(one)) {
-            Some(Elsewhere { topic, cluster, have_left: true, .. }) => {
-                Err(OperationError::ActiveElsewhere { topic, cluster })
-            }
-            Some(Elsewhere { topic, cluster, .. }) => Err(OperationError::OnlyCopy { topic, cluster }),
-            None => Ok(()),
+    fn explain(&self, refusal: Refusal, flow: &Flow) -> OperationError {
+        let (Flow { source, target, .. }, reverse) = (flow, flow.reversed().id());
+        match refusal {
+            Refusal::SecondCluster(Elsewhere { topic, cluster, have_left, .. }) => match have_left {
+                true => OperationError::ActiveElsewhere { topic, cluster },
+                false => OperationError::OnlyCopy { topic, cluster },
+            },
+            Refusal::ConfiguredWayBack => self.wrong_topics(format!(
+                "no topics, because you have configured the reverse flow {reverse} yourself; moving single topics needs a reverse flow \
+                 that Strait creates"
+            )),
+            Refusal::UnfitWayBack { reason } => OperationError::Unfit { reverse, reason },
+            Refusal::Ring { topic } => OperationError::Undecided(format!(
+                "the flows form a ring that brings {topic} back to {source}, so a reverse flow would be a second path for its records; \
+                 take the topic out of the flow that closes the ring first"
+            )),
+            Refusal::UnlistedRecords => OperationError::Undecided(format!(
+                "some records exist only at {target}, and the report that lists them is missing or damaged, so Strait cannot drop or \
+                 export them; add `--unsent replay` to copy them"
+            )),
+            Refusal::UndecidedRecords(records) => OperationError::Undecided(undecided(records, target)),
         }
     }
 }
@@ -337,67 +348,15 @@ impl FailoverOperations {
             record => self.as_seen_by(&asked.topics, record?),
         };
         let scoped = self.scoped(flow, asked, record.as_ref(), copied).await?;
-        let (topics, moving) = (&scoped.topics, scoped.moving());
-        self.check_turn(flow, asked, &scoped, record.as_ref())?;
-        asked
-            .check_origin(Surroundings::of(self, flow, asked.kind).moving_elsewhere(&scoped, copied).await)?;
-        if asked.kind == OperationKind::Promote && !asked.options.force {
-            asked.check_origin(
-                Surroundings::of(self, flow, asked.kind).closed_at_destination(&scoped, copied).await,
-            )?;
-        }
+        self.check_turn(flow, &scoped, record.as_ref())?;
         let reverse = self
             .context
             .reverse_of(&with_moved_topics(flow.clone()), copied)
             .map_err(OperationError::Target)?;
-
-        if !topics.is_empty() && !reverse.is_derived {
-            return Err(asked.wrong_topics(format!(
-                "no topics, because you have configured the reverse flow {} yourself; moving \
-                 single topics needs a reverse flow that Strait creates",
-                reverse.flow.id()
-            )));
-        }
-        let needs_way_back =
-            !asked.is_emergency() && (asked.kind != OperationKind::Promote || asked.options.reverse);
-        if let (WayBack::Unfit { reason }, true) = (reverse.way_back, needs_way_back) {
-            return Err(OperationError::Unfit { reverse: reverse.flow.id(), reason });
-        }
-        if needs_way_back
-            && reverse.is_derived
-            && asked.kind.leaves() == Side::Source
-            && let Some(topic) = Surroundings::of(self, flow, asked.kind).circling_topic(
-                flow,
-                copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic)),
-            )
-        {
-            return Err(OperationError::Undecided(format!(
-                "the flows form a ring that brings {topic} back to {}, so a reverse flow would be a second path for its records; take \
-                 the topic out of the flow that closes the ring first",
-                flow.source
-            )));
-        }
-        if let Some(judged) = self.flow_that_must_be_ready(flow, asked) {
+        let admission = self.admission(flow, &scoped, &reverse, copied).await?;
+        let unsent = admission.admit(&scoped).map_err(|refusal| asked.explain(refusal, flow))?;
+        if let Some(judged) = self.flow_that_must_be_ready(flow, &scoped) {
             self.check_readiness(&judged, asked).await?;
-        }
-        let mut options = asked.options;
-        if asked.kind == OperationKind::Promote {
-            let waiting = Waiting::of(&self.context, flow, &moving)
-                .map_err(|error| OperationError::Target(error.reason))?;
-            match waiting.records() {
-                0 if waiting.is_incomplete && asked.is_move && options.unsent != Unsent::Replay => {
-                    return Err(OperationError::Undecided(format!(
-                        "some records exist only at {}, and the report that lists them is missing or damaged, so Strait cannot drop \
-                         or export them; add `--unsent replay` to copy them",
-                        flow.target
-                    )));
-                }
-                0 => options.unsent = Unsent::Ask,
-                records if asked.is_move && options.unsent == Unsent::Ask => {
-                    return Err(OperationError::Undecided(undecided(records, &flow.target)));
-                }
-                _ => {}
-            }
         }
         // The clocks of two daemons may differ, but the order of operations must not.
         let earlier = record
@@ -416,66 +375,92 @@ impl FailoverOperations {
             is_drill: asked.is_drill,
             is_move: asked.is_move,
             // The flow does not copy the topics that have moved.
-            flow_ran: ran(flow) && (moving == TopicSet::ALL || is_outbound),
+            flow_ran: ran(flow) && (scoped.moving() == TopicSet::ALL || is_outbound),
             reverse_ran: reverse.existing.as_ref().is_some_and(ran),
             already_moved: scoped.already_moved,
             already_returned: scoped.already_returned,
             topics: scoped.topics,
-            ..Operation::new(&id, asked.kind, options, now_ms)
+            ..Operation::new(&id, asked.kind, Options { unsent, ..asked.options }, now_ms)
         })
+    }
+
+    async fn admission(
+        &self,
+        flow: &Flow,
+        scoped: &Operation,
+        reverse: &Reverse,
+        copied: &CopiedTopics,
+    ) -> Result<Admission, OperationError> {
+        let around = Surroundings::of(self, flow, scoped.kind);
+        let mut admission = Admission::new(reverse.way_back.clone(), reverse.is_derived);
+        admission.elsewhere = around.moving_elsewhere(scoped, copied).await;
+        let moving =
+            copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic));
+        admission.circling_topic = around.circling_topic(flow, moving).cloned();
+        if scoped.kind == OperationKind::Promote {
+            if !scoped.options.force {
+                admission.elsewhere.extend(around.closed_at_destination(scoped, copied).await);
+            }
+            let waiting = Waiting::of(&self.context, flow, &scoped.moving())
+                .map_err(|error| OperationError::Target(error.reason))?;
+            admission.waiting_records = (!waiting.is_incomplete).then(|| waiting.records());
+        }
+        Ok(admission)
     }
 
     /// Whether clients are where the operation takes them from, and nothing else is moving them.
     fn check_turn(
         &self,
         flow: &Flow,
-        asked: &Asked,
         scoped: &Operation,
         record: Option<&ActiveRecord>,
     ) -> Result<(), OperationError> {
-        let id = flow.id();
-        if let Some(Operation { flow, kind, .. }) = self.unfinished(flow) {
-            let can_supersede = asked.is_emergency()
-                && scoped.topics.is_empty()
-                && (kind != OperationKind::Failover || flow != id);
-            return if can_supersede { Ok(()) } else { Err(OperationError::Running { flow, kind }) };
+        let (id, reverse) = (flow.id(), flow.reversed().id());
+        if let Some(running) = self.unfinished(flow) {
+            return match scoped.can_supersede(&running) {
+                true => Ok(()),
+                false => Err(OperationError::Running { flow: running.flow, kind: running.kind }),
+            };
         }
-        let isolated = [id.clone(), flow.reversed().id()].into_iter().find(|id| self.context.is_isolated(id));
-        if let Some(isolated) = isolated.filter(|_| !asked.is_emergency()) {
-            return Err(OperationError::Isolated(isolated));
+        let isolated = [&id, &reverse].into_iter().find(|id| self.context.is_isolated(id));
+        if let Some(isolated) = isolated.filter(|_| !scoped.is_emergency()) {
+            return Err(OperationError::Isolated(isolated.clone()));
         }
-        let (control, reverse, mut turn) = (&self.context.control, flow.reversed().id(), Turn::default());
-        (turn.record, turn.is_emergency, turn.is_copied_back) =
-            (record, asked.is_emergency(), self.is_copied_back(flow));
+        let (control, mut turn) = (&self.context.control, Turn::default());
+        (turn.record, turn.is_copied_back) = (record, self.is_copied_back(flow));
         turn.is_held_since_failover = control.role(&id).is_held && control.role(&reverse).has_unsent;
         let Flow { source, target, .. } = flow;
-        turn.check(scoped).map_err(|wrong| match wrong {
- WrongTurn::AlreadyMoved => OperationError::Already { flow: id, cluster: target.clone() },
- WrongTurn::NotMoved => OperationError::NotMoved { flow: id, kind: asked.kind },
- WrongTurn::PartlyReturned => OperationError::Undecided(format!("some topics have already returned to {target}; to move the others, run `strait move {id} --to {target}`")),
- WrongTurn::SourceOutdated => OperationError::Undecided(format!("single topics can return only while all topics are copied back; run `strait flow reverse {id}` first")),
- WrongTurn::TargetOutdated => OperationError::Undecided(format!("nothing has been copied to {target} since the failover; run `strait move {id} --to {target}`, which first \
-                 brings it up to date")),
- WrongTurn::MovedByOpposite => OperationError::Undecided(format!("clients came to {target} by an operation of {reverse}, so {id} has nothing to fail back; run \
-                 `strait move {id} --to {source}`, or for a drill `strait flow run-drill {reverse} switchover`")), })
+        let advice = match turn.check(scoped) {
+            Ok(()) => return Ok(()),
+            Err(WrongTurn::AlreadyMoved) => {
+                return Err(OperationError::Already { flow: id, cluster: target.clone() });
+            }
+            Err(WrongTurn::NotMoved) => return Err(OperationError::NotMoved { flow: id, kind: scoped.kind }),
+            Err(WrongTurn::PartlyReturned) => format!(
+                "some topics have already returned to {target}; to move the others, run `strait move {id} --to {target}`"
+            ),
+            Err(WrongTurn::SourceOutdated) => format!(
+                "single topics can return only while all topics are copied back; run `strait flow reverse {id}` first"
+            ),
+            Err(WrongTurn::TargetOutdated) => format!(
+                "nothing has been copied to {target} since the failover; run `strait move {id} --to {target}`, which first brings it \
+                 up to date"
+            ),
+            Err(WrongTurn::MovedByOpposite) => format!(
+                "clients came to {target} by an operation of {reverse}, so {id} has nothing to fail back; run `strait move {id} --to \
+                 {source}`, or for a drill `strait flow run-drill {reverse} switchover`"
+            ),
+        };
+        Err(OperationError::Undecided(advice))
     }
 
     /// The flow that copies towards the cluster to which clients move, if its failed checks stop the operation.
-    pub(super) fn flow_that_must_be_ready(&self, flow: &Flow, asked: &Asked) -> Option<String> {
-        match asked.kind {
-            _ if asked.options.force || asked.is_emergency() => None,
-            OperationKind::Promote | OperationKind::Failover => Some(flow.id()),
-            // A way back that does not run yet is started by the failback, which then waits for it.
-            // One that a user has configured fails a check as long as its source has no topics of its own.
-            OperationKind::Failback
-                if asked.is_move
-                    && self.is_copied_back(flow)
-                    && self.context.control.has_derived_flow(flow) =>
-            {
-                Some(flow.reversed().id())
-            }
-            OperationKind::Failback | OperationKind::Reverse => None,
-        }
+    pub(super) fn flow_that_must_be_ready(&self, flow: &Flow, scoped: &Operation) -> Option<String> {
+        let runs_derived_way_back = self.is_copied_back(flow) && self.context.control.has_derived_flow(flow);
+        must_be_ready(scoped, runs_derived_way_back).map(|direction| match direction {
+            Direction::Forward => flow.id(),
+            Direction::Back => flow.reversed().id(),
+        })
     }
 
     async fn check_readiness(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use strait_failover::admission::Elsewhere;
 use strait_failover::operation::{Operation, OperationKind, OperationState, Side};
 use strait_failover::third_cluster::{Link, LinkKind, towards_clients};
 use strait_failover::way_back::CopiedTopics;
@@ -15,26 +16,6 @@ use crate::failover::way_back::{selection_of, with_moved_topics};
 
 /// How long a cluster that may be lost is given to answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
-
-/// The clients of a topic work at a third cluster, or beyond it.
-pub(super) struct Elsewhere {
-    pub(super) topic: String,
-    pub(super) cluster: String,
-    /// They have moved there from the origin. Otherwise the origin has only a copy of their topic.
-    pub(super) have_left: bool,
-    /// That cluster does not answer.
-    pub(super) is_lost: bool,
-}
-
-impl Elsewhere {
-    /// For an operation that begins nevertheless.
-    pub(super) fn warning(&self) -> String {
-        let Self { topic, cluster, .. } = self;
-        format!(
-            "the producers of {topic} work at {cluster} or beyond it, so this operation opens a second cluster for that topic; move only consumers, unless {cluster} is lost"
-        )
-    }
-}
 
 /// The flows around the cluster that an operation leaves.
 pub(super) struct Surroundings<'a> {
@@ -93,9 +74,15 @@ impl<'a> Surroundings<'a> {
         let inbound = self.configured.iter().filter(move |flow| {
             self.stops_flow && reaches_destination(origin) && flow.target == origin && !flow.paused
         });
-        inbound.filter(move |flow| flow.source != destination && !reaches_destination(&flow.source)).map(move |flow| {
-format!("while clients work at {destination}, they do not get the records that {} copies to {origin}; if they need them, create the flow {}--{destination}", flow.id(), flow.source)
-})
+        let cut_off =
+            inbound.filter(move |flow| flow.source != destination && !reaches_destination(&flow.source));
+        cut_off.map(move |flow| {
+            let (id, source) = (flow.id(), &flow.source);
+            format!(
+                "while clients work at {destination}, they do not get the records that {id} copies to {origin}; if they need them, \
+                 create the flow {source}--{destination}"
+            )
+        })
     }
 
     /// One of a flow's `topics`, each with its remote name, whose records return to it by way of a third cluster.
@@ -212,12 +199,10 @@ format!("while clients work at {destination}, they do not get the records that {
                 },
             );
             let link = towards_clients(&Vec::from_iter(of_topic), self.destination)?;
-            Some(Elsewhere {
-                topic: topic.clone(),
-                cluster: link.cluster.to_owned(),
-                have_left: link.kind == LinkKind::Outbound,
-                is_lost: false,
-            })
+            let mut found = Elsewhere::default();
+            (found.topic, found.cluster) = (topic.clone(), link.cluster.to_owned());
+            found.have_left = link.kind == LinkKind::Outbound;
+            Some(found)
         });
         let mut found = Vec::from_iter(found);
         for cluster in

@@ -1,0 +1,200 @@
+//! What keeps an operation from beginning although it is its [turn](crate::turn).
+
+use crate::operation::{Direction, Operation, OperationKind, Side, Unsent};
+use crate::way_back::WayBack;
+
+/// The clients of a topic work at a third cluster, or beyond it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Elsewhere {
+    pub topic: String,
+    pub cluster: String,
+    /// They have moved there from the origin. Otherwise the origin has only a copy of their topic.
+    pub have_left: bool,
+    /// That cluster does not answer.
+    pub is_lost: bool,
+}
+
+/// What is known about a pair of clusters, and about the flows around it, when an operation is asked for.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Admission {
+    /// The moving topics whose clients do not work at the origin, or have left the destination for a third cluster.
+    pub elsewhere: Vec<Elsewhere>,
+    pub way_back: WayBack,
+    /// Strait derives the reverse flow, because no user has configured one.
+    pub derives_way_back: bool,
+    /// A moving topic that returns to the source by way of a third cluster.
+    pub circling_topic: Option<String>,
+    /// The unsent records that wait for a decision at the target. `None` if there are some that no report lists.
+    pub waiting_records: Option<u64>,
+}
+
+/// Why an operation does not begin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// It would open a second cluster for a topic.
+    SecondCluster(Elsewhere),
+    /// Single topics are to move, which needs a reverse flow that Strait derives.
+    ConfiguredWayBack,
+    UnfitWayBack {
+        reason: String,
+    },
+    /// The reverse flow would be a second path for this topic.
+    Ring {
+        topic: String,
+    },
+    /// Records that no report lists can be neither dropped nor exported.
+    UnlistedRecords,
+    /// The user has not said what becomes of so many unsent records.
+    UndecidedRecords(u64),
+}
+
+impl Admission {
+    pub fn new(way_back: WayBack, derives_way_back: bool) -> Self {
+        Self {
+            elsewhere: Vec::new(),
+            way_back,
+            derives_way_back,
+            circling_topic: None,
+            waiting_records: Some(0),
+        }
+    }
+
+    /// Returns what the operation does with unsent records.
+    pub fn admit(self, operation: &Operation) -> Result<Unsent, Refusal> {
+        let Operation { kind, options, is_move, .. } = *operation;
+        // Existing scripts fail the readers of an aggregate cluster over, and must not be stopped in an emergency.
+        let may_move_copies = options.force || operation.is_emergency() && !is_move;
+        // People also pass --force to get past a failed check, so it overrules only a cluster that is lost.
+        let is_allowed =
+            |one: &Elsewhere| if one.have_left { options.force && one.is_lost } else { may_move_copies };
+        if let Some(one) = self.elsewhere.into_iter().find(|one| !is_allowed(one)) {
+            return Err(Refusal::SecondCluster(one));
+        }
+        if !operation.topics.is_empty() && !self.derives_way_back {
+            return Err(Refusal::ConfiguredWayBack);
+        }
+        if !operation.is_emergency() && (kind != OperationKind::Promote || options.reverse) {
+            if let WayBack::Unfit { reason } = self.way_back {
+                return Err(Refusal::UnfitWayBack { reason });
+            }
+            if let Some(topic) =
+                self.circling_topic.filter(|_| self.derives_way_back && kind.leaves() == Side::Source)
+            {
+                return Err(Refusal::Ring { topic });
+            }
+        }
+        match (self.waiting_records, options.unsent) {
+            (_, chosen) if kind != OperationKind::Promote => Ok(chosen),
+            (None, chosen) if is_move && chosen != Unsent::Replay => Err(Refusal::UnlistedRecords),
+            (None | Some(0), _) => Ok(Unsent::Ask),
+            (Some(records), Unsent::Ask) if is_move => Err(Refusal::UndecidedRecords(records)),
+            (Some(_), chosen) => Ok(chosen),
+        }
+    }
+}
+
+/// The direction whose failed readiness checks stop an operation.
+///
+/// A move back is judged only while a derived reverse flow runs. One that does not run yet is started by the failback, which then waits
+/// for it, and one that a user has configured fails a check as long as its source has no topics of its own.
+pub fn must_be_ready(operation: &Operation, runs_derived_way_back: bool) -> Option<Direction> {
+    match operation.kind {
+        _ if operation.options.force || operation.is_emergency() => None,
+        OperationKind::Promote | OperationKind::Failover => Some(Direction::Forward),
+        OperationKind::Failback if operation.is_move && runs_derived_way_back => Some(Direction::Back),
+        OperationKind::Failback | OperationKind::Reverse => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::OperationKind::{Failback, Failover, Promote};
+    use super::*;
+    use crate::operation::Options;
+
+    fn by_old_command(kind: OperationKind) -> Operation {
+        Operation::new("east--west", kind, Options::default(), 0)
+    }
+
+    fn by_move(kind: OperationKind) -> Operation {
+        Operation { is_move: true, ..by_old_command(kind) }
+    }
+
+    fn with(mut operation: Operation, change: fn(&mut Options)) -> Operation {
+        change(&mut operation.options);
+        operation
+    }
+
+    fn forced(operation: Operation) -> Operation {
+        with(operation, |options| options.force = true)
+    }
+
+    fn plain() -> Admission {
+        Admission::new(WayBack::Inverse, true)
+    }
+
+    #[test]
+    fn force_opens_a_second_cluster_only_if_the_active_one_is_lost() {
+        for (have_left, is_lost, operation, is_admitted) in [
+            (true, false, forced(by_move(Promote)), false),
+            (true, true, by_old_command(Failover), false),
+            (true, true, forced(by_move(Failover)), true),
+            (false, false, by_move(Failover), false),
+            (false, false, by_old_command(Failover), true),
+            (false, false, forced(by_move(Promote)), true),
+        ] {
+            let one = Elsewhere { have_left, is_lost, ..Elsewhere::default() };
+            let verdict = Admission { elsewhere: vec![one.clone()], ..plain() }.admit(&operation);
+            assert_eq!(verdict.err(), (!is_admitted).then_some(Refusal::SecondCluster(one)), "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn only_an_operation_that_copies_back_needs_a_way_back() {
+        let unfit = Admission::new(WayBack::Unfit { reason: String::new() }, false);
+        let ring = Admission { circling_topic: Some("orders".to_owned()), ..plain() };
+        let single = Operation { topics: ["orders".to_owned()].into(), ..by_move(Failover) };
+        for (admission, operation, expected) in [
+            (&unfit, by_move(Failback), Some(Refusal::UnfitWayBack { reason: String::new() })),
+            (&unfit, with(by_move(Promote), |options| options.reverse = false), None),
+            (&unfit, by_move(Failover), None),
+            (&unfit, single, Some(Refusal::ConfiguredWayBack)),
+            (&ring, by_move(Promote), Some(Refusal::Ring { topic: "orders".to_owned() })),
+            (&ring, by_move(Failback), None),
+        ] {
+            assert_eq!(admission.clone().admit(&operation).err(), expected, "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn a_move_asks_about_the_records_that_wait_at_its_target() {
+        let dropping = with(by_move(Promote), |options| options.unsent = Unsent::Drop);
+        for (waiting_records, operation, expected) in [
+            (Some(3), by_move(Promote), Err(Refusal::UndecidedRecords(3))),
+            (Some(3), by_old_command(Promote), Ok(Unsent::Ask)),
+            (Some(3), dropping.clone(), Ok(Unsent::Drop)),
+            (Some(0), dropping.clone(), Ok(Unsent::Ask)),
+            (None, dropping, Err(Refusal::UnlistedRecords)),
+            (None, with(by_move(Promote), |options| options.unsent = Unsent::Replay), Ok(Unsent::Ask)),
+        ] {
+            assert_eq!(Admission { waiting_records, ..plain() }.admit(&operation), expected, "{operation:?}");
+        }
+    }
+
+    #[test]
+    fn a_planned_move_needs_the_readiness_of_the_flow_that_copies_towards_its_destination() {
+        for (operation, runs_derived_way_back, expected) in [
+            (by_move(Promote), false, Some(Direction::Forward)),
+            (forced(by_move(Promote)), false, None),
+            (by_move(Failover), false, None),
+            (Operation { is_drill: true, ..by_old_command(Failover) }, false, Some(Direction::Forward)),
+            (by_move(Failback), true, Some(Direction::Back)),
+            (by_move(Failback), false, None),
+            (by_old_command(Failback), true, None),
+        ] {
+            assert_eq!(must_be_ready(&operation, runs_derived_way_back), expected, "{operation:?}");
+        }
+    }
+}
