@@ -32,6 +32,8 @@ pub mod existing_copy;
 pub mod matching;
 // Tombstones that the source removed before the flow read them.
 pub mod missed_tombstones;
+// A source that has lost its data but kept its cluster id.
+pub mod emptied_source;
 // Resuming where MirrorMaker 2 stopped.
 pub mod mirror_maker;
 // Groups of consumers on both sides.

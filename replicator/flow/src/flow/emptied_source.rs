@@ -1,11 +1,10 @@
-//! Recognizes a source that has lost its data but kept its cluster id. A tool may already have created its topics again.
+//! Recognizes a source that has lost its data but kept its cluster id. The core has the rule.
 
 use std::time::Duration;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::copy::StateName;
+use strait_replicator_core::emptied_source::has_lost_topics;
 use strait_replicator_core::selection::FlowSelection;
-use strait_replicator_core::state_record::{Key, Value};
 
 use super::selected_topics::selected_topics;
 use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
@@ -33,25 +32,5 @@ pub async fn is_source_emptied(
         return Ok(false);
     }
     state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
-    // On a cluster that has kept other topics, a missing one was deleted on purpose.
-    let has_no_topics = listed.topics.keys().all(|topic| selection.is_housekeeping(topic));
-    let mut lost =
-        view.state.iter().filter(|(key, _)| key.flow() == flow).filter_map(|record| match record {
-            (Key::Position { topic, .. }, Value::Position(position))
-                if position.source_offset > 0 || has_no_topics =>
-            {
-                Some(topic)
-            }
-            (Key::Loss { topic, first_offset: 1.., .. }, Value::Loss { reason, .. })
-                if *reason == StateName::Recreated.to_string() =>
-            {
-                Some(topic)
-            }
-            _ => None,
-        });
-    Ok(lost.any(|topic| {
-        !selection.is_housekeeping(topic)
-            && selection.selects(topic).is_selected()
-            && (has_no_topics || listed.topics.contains_key(topic))
-    }))
+    Ok(has_lost_topics(flow, selection, &listed.topics.keys().map(String::as_str).collect(), &view.state))
 }
