@@ -95,9 +95,9 @@ enum Command {
 
 #[derive(clap::Args)]
 struct Seeds {
-    /// These seeds, instead of a range.
+    /// These seeds or saved files, instead of a range.
     #[arg(conflicts_with_all = ["first", "count"])]
-    seeds: Vec<u64>,
+    histories: Vec<String>,
     /// The first seed of the range.
     #[arg(long, default_value_t = 1)]
     first: u32,
@@ -111,14 +111,16 @@ struct Seeds {
 
 impl Seeds {
     /// Each history with its name.
-    fn into_histories(self) -> impl Iterator<Item = (String, History)> + Send {
-        let count = if self.seeds.is_empty() { self.count.get() } else { 0 };
-        let seeds =
-            self.seeds.into_iter().chain(u64::from(self.first)..u64::from(self.first) + u64::from(count));
-        seeds.map(move |seed| match self.without_moves {
-            true => (format!("{seed}{WITHOUT_MOVES}"), History::draw(seed).without_moves()),
-            false => (seed.to_string(), History::draw(seed)),
-        })
+    fn into_histories(self) -> Result<impl Iterator<Item = (String, History)> + Send> {
+        let count = if self.histories.is_empty() { self.count.get() } else { 0 };
+        let named = self.histories.into_iter().map(|name| load(&name).map(|history| (name, history)));
+        let drawn = (u64::from(self.first)..u64::from(self.first) + u64::from(count))
+            .map(|seed| (seed.to_string(), History::draw(seed)));
+        let all = named.collect::<Result<Vec<_>>>()?.into_iter().chain(drawn);
+        Ok(all.map(move |(name, history)| match self.without_moves {
+            true => (name + WITHOUT_MOVES, history.without_moves()),
+            false => (name, history),
+        }))
     }
 }
 
@@ -137,11 +139,11 @@ fn execute(command: Command) -> Result<bool> {
     match command {
         Command::Search { seeds, jobs, twice } => {
             let jobs = jobs.map(NonZero::from).map_or_else(std::thread::available_parallelism, Ok)?;
-            search::search(seeds.into_histories(), jobs.get(), twice)
+            search::search(seeds.into_histories()?, jobs.get(), twice)
         }
         Command::Draw(seeds) => {
             let mut output = std::io::stdout().lock();
-            for (_, history) in seeds.into_histories() {
+            for (_, history) in seeds.into_histories()? {
                 writeln!(output, "{}", serde_json::to_string(&history)?)?;
             }
             Ok(true)

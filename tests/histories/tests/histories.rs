@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-fn run(arguments: &[&str]) {
+/// Returns what the simulation has printed.
+fn run(arguments: &[&str]) -> String {
     // Cargo's variable for this path has a hyphen in its name, so the shell of tests/compile drops it.
     let test = std::env::current_exe().expect("the path of this test");
     let executable = test.ancestors().nth(2).expect("the profile's folder").join("strait-histories");
@@ -11,6 +12,7 @@ fn run(arguments: &[&str]) {
     let printed = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{printed}");
     println!("{printed}");
+    printed.into_owned()
 }
 
 #[test]
@@ -25,9 +27,10 @@ fn a_history_repeats_exactly() {
 
 #[test]
 fn saved_histories_have_no_failure() {
-    let files = Vec::from_iter(std::fs::read_dir("saved").expect("the folder of saved histories"));
+    let entries = std::fs::read_dir("saved").expect("the folder of saved histories");
+    let files = Vec::from_iter(entries.map(|entry| entry.expect("an entry").path().display().to_string()));
     assert!(!files.is_empty());
-    for file in files {
-        run(&["play", &file.expect("an entry").path().to_string_lossy()]);
-    }
+    let printed = run(&Vec::from_iter(["search"].into_iter().chain(files.iter().map(String::as_str))));
+    // A search also succeeds with the failures of known-failures.txt.
+    assert!(printed.contains(&format!("; {} had no failure of any kind", files.len())), "{printed}");
 }
