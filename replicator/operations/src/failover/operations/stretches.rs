@@ -25,7 +25,8 @@ pub(super) async fn account(
     findings: &mut Findings,
 ) -> Result<BTreeMap<Place, Stretches>, NotDone> {
     let (id, source, target) = (&steps.id, &leg.flow.source, &leg.flow.target);
-    let (sent, received) = (leg.stored().await?, steps.leg(Direction::Back).await?.stored().await?);
+    // Clients may have failed over to a cluster that was rebuilt since the opposite flow copied from it.
+    let (sent, received) = (leg.stored().await?, steps.leg(Direction::Back).await?.newest_stored().await?);
     let (opposite, opened) = (steps.context.applied_flow(&leg.flow.reversed().id()), steps.switch_point()?);
     let is_way_back = steps.context.control.is_derived(id);
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
