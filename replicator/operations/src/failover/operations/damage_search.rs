@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use strait_client::ListOffsetsAt;
+use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::Direction;
 use strait_failover::repair::{Bisection, Damage, Expected, Need, PROBED_OFFSETS, Probe};
 use strait_failover::switch_point::SwitchPoint;
@@ -164,8 +164,14 @@ impl<'a> Search<'a> {
             .filter(|copied| (offset..until).contains(copied) && !self.leg.flow.keeps_offsets(&place.0));
         let mut record = first(&originals, offset..copied.unwrap_or(until)).await?;
         if let Some(copied) = copied.filter(|_| record.is_none()) {
-            if let Some(record) = first(&all, copied..copied + 1).await? {
+            if let Some(record) = first(&all.clone().committed(), copied..copied + 1).await? {
                 return Ok(Some((copied, self.judge(place, &record).await?)));
+            }
+            if let Some(uncommitted) = first(&all, copied..copied + 1).await? {
+                // It was committed when the flow read it, so the log has lost the marker of its transaction.
+                let is_lost = IsolationLevel::from(self.leg.flow.isolation) == IsolationLevel::ReadCommitted;
+                let probe = if is_lost { Probe::Differs } else { self.judge(place, &uncommitted).await? };
+                return Ok(Some((copied, probe)));
             }
             if first(&self.leg.source_reader(place).committed(), copied..i64::MAX).await?.is_none() {
                 return Ok(Some((copied, Probe::of_hole(&self.expected(place, copied).await?))));
