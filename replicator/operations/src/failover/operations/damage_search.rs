@@ -21,7 +21,7 @@ use super::progress::{Leg, Offsets, Place, read_from};
 use super::steps::Steps;
 use crate::failover::records::first_in;
 
-/// How many offsets from its timestamp on are searched for the original of a record.
+/// How many offsets are searched for the last record that a log has kept, and for the original of that record.
 const SEARCHED_OFFSETS: i64 = 100_000;
 
 pub(super) struct Search<'a> {
@@ -72,10 +72,12 @@ impl<'a> Search<'a> {
         let copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
         let returned =
             self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?;
-        let kept = if lost_from == 0 { None } else { self.last_kept(place, lost_from).await? };
+        let kept = self.last_kept(place, lost_from).await?;
         let behind_copy = match &kept {
             Some(kept) => self.behind_last_kept(place, kept.offset).await?,
-            None => (lost_from == 0).then_some(0),
+            // The log has never had more than markers and aborted records below the damage.
+            None if lost_from <= SEARCHED_OFFSETS && self.source_start(place).await? == 0 => Some(0),
+            None => None,
         };
         let mapped = [copied, returned.exact(), behind_copy].into_iter().flatten().min();
         let is_exact = behind_copy.is_some() || mapped.is_some() && returned.exact() == mapped;
@@ -135,9 +137,7 @@ impl<'a> Search<'a> {
 
     /// The first offset below `until` whose record differs from its copy; `until` if the last copied record is the same.
     async fn first_replaced(&self, place: &Place, until: i64) -> Result<i64, NotDone> {
-        let start =
-            self.leg.source_reader(place).offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)?;
-        let mut search = Bisection::new(start..until);
+        let mut search = Bisection::new(self.source_start(place).await?..until);
         while let Some(offset) = search.question() {
             let probe = self.probe(place, offset, until).await?;
             debug!(
@@ -235,20 +235,28 @@ impl<'a> Search<'a> {
     }
 
     async fn last_kept(&self, place: &Place, lost_from: i64) -> Result<Option<Record>, NotDone> {
-        let mut kept = None;
-        read_from(&self.leg.source_reader(place).committed(), lost_from - PROBED_OFFSETS, |record| {
-            let is_kept = record.offset < lost_from;
-            if is_kept {
-                kept = Some(record);
+        let (source, mut kept) = (self.leg.source_reader(place).committed(), None);
+        for offsets in [PROBED_OFFSETS, SEARCHED_OFFSETS] {
+            if kept.is_none() && lost_from > 0 {
+                read_from(&source, lost_from - offsets, |record| {
+                    let is_kept = record.offset < lost_from;
+                    if is_kept {
+                        kept = Some(record);
+                    }
+                    is_kept
+                })
+                .await?;
             }
-            is_kept
-        })
-        .await?;
+        }
         Ok(kept)
     }
 
     fn is_left_out(&self, place: &Place, offset: i64) -> bool {
         self.ledger.get(place).into_iter().flatten().any(|(first, last)| (*first..=*last).contains(&offset))
+    }
+
+    async fn source_start(&self, place: &Place) -> Result<i64, NotDone> {
+        self.leg.source_reader(place).offset(ListOffsetsAt::Earliest).await.map_err(NotDone::not_yet)
     }
 
     async fn target_start(&self, place: &Place) -> Result<i64, NotDone> {
