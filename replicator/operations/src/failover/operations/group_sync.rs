@@ -1,7 +1,7 @@
 //! Moves the offsets of groups to the side that clients move to.
 //!
 //! The operation commits them itself, so it works on any worker. Unlike a flow it also moves a group backwards: during a move,
-//! the side that clients leave knows what a group has read.
+//! the side that clients leave knows what a group has read. Between two-way flows it may have read at either side, so the later offset counts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -67,7 +67,8 @@ impl Steps {
         };
         let last_unsent =
             unsent.iter().map(|one| ((one.topic.clone(), one.partition), one.last_offset)).collect();
-        let mut round = Round::new(last_unsent);
+        let (mut round, reads_at_both) =
+            (Round::new(last_unsent), from == Side::Source && self.asked.flow_ran && self.was_two_way()?);
         for reader in
             readers.iter().filter(|reader| !reader.offsets.is_empty() || reader.left_behind.is_some())
         {
@@ -77,8 +78,11 @@ impl Steps {
                 match (clamped((place, committed)), returning.get(&(place.clone(), *committed))) {
                     (Some(one), _) => {
                         let landing = landings.get(&one).cloned().unwrap_or(Landing::Unknown);
-                        let landing = landing.past(read_until.get(&one).copied());
-                        wanted.push((place, translation.arrival(place), landing));
+                        let arrival = translation.arrival(place);
+                        let read_there =
+                            there.and_then(|there| there.offsets.get(&arrival)).filter(|_| reads_at_both);
+                        let landing = landing.past(read_until.get(&one).max(read_there).copied());
+                        wanted.push((place, arrival, landing));
                     }
                     (None, Some((original, offset)))
                         if there.and_then(|there| there.offsets.get(original)) < Some(offset) =>

@@ -43,7 +43,7 @@ impl Steps {
         let kept =
             Vec::from_iter(remote_ends.keys().filter(|(topic, _)| back.flow.keeps_offsets(topic)).cloned());
         let has_unsent = self.context.control.role(&flow).has_unsent;
-        let was_two_way = self.asked.reverse_ran && !self.context.control.has_derived_flow(&back.flow);
+        let was_two_way = self.was_two_way()?;
         // Records that an earlier failover left unsent must not be passed without an entry in the ledger.
         let remote_starts = match kept.is_empty() || has_unsent {
             true => Offsets::new(),

@@ -213,6 +213,11 @@ impl Steps {
         Ok(topics.into_iter().collect())
     }
 
+    /// Whether a reverse flow that a user has configured was running when the operation began, so that the target was in use too.
+    pub(super) fn was_two_way(&self) -> Result<bool, NotDone> {
+        Ok(self.asked.reverse_ran && !self.context.control.has_derived_flow(&self.configured_flow()?))
+    }
+
     pub(super) async fn edit(&self, id: &str, edit: Edit) -> Result<(), NotDone> {
         let how = How { author: self.author(), ..How::default() };
         self.context.control.edit(id, edit, &how).await.map(drop).map_err(NotDone::not_yet)
