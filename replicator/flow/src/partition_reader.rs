@@ -46,6 +46,8 @@ pub struct PartitionReader {
     isolation: IsolationLevel,
     /// Producers whose records are left out.
     left_out: Arc<BTreeSet<i64>>,
+    /// If this is set, so are the records of all other producers.
+    wanted: Option<Arc<BTreeSet<i64>>>,
     rules: Arc<RecordRules>,
     /// Offsets that [`Self::read`] need not fetch.
     skipped: Range<i64>,
@@ -82,6 +84,7 @@ impl PartitionReader {
             partition,
             isolation,
             left_out: Arc::default(),
+            wanted: None,
             rules: Arc::default(),
             skipped: 0..0,
         }
@@ -95,6 +98,11 @@ impl PartitionReader {
     /// Leaves out what these producers wrote.
     pub fn without(self, producers: Arc<BTreeSet<i64>>) -> Self {
         Self { left_out: producers, ..self }
+    }
+
+    /// Leaves out the batches of all other producers.
+    pub(crate) fn only(self, producers: Arc<BTreeSet<i64>>) -> Self {
+        Self { wanted: Some(producers), ..self }
     }
 
     /// Lets [`Self::read`] jump over these offsets.
@@ -209,7 +217,9 @@ impl PartitionReader {
                     let header = batch.header();
                     let is_aborted =
                         aborted.covers(&batch).map_err(|source| self.unreadable(offset, source))?;
-                    let is_left_out = is_aborted || self.left_out.contains(&header.producer_id);
+                    let is_left_out = is_aborted
+                        || self.left_out.contains(&header.producer_id)
+                        || self.wanted.as_ref().is_some_and(|wanted| !wanted.contains(&header.producer_id));
                     let records = match header.attributes.is_control() || is_left_out {
                         true => Vec::new(),
                         false => open(&batch, OPEN_LIMIT).map_err(wrong)?,

@@ -537,7 +537,13 @@ impl Planner {
                 let said = format!(
                     "the target has a copy of the source up to that offset, followed by {surplus} records that the source lacks"
                 );
-                let is_ahead = has_predecessors && surplus > 0 && !has_parted;
+                let mut is_ahead = has_predecessors && surplus > 0 && !has_parted;
+                if is_ahead {
+                    // The source will never get the records of the target's own applications by another route.
+                    let copies = target.only(Arc::new(predecessors.producer_ids.clone()));
+                    let end = copy_end::compare_newest(&source, &copies, &remote, rules).await?;
+                    is_ahead = !end.is_ok_and(|end| end.surplus == 0 && end.source_offset == source_offset);
+                }
                 Ok((
                     found(source_offset, said),
                     if is_ahead { Finality::TargetIsAhead { source_end } } else { Finality::MayGrow },
