@@ -235,12 +235,20 @@ impl Steps {
                 continue;
             };
             let (flow, source, target) = (self.id.clone(), &forward.flow.source, &forward.flow.target);
-            findings.note_gap(format!("{} was created again at {target}, so it lacks the older records that {source} still has; to copy them, run `strait flow topic recopy {flow} {topic}`", remote.0));
-            let position = position_at(
-                earlier.source_topic_id,
-                returned.target_offset.max(earlier.source_offset),
-                returned.source_offset,
-            );
+            // A reverse flow cannot recopy a topic, so it must not stop at the unequal offsets.
+            let (advice, pads) = match self.context.control.is_derived(&flow) {
+                true => (String::new(), forward.flow.keeps_offsets(&topic)),
+                false => (format!("; to copy them, run `strait flow topic recopy {flow} {topic}`"), false),
+            };
+            findings.note_gap(format!(
+                "{} was created again at {target}, so it lacks the older records that {source} still has{advice}",
+                remote.0
+            ));
+            let source_offset = returned.target_offset.max(earlier.source_offset);
+            let position = StoredPosition {
+                sequences: if pads { equal_offsets() } else { Vec::new() },
+                ..position_at(earlier.source_topic_id, source_offset, returned.source_offset)
+            };
             records.push(((topic, partition), position.replacing(Some(&earlier))));
         }
         forward.store_positions(records).await
