@@ -1,5 +1,7 @@
 //! The parts of Strait's REST answers that the checker reads. They are declared here, as any client would declare them.
 
+use std::time::{Duration, SystemTime};
+
 use serde::Deserialize;
 
 use crate::history::{Operation, Pair, Site};
@@ -120,6 +122,21 @@ pub(crate) struct ReportedOperation {
     pub(crate) state: String,
     pub(crate) aborted_because: Option<String>,
     pub(crate) options: Options,
+    steps: Vec<ReportedStep>,
+}
+
+impl ReportedOperation {
+    /// When a planned move began its last look at the groups of the side that clients have left.
+    pub(crate) fn last_look_at_groups(&self) -> Option<SystemTime> {
+        let last = self.steps.iter().find(|one| ["compare", "compare_back"].contains(&one.step.as_str()))?;
+        Some(SystemTime::UNIX_EPOCH + Duration::from_millis(last.started_at_ms))
+    }
+}
+
+#[derive(Clone, Debug, Deserialize)]
+struct ReportedStep {
+    step: String,
+    started_at_ms: u64,
 }
 
 #[derive(Clone, Debug, Deserialize)]

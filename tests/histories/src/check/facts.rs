@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::RangeInclusive;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use strait_client::Acl;
 
@@ -153,6 +153,7 @@ pub(crate) struct Reader {
     pub(crate) read: BTreeSet<RecordId>,
     /// When and where it last committed. `None` if the offsets may have expired, or were lost in a failover.
     pub(crate) committed: Option<(Duration, Site)>,
+    pub(crate) first_committed_at: Option<SystemTime>,
     /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
     pub(crate) may_skip: bool,
 }
@@ -405,6 +406,15 @@ impl Facts {
         let calm = self.calm;
         for (_, reader) in self.readers.iter_mut().filter(|((_, of), _)| *of == topic) {
             reader.committed.take_if(|(at, _)| !calm.has_synced(*at));
+        }
+    }
+
+    /// A group without members is invisible until its first commit, so a move that has looked for the last time before cannot bring it.
+    pub(crate) fn forget_unseen_offsets(&mut self, last_look: SystemTime) {
+        for ((_, topic), reader) in self.readers.iter_mut().filter(|((group, _), _)| *group == Group::Archive)
+        {
+            let is_unseen = reader.first_committed_at > Some(last_look);
+            reader.committed.take_if(|(_, site)| is_unseen && *site != self.topics[topic].consumers_at);
         }
     }
 

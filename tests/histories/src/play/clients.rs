@@ -181,8 +181,12 @@ impl Reading {
             Some(member) => member.commit(&consumer).await?,
             None => consumer.commit().await?,
         }
-        self.facts.borrow_mut().readers.entry((self.group, self.topic)).or_default().committed =
-            Some((self.began.elapsed(), self.site));
+        {
+            let readers = &mut self.facts.borrow_mut().readers;
+            let reader = readers.entry((self.group, self.topic)).or_default();
+            reader.committed = Some((self.began.elapsed(), self.site));
+            reader.first_committed_at.get_or_insert_with(SystemTime::now);
+        }
         sleep(self.stays).await;
         if let Some(member) = member {
             member.leave().await?;

@@ -173,6 +173,9 @@ impl Observer {
         let facts = &mut *facts.borrow_mut();
         facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+        if let Some(last_look) = report.operation.last_look_at_groups() {
+            facts.forget_unseen_offsets(last_look);
+        }
         // A cluster that has lost its ACLs does not show which of the missing ones were revoked afterwards.
         let has_unknown_acls =
             report.findings.gaps.iter().any(|gap| gap.contains("no longer has the list of its ACLs"));
