@@ -7,6 +7,8 @@ mod copy;
 mod document;
 // Reading what was written since the last look.
 mod read;
+// Producer ids that must stay in the topic.
+mod published;
 // Writing lost records again.
 mod recovery;
 // Writing records, outside of transactions and in them.
@@ -34,6 +36,7 @@ use super::store::Store;
 use super::topic_names::{CURRENT, KNOWN, TopicNames};
 
 pub use document::{DamagedDocument, parse_document};
+pub(crate) use published::PublishedIds;
 pub use read::{Isolation, StateView};
 
 pub(crate) const STATE_PARTITION: i32 = 0;
@@ -125,6 +128,7 @@ pub struct StateTopic {
     /// Has a copy of the topic.
     store: Option<Store>,
     batch_limit: BatchLimit,
+    pub(crate) published_ids: PublishedIds,
     has_unanswered_position: Arc<AtomicBool>,
     /// The topic's `delete.retention.ms`, once it was needed.
     tombstone_lifetime_ms: Arc<OnceLock<i64>>,
@@ -167,6 +171,7 @@ impl StateTopic {
             replication_factor: -1,
             store: None,
             batch_limit,
+            published_ids: PublishedIds::default(),
             has_unanswered_position: Arc::default(),
             tombstone_lifetime_ms: Arc::default(),
         }

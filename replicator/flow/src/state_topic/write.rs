@@ -34,7 +34,9 @@ enum Written {
 impl StateTopic {
     /// Writes records and waits until the target has them.
     pub async fn write(&self, records: Vec<(Key, Value)>) -> Result<(), StateError> {
-        self.write_within(&encoded(&records), WRITE_DEADLINE).await
+        self.write_within(&encoded(&records), WRITE_DEADLINE).await?;
+        self.published_ids.note(records);
+        Ok(())
     }
 
     /// Writes records as `write` does, but tries only once.

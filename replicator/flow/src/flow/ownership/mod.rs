@@ -19,7 +19,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
 use super::notes;
-use crate::state_topic::{Isolation, StateError, StateTopic, StateView};
+use crate::state_topic::{Isolation, PublishedIds, StateError, StateTopic, StateView};
 use crate::status::{DaemonStatus, Subject};
 use liveness::OwnerLiveness;
 
@@ -67,6 +67,7 @@ struct Claim {
     /// When the part itself last waited for its lease: the lease of one that hangs is not renewed.
     awake_at: StdMutex<Instant>,
     is_released: AtomicBool,
+    published_ids: PublishedIds,
 }
 
 /// Renews the leases of all shards of a flow that run here: one of them reads the state topic and writes for all.
@@ -172,6 +173,7 @@ impl Ownership {
                 lease: watch::Sender::new(lease),
                 awake_at: StdMutex::new(looked_at),
                 is_released: AtomicBool::new(false),
+                published_ids: state.published_ids.clone(),
             });
             let claimed = Self {
                 state: state.clone(),
@@ -300,6 +302,8 @@ impl Renewed {
         let mut awake: Vec<Arc<Claim>> =
             self.claims.iter().filter(|claim| claim.is_awake(verified_at)).cloned().collect();
         let mut records = known.contested(&flow);
+        let keeping_ids = awake.iter().filter(|claim| !claim.lease.borrow().has_lost_producer_ids);
+        records.extend(keeping_ids.flat_map(|claim| claim.published_ids.missing_from(known)));
         records.extend(awake.iter().map(|claim| claim.owner.record(&claim.shard)));
         // A topic that is gone is seen at the next look, so this must not wait for it.
         state.write_once(&records).await?;
