@@ -335,6 +335,12 @@ impl Place {
             Action::DeleteTopic(_) => {
                 stage.note(Circumstance::DeletedTopic);
                 stage.facts().forget_topic(topic, stage.now());
+                // The flow to this cluster runs until a planned move ends, and creates a missing remote topic.
+                let is_arriving = stage.observer.running_move().is_some_and(|running| {
+                    matches!(running.operation, Operation::Promote | Operation::Failback)
+                        && running.destination() == self.site
+                });
+                stage.facts().topic(topic).deleted.take_if(|_| is_arriving);
                 self.admin.delete_topics(&[name]).await?
             }
             Action::Write(_) | Action::Read { .. } => unreachable!("clients do that"),
