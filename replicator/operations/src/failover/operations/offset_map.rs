@@ -40,12 +40,15 @@ impl OffsetMaps {
             maps.extend(found.map(|stored| (id.clone(), Arc::new(stored))));
         }
         let stored = maps.get(&id).cloned();
-        Ok(OffsetMap { recent: stored.as_deref().map(StoredOffsets::recent), stored, running })
+        let recent = stored.as_deref().map(StoredOffsets::recent);
+        Ok(OffsetMap { alias: flow.target.clone(), recent, stored, running })
     }
 }
 
 /// The offset map of one flow. Topics have their names at that flow's source.
 pub(super) struct OffsetMap {
+    /// The cluster that stores it.
+    alias: String,
     stored: Option<Arc<StoredOffsets>>,
     /// Answers the questions about single offsets.
     recent: Option<StoredOffsets>,
@@ -71,7 +74,8 @@ impl OffsetMap {
     ) -> Result<Answers, NotDone> {
         let mut answers = match stored {
             Some(stored) => {
-                in_order(asked, stored.translate(way, &by_partition(asked)).await.map_err(NotDone::not_yet)?)
+                let translated = stored.translate(way, &by_partition(asked)).await;
+                in_order(asked, translated.map_err(|error| NotDone::at_cluster(&self.alias, &error))?)
             }
             None => Answers::new(),
         };
@@ -97,17 +101,22 @@ impl OffsetMap {
 
     /// For offsets of the flow's target: the source offset of the first copied record at or after each.
     pub(super) async fn next_copied(&self, asked: &Asked) -> Result<Answers, NotDone> {
-        next_copied(self.stored(), asked).await
+        self.next_copied_by(self.stored(), asked).await
     }
 
     pub(super) async fn next_copied_one(&self, place: &Place, offset: i64) -> Result<Translated, NotDone> {
-        Ok(only(next_copied(self.recent.as_ref(), &[(place.clone(), offset)].into()).await?))
+        Ok(only(self.next_copied_by(self.recent.as_ref(), &[(place.clone(), offset)].into()).await?))
     }
-}
 
-async fn next_copied(stored: Option<&StoredOffsets>, asked: &Asked) -> Result<Answers, NotDone> {
-    let Some(stored) = stored else { return Ok(Answers::new()) };
-    Ok(in_order(asked, stored.next_copied(&by_partition(asked)).await.map_err(NotDone::not_yet)?))
+    async fn next_copied_by(
+        &self,
+        stored: Option<&StoredOffsets>,
+        asked: &Asked,
+    ) -> Result<Answers, NotDone> {
+        let Some(stored) = stored else { return Ok(Answers::new()) };
+        let found = stored.next_copied(&by_partition(asked)).await;
+        Ok(in_order(asked, found.map_err(|error| NotDone::at_cluster(&self.alias, &error))?))
+    }
 }
 
 fn only(answers: Answers) -> Translated {
