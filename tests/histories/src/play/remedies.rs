@@ -17,7 +17,7 @@ use super::stage::Stage;
 use super::topic_commands::change_topic;
 use crate::check::{Circumstance, Failure, FlowStatus, Symptom, check_stop, is_second_path};
 use crate::history::{
-    Command, Disk, Flow, Move, Offsets, Operation, Pair, Process, Signal, Topic, TopicCommand, Unsent,
+    Command, Disk, Flow, Move, Offsets, Operation, Pair, Process, Signal, Site, Topic, TopicCommand, Unsent,
 };
 
 /// The states in which a partition waits for a person.
@@ -151,7 +151,13 @@ impl Remedies {
                 advice.split_once("blocks the reading of ")?.1.split(' ').next()?.rsplit_once('-')?;
             Some((flow.source, (topic.to_owned(), partition.parse().ok()?)))
         });
-        for (site, place) in blocked.chain(of_state).chain(of_reverse) {
+        let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
+        let is_named =
+            |site: &Site| summary.contains("find-hanging") && summary.contains(&format!("{site}: "));
+        let sites = stage.facts().setup.sites();
+        let of_report =
+            sites.into_iter().filter(is_named).map(|site| (site, ("__strait_state".to_owned(), 0)));
+        for (site, place) in blocked.chain(of_state).chain(of_reverse).chain(of_report) {
             let Some(admin) =
                 stage.world.admin(site).cloned().filter(|_| stage.facts().has(Circumstance::Damage))
             else {
