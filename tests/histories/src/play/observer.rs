@@ -196,12 +196,12 @@ impl Observer {
             self.awaiting_reverse.retain(|other| ![flow, flow.reversed()].contains(other));
             self.awaiting_reverse.extend((running.asked.operation == Operation::Failover).then_some(flow));
         }
-        // A failback has counted the stray records, so the next stay begins without any.
+        // A planned move to the cluster with the stray records has settled them, so the next stay begins without any.
+        let has_settled = is_done
+            && matches!(running.asked.operation, Operation::Failback | Operation::Promote)
+            && running.asked.only.is_none();
         facts.strayed.retain(|strayed| {
-            !is_done
-                || running.asked.operation != Operation::Failback
-                || running.asked.only.is_some()
-                || *strayed != flow
+            !has_settled || !flow.has(strayed.target) || strayed.source != running.asked.destination()
         });
         let failure = running.third_cluster.filter(|_| is_done).map(|site| {
             Failure::new(
