@@ -53,6 +53,8 @@ pub(super) enum Asked {
 pub struct DesiredFlow {
     pub flow: Flow,
     pub is_of_file: bool,
+    /// The file or a change pauses it, whether or not a move holds it too.
+    pub(crate) is_paused_by_user: bool,
     /// It is already applied to `flow`.
     pub(super) role: Role,
     /// That of the newest role with this flow's id, even if the flow does not inherit that role.
@@ -157,6 +159,7 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
     let mut found = DesiredFlow {
         flow: baseline.clone(),
         is_of_file,
+        is_paused_by_user: false,
         changed: Settings::new(),
         role: Role::default(),
         role_generation: 0,
@@ -190,7 +193,7 @@ pub(super) fn merged_flow(baseline: &Flow, is_of_file: bool, settings: &Settings
             }),
         }
     }
-    Some(found)
+    Some(DesiredFlow { is_paused_by_user: found.flow.paused, ..found })
 }
 
 /// Whether a record overrides a key of the flow, unlike documents, requests and the like.
@@ -286,6 +289,7 @@ mod tests {
         };
         let flows = with_changes(&[("paused", "false"), ("rate_limit_bytes", "7")]);
         assert!(flows["a--b"].flow.paused, "no change of a user ends a hold");
+        assert!(!flows["a--b"].is_paused_by_user);
         let back = &flows["b--a"].flow;
         assert_eq!((back.paused, back.rate_limit_bytes, back.rename.name()), (false, 7, "identity"));
         assert!(with_changes(&[(EXISTENCE, r#""deleted""#)]).is_empty());
@@ -295,7 +299,7 @@ mod tests {
     fn a_changed_setting_takes_the_place_of_that_of_the_file() {
         let flows = changed("a--b", "b", &[("paused", "true"), ("topics", r#"["orders"]"#)]);
         let flow = &flows["a--b"];
-        assert_eq!((flow.flow.paused, flow.flow.rate_limit_bytes), (true, 5));
+        assert_eq!((flow.flow.paused, flow.is_paused_by_user, flow.flow.rate_limit_bytes), (true, true, 5));
         assert_eq!(flow.flow.topics, ["orders"]);
         assert_eq!(flow.changed.keys().collect::<Vec<_>>(), ["paused", "topics"]);
     }

@@ -215,7 +215,9 @@ impl Steps {
 
     /// Whether a reverse flow that a user has configured was running when the operation began, so that the target was in use too.
     pub(super) fn was_two_way(&self) -> Result<bool, NotDone> {
-        Ok(self.asked.reverse_ran && !self.context.control.has_derived_flow(&self.configured_flow()?))
+        let (control, reverse) = (&self.context.control, self.configured_flow()?.reversed());
+        let is_wanted = control.flow(&reverse.id()).is_some_and(|desired| !desired.is_paused_by_user);
+        Ok(self.asked.reverse_ran && is_wanted && !control.has_derived_flow(&reverse))
     }
 
     pub(super) async fn edit(&self, id: &str, edit: Edit) -> Result<(), NotDone> {
