@@ -46,7 +46,7 @@ pub struct PartitionReader {
     isolation: IsolationLevel,
     /// Producers whose records are left out.
     left_out: Arc<BTreeSet<i64>>,
-    /// If this is set, so are the records of all other producers.
+    /// If this is set, only the records of these producers are read.
     wanted: Option<Arc<BTreeSet<i64>>>,
     rules: Arc<RecordRules>,
     /// Offsets that [`Self::read`] need not fetch.

@@ -134,13 +134,10 @@ impl Planner {
         for comparison in comparisons {
             let unsettled = self.unsettled_end(listing, &comparison).await?;
             let Comparison { name, log, end, predecessors, .. } = comparison;
-            let is_outdated =
-                self.context.provenance.lock().await.is_outdated(&self.context.flow, &name.topic);
-            let is_outdated = is_outdated.map_err(PlanError::SourceState)?;
             let begin = match unsettled {
                 Some(_) => Err(PartitionState::Waiting),
-                None if is_outdated
-                    && matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
+                None if matches!(end, Ok((CopyEnd::Nothing { .. }, _)))
+                    && self.is_outdated(&name).await?
                     && self.would_replace_values(listing, &name, &beside).await =>
                 {
                     Err(self.outdated_state(&name))
@@ -267,6 +264,11 @@ impl Planner {
             name.topic,
             name.partition
         )
+    }
+
+    async fn is_outdated(&self, name: &TopicPartition) -> Result<bool, PlanError> {
+        let provenance = self.context.provenance.lock().await;
+        provenance.is_outdated(&self.context.flow, &name.topic).map_err(PlanError::SourceState)
     }
 
     /// Whether a compacted partition has records that would land among those of the target's own applications.
