@@ -250,7 +250,8 @@ fn a_report_counts_the_unsent_records_or_says_that_it_does_not_know() {
     move_clients(&mut facts, Topic::Orders);
     let before = BeforeMove::new(&facts, Move::plain(Operation::Reverse, FLOW));
     let judge = |facts: &Facts, unsent| {
-        let operation = json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {} });
+        let operation =
+            json!({ "flow": "east--west", "kind": "reverse", "state": "done", "options": {}, "steps": [] });
         let report = json!({ "result": "passed", "operation": operation, "findings": { "unsent": unsent } });
         let failures = before.check_report(facts, &serde_json::from_value(report).expect("a report"));
         Vec::from_iter(failures.iter().map(|failure| failure.symptom))
@@ -270,7 +271,8 @@ fn a_report_says_how_far_each_partition_is_copied() {
     let facts = copied(Topic::Orders, &[0]);
     let before = BeforeMove::new(&facts, Move::plain(Operation::Failover, FLOW));
     let is_wrong = |copied_until: i64, end_offset: Option<i64>| {
-        let operation = json!({ "flow": "east--west", "kind": "failover", "state": "done", "options": {} });
+        let operation =
+            json!({ "flow": "east--west", "kind": "failover", "state": "done", "options": {}, "steps": [] });
         let account = json!({ "topic": "orders", "partition": 0, "copied_until": copied_until, "end_offset": end_offset });
         let report =
             json!({ "result": "passed", "operation": operation, "findings": { "partitions": [account] } });
