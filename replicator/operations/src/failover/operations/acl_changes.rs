@@ -219,9 +219,7 @@ async fn store_for_failover(operations: &FailoverOperations, flow: &Flow) -> Res
 fn changes(steps: &Steps) -> Result<Option<AclChanges>, NotDone> {
     let control = &steps.context.control;
     let stored = match steps.asked.kind {
-        OperationKind::Failover => {
-            control.intact_document(&steps.id, FOR_FAILOVER).filter(|_| !steps.is_partial())
-        }
+        OperationKind::Failover => control.intact_document(&steps.id, FOR_FAILOVER),
         _ => control.document(&steps.id, CHANGES)?.filter(|stored| stored.operation == steps.asked.id),
     };
     Ok(stored.map(|stored| {
@@ -238,7 +236,14 @@ pub(super) async fn reconcile(
     present: &ClusterAcls,
     findings: &mut Findings,
 ) -> Result<Reconciliation, NotDone> {
-    let Some(changes) = changes(steps)? else { return Ok(Reconciliation::default()) };
+    let Some(mut changes) = changes(steps)? else { return Ok(Reconciliation::default()) };
+    if steps.asked.kind == OperationKind::Failover && steps.is_partial() {
+        // The stored changes also cover the topics that stay.
+        let moving = BTreeSet::from_iter(steps.topics_at(Side::Target).await?);
+        for acls in [&mut changes.added, &mut changes.removed] {
+            acls.retain(|acl| moving.contains(&acl.topics.name));
+        }
+    }
     let own = likely_own_principal(&steps.context.control.configuration(), alias).await;
     let found = changes.reconcile(&present.of_topics, own.as_deref());
     if let Some(TopicAcl { topics, principal, operation, .. }) = found.still_in_effect.first() {
