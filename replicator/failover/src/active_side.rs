@@ -145,13 +145,22 @@ impl ActiveRecord {
 
     /// If all clients have returned to the source: the record of a move of the opposite flow that took them to the same cluster.
     pub fn as_of_opposite_flow(&self) -> Option<Self> {
-        self.has_all_at(&self.source).then(|| Self {
+        self.has_all_at(&self.source).then(|| self.mirrored(TopicSet::ALL))
+    }
+
+    /// The same record as the opposite flow would have written it. `at_source` has the topics at this record's source, by the names that
+    /// they have at its target.
+    pub fn mirrored(&self, at_source: TopicSet) -> Self {
+        let (moved_topics, returned_topics) = at_source.into_moved_and_returned();
+        Self {
             source: self.target.clone(),
             target: self.source.clone(),
-            writes: Some(Side::Target),
+            writes: self.writes.map(Side::other),
             groups: self.groups.other(),
+            moved_topics,
+            returned_topics,
             ..self.clone()
-        })
+        }
     }
 
     /// The topics that are not at the same side as the others.
@@ -229,6 +238,7 @@ impl ActiveRecord {
         let side = |side: Side| if is_own { side } else { side.other() };
         let (writes, groups) = match self.returned_topics.first().filter(|_| is_own) {
             Some(topic) => self.sides_of(topic),
+            None if !is_own && !failover.topics.is_empty() => (Some(Side::Source), Side::Source),
             None => (self.writes.map(side), side(self.groups)),
         };
         failover.supersedes = Some(Superseded { id: self.operation.clone(), writes, groups });
@@ -449,6 +459,24 @@ mod tests {
                 expected,
                 "{kind:?} of {topic:?} until {until:?}"
             );
+        }
+    }
+
+    #[test]
+    fn a_mirrored_record_names_the_same_clusters() {
+        let failover =
+            Operation { topics: ["east.a".to_owned()].into(), ..begun(OperationKind::Failover, 1) };
+        let record = ActiveRecord::of(&advanced(failover, None), ("west", "east"), None);
+        let mirrored = record.mirrored(TopicSet::all_but(["a".to_owned()].into()));
+        assert_eq!((mirrored.flow().as_str(), mirrored.term), ("east--west", 1));
+        for (topic, cluster) in [("a", "east"), ("b", "west")] {
+            for (record, name) in [(&record, format!("east.{topic}")), (&mirrored, topic.to_owned())] {
+                let (writes, groups) = record.sides_of(&name);
+                assert_eq!(
+                    (writes.map(|side| record.cluster(side)), record.cluster(groups)),
+                    (Some(cluster), cluster)
+                );
+            }
         }
     }
 }

@@ -34,6 +34,11 @@ impl SwitchPoint {
         Self { is_complete: true, at_ms: Some(at_ms), ..Self::default() }
     }
 
+    /// Makes this the point of a new move. The ends of topics that have moved earlier stay.
+    pub fn begin_move(&mut self, at_ms: i64) {
+        (self.at_ms, self.is_complete, self.is_unplanned) = (Some(at_ms), true, false);
+    }
+
     /// Stands for a point that was never stored.
     pub fn unknown() -> Self {
         Self { is_unplanned: true, ..Self::default() }

@@ -12,6 +12,8 @@ pub struct Turn<'a> {
     pub is_held_since_failover: bool,
     /// The opposite flow copies all topics that are at the target.
     pub is_copied_back: bool,
+    /// Strait has derived the flow that wrote the record.
+    pub is_record_of_way_back: bool,
 }
 
 /// Why an operation cannot begin.
@@ -27,6 +29,8 @@ pub enum WrongTurn {
     TargetOutdated,
     /// Single topics are to return before the source has been brought up to date.
     SourceOutdated,
+    /// Single topics have failed over along the way back, and their reverse has not run yet.
+    AwaitsReverse,
 }
 
 impl Turn<'_> {
@@ -37,13 +41,16 @@ impl Turn<'_> {
         let is_at_target =
             own.is_some_and(|record| record.writes == Some(Side::Target)) || is_opposite_at(Side::Source);
         let is_split_by_opposite = opposite.is_some_and(ActiveRecord::is_split);
+        if self.is_record_of_way_back
+            && self.record.is_some_and(ActiveRecord::is_split)
+            && !operation.is_emergency()
+            && (operation.kind != OperationKind::Reverse || own.is_none())
+        {
+            return Err(WrongTurn::AwaitsReverse);
+        }
         match operation.kind.leaves() {
             // The topics of a lost cluster fail over to the one that has the others.
-            Side::Source
-                if is_split_by_opposite && operation.is_emergency() && operation.topics.is_empty() =>
-            {
-                Ok(())
-            }
+            Side::Source if is_split_by_opposite && operation.is_emergency() => Ok(()),
             Side::Source if is_at_target && operation.already_returned.is_none() => {
                 Err(WrongTurn::AlreadyMoved)
             }
@@ -107,8 +114,29 @@ mod tests {
                     .map_or(TopicSet::NONE, ActiveRecord::at_target),
                 [],
             );
-            let turn = Turn { record: record.as_ref(), is_held_since_failover: true, is_copied_back: false };
+            let turn = Turn { record: record.as_ref(), is_held_since_failover: true, ..Turn::default() };
             assert_eq!(turn.check(&operation), expected, "{kind:?} of {topic:?} after {record:?}");
+        }
+    }
+
+    #[test]
+    fn single_topics_that_have_failed_over_along_the_way_back_need_their_reverse_first() {
+        let begun = |flow, kind| Operation {
+            topics: ["a".to_owned()].into(),
+            ..Operation::new(flow, kind, Options::default(), 1)
+        };
+        let record = ActiveRecord::of(&begun("west--east", Reverse), ("west", "east"), None);
+        let turn = Turn { record: Some(&record), is_record_of_way_back: true, ..Turn::default() };
+        for (flow, kind, expected) in [
+            ("west--east", Reverse, Ok(())),
+            ("west--east", Failover, Ok(())),
+            ("east--west", Failover, Ok(())),
+            ("west--east", Promote, Err(WrongTurn::AwaitsReverse)),
+            ("west--east", Failback, Err(WrongTurn::AwaitsReverse)),
+            ("east--west", Promote, Err(WrongTurn::AwaitsReverse)),
+            ("east--west", Reverse, Err(WrongTurn::AwaitsReverse)),
+        ] {
+            assert_eq!(turn.check(&begun(flow, kind)), expected, "{kind:?} of {flow}");
         }
     }
 }

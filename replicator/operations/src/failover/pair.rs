@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_failover::active_side::{ActiveRecord, StoredRecord, UnknownSide};
-use strait_failover::operation::Operation;
+use strait_failover::operation::{Operation, OperationKind, OperationState};
 use strait_failover::switch_point::SwitchPoint;
 use strait_failover::third_cluster::downstream;
 use strait_replicator_flow::configuration::Flow;
@@ -62,6 +62,17 @@ impl FailoverContext {
         for alias in [&flow.source, &flow.target] {
             record.cluster_ids.extend(self.status.cluster_id(alias).map(|id| (alias.clone(), id)));
         }
+        // Planned moves of single topics are operations of the configured flow, so they need the record in its terms.
+        if (operation.kind, operation.state) == (OperationKind::Reverse, OperationState::Done)
+            && record.is_split()
+            && let Some(staying) = self
+                .control
+                .role(&flow.reversed().id())
+                .split()
+                .filter(|_| self.control.is_derived(&flow.id()))
+        {
+            record = record.mirrored(staying);
+        }
         match self.stored_record(flow, &flow.target) {
             StoredRecord::Present(stored) if stored.agrees_with(&record) => Ok(()),
             _ => self.control.write_document_at(&flow.target, &flow.pair_id(), ACTIVE, &record).await,
@@ -74,11 +85,17 @@ impl FailoverContext {
         flow: &Flow,
         record: &ActiveRecord,
     ) -> Result<(), ControlError> {
-        // A running operation writes to the record's target itself, unless it belongs to the opposite flow and was aborted.
+        // An operation writes to the record's target itself, unless it belongs to the opposite flow.
+        let is_of_opposite = || {
+            self.control
+                .intact_document(&flow.reversed().id(), OPERATION)
+                .is_some_and(|last| last.id == record.operation)
+        };
         let alias = match (self.stored_record(flow, &record.source), self.stored_record(flow, &record.target))
         {
             (_, StoredRecord::Present(stored))
-                if stored.generation < record.generation && stored.source != record.source =>
+                if stored.generation < record.generation
+                    && (stored.source != record.source || is_of_opposite()) =>
             {
                 &record.target
             }

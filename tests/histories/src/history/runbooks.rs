@@ -13,6 +13,8 @@ use super::*;
 pub(super) const FIRST_SEED: u64 = 1_000_000;
 /// From this seed on, single topics move too, and a cluster can be rebuilt before clients have left it.
 const FIRST_EXTENDED_SEED: u64 = 2_000_000;
+/// From this seed on, single topics also fail over.
+const FIRST_SINGLE_FAILOVER_SEED: u64 = 3_000_000;
 const MOST_STEPS: usize = 60;
 const CATCH_UP: Step = Step::Wait { seconds: 22 };
 
@@ -48,6 +50,12 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
         operator.steps.push(CATCH_UP);
         while operator.is_extended && operator.steps.len() < MOST_STEPS && operator.random.bool() {
             operator.move_single_topic();
+        }
+        while seed >= FIRST_SINGLE_FAILOVER_SEED
+            && operator.steps.len() < MOST_STEPS
+            && operator.random.bool()
+        {
+            operator.fail_single_topic_over();
         }
         match operator.random.u8(..8) {
             0..3 => operator.move_as_planned(),
@@ -124,6 +132,30 @@ impl Operator {
             self.flow = self.flow.reversed();
             self.elsewhere = &BTreeSet::from_iter(Topic::VARIANTS.iter().copied()) - &self.elsewhere;
         }
+    }
+
+    /// The active cluster is down for a while, and only one topic cannot wait for it.
+    fn fail_single_topic_over(&mut self) {
+        let (site, topic) =
+            (self.flow.source, pick(&mut self.random, &[Topic::Events, Topic::Orders, Topic::Prices]));
+        if !self.elsewhere.insert(topic) {
+            return;
+        }
+        self.faults([Fault::Cut { site, daemon: None }]);
+        self.let_applications_work();
+        self.faults([Fault::Stop(Process::Broker(site), Signal::Kill), Fault::Mend(site)]);
+        self.steps.push(Step::Operator(Command::Move(Move {
+            only: Some(topic),
+            names_cluster: true,
+            ..Move::plain(Operation::Failover, self.flow)
+        })));
+        self.let_applications_work();
+        if self.random.u8(..4) == 0 {
+            self.run_move(Operation::Failover, self.flow);
+            self.flow = self.flow.reversed();
+        }
+        self.steps.extend([Step::Fault(Fault::Start(Process::Broker(site), Disk::Whole)), CATCH_UP]);
+        self.has_moved = true;
     }
 
     fn move_as_planned(&mut self) {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{AclChanges, ClusterAcls, Reconciliation};
 use strait_failover::report::Findings;
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::acl_plan::TopicAcl;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::acl_as_request;
@@ -62,7 +63,7 @@ pub(super) async fn note_arrival(
 ) -> Result<(), NotDone> {
     let (flow, alias, control) = (steps.flow()?, steps.alias(side)?, &steps.context.control);
     let has_other_topics =
-        !steps.asked.already_moved.is_empty() || side == Side::Source && steps.is_partial();
+        steps.asked.others_at_target() != TopicSet::NONE || side == Side::Source && steps.is_partial();
     if let Some(earlier) = at_arrival(control, &alias, &flow).ok().flatten().filter(|_| has_other_topics) {
         let mut arriving = BTreeSet::from_iter(steps.topics_at(side).await?);
         let copied = steps.copied_by(&flow).await?;

@@ -188,7 +188,13 @@ impl FailoverOperations {
                     .active_record(flow)
                     .is_ok_and(|record| record.is_some_and(|record| record.operation == last.id))
         };
+        // The reverse of a way back's single topics ends with a record of the configured flow.
+        let awaits_reverse = self.context.control.is_derived(&flow.id())
+            && self.context.active_record(flow).is_ok_and(|record| {
+                record.is_some_and(|record| record.flow() == flow.id() && record.is_split())
+            });
         self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
+            && !awaits_reverse
             && !self.stored(&flow.id()).is_some_and(has_outgrown_it)
     }
 

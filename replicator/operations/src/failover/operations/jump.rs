@@ -192,7 +192,12 @@ impl Steps {
     /// Reports whether the records that were never copied lie below the offsets at which the target continued.
     pub(super) fn check_jump(&self, leg: &Leg, point: &SwitchPoint, findings: &mut Findings) {
         let (mut overlaps, mut fitted) = (Offsets::new(), BTreeSet::new());
-        for one in findings.unsent.iter().flatten().filter(|one| leg.flow.keeps_offsets(&one.topic)) {
+        for one in findings
+            .unsent
+            .iter()
+            .flatten()
+            .filter(|one| leg.flow.keeps_offsets(&one.topic) && leg.selection().moves(&one.topic))
+        {
             let place = (one.topic.clone(), one.partition);
             match point.end_of(&leg.remote_topic(&one.topic), one.partition) {
                 Some(end) if one.last_offset < end => _ = fitted.insert(place),

@@ -6,6 +6,7 @@ use futures_util::future::try_join3;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt, stream};
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt, Metadata};
 use strait_failover::topic_set::TopicSet;
+use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::copy::{Alignment, Identity, Loss, Position, StateName};
 use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
@@ -457,6 +458,17 @@ impl Leg {
 pub(super) fn remote_set(flow: &Flow, topics: &TopicSet) -> Result<TopicSet, NotDone> {
     let policy = selection_of(flow)?.policy;
     Ok(topics.renamed(|topic| policy.remote_topic(flow.name_of_source(), topic)))
+}
+
+/// The topics that a flow selects at its source, each with its remote name. The target is not asked.
+pub(super) async fn remote_names(flow: &Flow, source: &Cluster) -> Result<CopiedTopics, NotDone> {
+    let metadata = source.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
+    let selection = selection_of(flow)?;
+    let names = |topic: String| {
+        let remote = selection.policy.remote_topic(flow.name_of_source(), &topic);
+        (topic, remote)
+    };
+    Ok(application_topics(&selection, &metadata).into_iter().map(names).collect())
 }
 
 pub(super) fn selection_of(flow: &Flow) -> Result<FlowSelection, NotDone> {

@@ -4,10 +4,10 @@
 //! source from the target. The flow then continues at the first offset that the source had lost.
 
 use strait_client::IsolationLevel;
-use strait_failover::operation::Direction;
-use strait_failover::operation::{Operation, OperationKind, Options, Side};
+use strait_failover::operation::{Direction, Side};
 use strait_failover::repair::{Repair, Survey};
 use strait_failover::report::Findings;
+use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::state_topic::Isolation;
@@ -98,11 +98,9 @@ impl Steps {
     }
 
     /// Finishes the repair of the opposite flow. Its failback would have, but clients have returned through an operation of this flow.
-    pub(super) async fn finish_repair_of(&self, opposite: &str) -> Result<(), NotDone> {
+    pub(super) async fn finish_repair_of(&self, opposite: &str, topics: &TopicSet) -> Result<(), NotDone> {
         // This operation has already identified both clusters.
-        let options = Options { force: true, ..Options::default() };
-        let operation = Operation::new(opposite, OperationKind::Reverse, options, 0);
-        Self::new(self.context.clone(), &operation).finish_repair().await
+        Self::watching(self.context.clone(), opposite, topics).finish_repair().await
     }
 
     /// Forgets a repair that was never finished, although the flow has run since. It would hide the next damage.

@@ -17,15 +17,13 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::{sleep, timeout};
 
-use super::progress::application_topics;
+use super::progress::remote_names;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
 use super::waiting::{Waiting, undecided};
 use super::{FailoverOperations, WAITING, findings};
 use crate::control::{Author, ControlError, Document, How, OPERATION};
-use crate::failover::way_back::{
-    Reverse, derive, derive_for_role, narrowed, selection_of, with_moved_topics,
-};
+use crate::failover::way_back::{Reverse, derive, derive_for_role, narrowed, with_moved_topics};
 
 /// Asks that a running operation is aborted.
 pub(super) const ABORT: &Document<(String, String)> = &Document::new("operation-abort");
@@ -163,7 +161,10 @@ impl FailoverOperations {
         if derived.is_some() {
             let control = &self.context.control;
             control
-                .change_role(&known.target, &known, |role| (role.is_held, role.derived) = (true, derived))
+                .change_role(&known.target, &known, |role| {
+                    (role.is_held, role.derived) = (true, derived);
+                    role.set_split(&TopicSet::NONE);
+                })
                 .await?;
             control.adopt_derived(&known).await?;
             operation.flow_ran = false;
@@ -303,13 +304,7 @@ impl FailoverOperations {
         let forward = narrowed(forward, &moved.unwrap_or(TopicSet::ALL));
         let failed = |error: &dyn Display| OperationError::Target(error.to_string());
         let home = context.connect(&forward.source).await.map_err(|error| failed(&error))?;
-        let metadata = home.refresh(None).await.map_err(|error| failed(&error))?;
-        let selection = selection_of(&forward).map_err(OperationError::Target)?;
-        let names = |topic: String| {
-            let remote = selection.policy.remote_topic(forward.name_of_source(), &topic);
-            (topic, remote)
-        };
-        let copied = application_topics(&selection, &metadata).into_iter().map(names).collect();
+        let copied = remote_names(&forward, &home).await.map_err(|error| failed(&error))?;
         let derived = derive_for_role(&forward, &copied).map_err(OperationError::Target)?;
         Ok((derive(&forward, &copied).map_err(OperationError::Target)?, Some(derived)))
     }
@@ -392,7 +387,8 @@ impl FailoverOperations {
         copied: &CopiedTopics,
     ) -> Result<Admission, OperationError> {
         let around = Surroundings::of(self, flow, scoped.kind);
-        let mut admission = Admission::new(reverse.way_back.clone(), reverse.is_derived);
+        let derives_way_back = reverse.is_derived || self.context.control.is_derived(&scoped.flow);
+        let mut admission = Admission::new(reverse.way_back.clone(), derives_way_back);
         admission.elsewhere = around.moving_elsewhere(scoped, copied).await;
         let moving =
             copied.iter().filter(|(topic, _)| scoped.topics.is_empty() || scoped.topics.contains(*topic));
@@ -429,6 +425,7 @@ impl FailoverOperations {
         let (control, mut turn) = (&self.context.control, Turn::default());
         (turn.record, turn.is_copied_back) = (record, self.is_copied_back(flow));
         turn.is_held_since_failover = control.role(&id).is_held && control.role(&reverse).has_unsent;
+        turn.is_record_of_way_back = record.is_some_and(|record| control.is_derived(&record.flow()));
         let Flow { source, target, .. } = flow;
         let advice = match turn.check(scoped) {
             Ok(()) => return Ok(()),
@@ -441,6 +438,10 @@ impl FailoverOperations {
             ),
             Err(WrongTurn::SourceOutdated) => format!(
                 "single topics can return only while all topics are copied back; run `strait flow reverse {id}` first"
+            ),
+            Err(WrongTurn::AwaitsReverse) => format!(
+                "some topics have failed over and are not copied back yet; run `strait flow reverse {}` first",
+                if control.is_derived(&id) { &id } else { &reverse }
             ),
             Err(WrongTurn::TargetOutdated) => format!(
                 "nothing has been copied to {target} since the failover; run `strait move {id} --to {target}`, which first brings it \

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use super::age_limits;
 use super::grants;
 use super::outcome::{Done, NotDone, Tried, unchanged};
-use super::progress::Leg;
+use super::progress::{Leg, remote_names};
 use super::repair::is_source_rebuilt;
 use super::resumption::pass_returned;
 use super::steps::Steps;
@@ -67,9 +67,10 @@ impl Steps {
             }
             format!("{} excludes the topics that have moved", self.id)
         } else {
-            if is_failover && self.context.control.is_derived(&self.id) {
-                // The lost cluster may never have passed on that it holds the opposite flow.
-                let (control, opposite) = (&self.context.control, flow.reversed());
+            let (control, opposite) = (&self.context.control, flow.reversed());
+            if is_failover && (control.is_derived(&self.id) || control.role(&opposite.id()).split().is_some())
+            {
+                // The opposite flow may still copy single topics, or the lost cluster may never have passed on that it holds that flow.
                 control
                     .change_role(&flow.target, &opposite, |role| role.is_held = true)
                     .await
@@ -179,7 +180,7 @@ impl Steps {
         {
             // The reverse flow is about to be narrowed to the moving topics, and a repair needs the names of all.
             self.halt(&reverse).await?;
-            self.finish_repair_of(&id).await?;
+            self.finish_repair_of(&id, &TopicSet::ALL).await?;
         }
         if self.is_partial()
             && operation.state == OperationState::Running
@@ -201,7 +202,7 @@ impl Steps {
     }
 
     pub(super) async fn run_reverse(&self, operation: &Operation, findings: &mut Findings) -> Tried {
-        let flow = narrowed(self.configured_flow()?, &operation.all_at_target());
+        let flow = narrowed(self.configured_flow()?, &self.selected(operation.all_at_target())?);
         let id = flow.reversed().id();
         if operation.state == OperationState::Aborting {
             if let Some(reverse) = self.context.applied_flow(&id) {
@@ -218,8 +219,50 @@ impl Steps {
                 }
                 copying => copying?,
             }
+            if self.splits_way_back() {
+                self.narrow_way_back().await?;
+            }
         }
         Ok(Done { found: format!("{id} copies"), has_changed: !operation.reverse_ran })
+    }
+
+    /// The topics that the reverse flow must leave out. A derived one does not select them in the first place.
+    fn staying_topics(&self) -> Result<TopicSet, NotDone> {
+        if !self.splits_way_back() {
+            return Ok(TopicSet::NONE);
+        }
+        let moved = self.context.control.role(&self.configured_flow()?.reversed().id()).split();
+        Ok(moved.unwrap_or(TopicSet::ALL).without(&self.moving_at_target()?))
+    }
+
+    /// Derives the way back again, without the topics that have failed over along it. The pair is then as if they had returned in a
+    /// planned move.
+    async fn narrow_way_back(&self) -> Result<(), NotDone> {
+        let way_back = self.configured_flow()?;
+        let flow = self
+            .context
+            .applied_flow(&way_back.reversed().id())
+            .ok_or_else(|| NotDone::lasting(format!("there is no flow {}", way_back.reversed().id())))?;
+        let leg = Leg::new(
+            &self.context,
+            flow,
+            self.cluster(Side::Target).await?,
+            self.cluster(Side::Source).await?,
+        )?;
+        // The stored permissions do not cover these topics yet.
+        grants::store_for_failover(&self.context, &leg).await?;
+        let staying = narrowed(leg.flow, &self.staying_topics()?);
+        let names = remote_names(&staying, &leg.source).await?;
+        let derived = derive_for_role(&staying, &names).map_err(NotDone::lasting)?;
+        if self.pending_repair()?.is_some() {
+            self.halt(&way_back).await?;
+            self.finish_repair().await?;
+        }
+        self.change_role(&way_back, |role| {
+            (role.is_held, role.derived) = (false, Some(derived));
+            role.set_split(&TopicSet::NONE);
+        })
+        .await
     }
 
     /// Creates or updates the reverse flow for the topics of `flow`, and resumes it. With `findings` it also gives the
@@ -233,7 +276,7 @@ impl Steps {
                 "the reverse flow {id} would not replicate records back to the source: {reason}"
             )));
         }
-        let (control, none) = (&self.context.control, TopicSet::NONE);
+        let (control, staying) = (&self.context.control, self.staying_topics()?);
         let derived = match reverse.is_derived {
             true => Some(derive_for_role(flow, &self.copied_by(flow).await?).map_err(NotDone::lasting)?),
             false => None,
@@ -249,14 +292,14 @@ impl Steps {
                 && !(findings.is_some()
                     && *way_back == WayBack::Inverse
                     && self.reverse_lacks_positions().await?);
-            if is_current && !existing.paused && self.copies_all_but(existing, &none) {
+            if is_current && !existing.paused && self.copies_all_but(existing, &staying) {
                 return Ok(());
             }
             self.halt(existing).await?;
         }
         if let Some(findings) = findings.as_deref_mut() {
-            if existing.is_some() && !must_refill && !self.is_partial() {
-                self.finish_repair_of(&id).await?;
+            if existing.is_some() && !must_refill && (!self.is_partial() || self.splits_way_back()) {
+                self.finish_repair_of(&id, &staying.clone().complement()).await?;
             }
             if existing.is_some() && self.pending_repair()?.is_none() {
                 deleted_topics::forget_positions(&self.leg(Direction::Back).await?).await?;
@@ -284,13 +327,15 @@ impl Steps {
             age_limits::lift(self, Side::Source, findings).await?;
             let waiting = Waiting::at(self)?;
             // Without the list of the waiting records, it is not known how many of them stay behind with other topics.
-            if !waiting.is_incomplete || self.asked.all_at_target() == TopicSet::ALL {
+            if !(waiting.is_incomplete || self.splits_way_back())
+                || self.asked.all_at_target() == TopicSet::ALL
+            {
                 self.change_role(&reverse.flow, |role| role.settle(&waiting.moving, &waiting.others)).await?;
             }
         }
         self.end_pause(&reverse.flow).await?;
 
-        self.release(&reverse.flow, &none).await
+        self.release(&reverse.flow, &staying).await
     }
 
     pub(super) async fn change_role(

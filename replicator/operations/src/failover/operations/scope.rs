@@ -9,12 +9,13 @@ use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 
+use super::progress::remote_set;
 use super::{Asked, FailoverOperations, OperationError};
 use crate::failover::way_back::selection_of;
 
 impl FailoverOperations {
-    /// The pair's record for a move of the `topics`. Single topics always move by an operation of the configured flow, even if a failback
-    /// of its way back has brought clients to its target.
+    /// The pair's record for a move of the `topics`. A planned move of single topics is an operation of the configured flow, even if a
+    /// failback of its way back has brought clients to its target.
     pub(super) fn as_seen_by(&self, topics: &[String], record: Option<ActiveRecord>) -> Option<ActiveRecord> {
         let of_way_back = record
             .as_ref()
@@ -36,26 +37,23 @@ impl FailoverOperations {
             is_move: asked.is_move,
             ..Operation::new(&id, asked.kind, asked.options, 0)
         };
-        // Unlike the record, the role is known to a daemon that has never reached the lost cluster.
-        let moved_here =
-            self.context.control.role(&flow.reversed().id()).split().filter(|_| asked.is_emergency());
-        if let Some((moved_here, opposite)) = moved_here.zip(opposite.as_ref()) {
-            asked.check_names_all(&moved_here, copied)?;
-            if moved_here.is_open_ended() {
-                let policy = selection_of(opposite).map_err(OperationError::Target)?.policy;
-                operation.already_moved = moved_here
-                    .names()
-                    .iter()
-                    .map(|topic| policy.remote_topic(opposite.name_of_source(), topic))
-                    .collect();
-            }
-            return Ok(operation);
+        let control = &self.context.control;
+        if let Some(opposite) = opposite.as_ref().filter(|opposite| {
+            asked.is_emergency()
+                && (control.is_derived(&id) || control.role(&opposite.id()).split().is_some())
+        }) {
+            self.scope_return(&mut operation, opposite, asked, copied)?;
+            return asked.unless_too_long(operation);
         }
-        if !asked.topics.is_empty() && self.context.control.is_derived(&id) {
-            return Err(asked.wrong_topics(match asked.is_emergency() {
-                true => format!("no topics, because all topics that have moved to {} fail over from it together", flow.source),
-                false => format!("no topics for an operation of the reverse flow {id}; `strait move` can move single topics once both clusters are up to date"),
-            }));
+        if !asked.topics.is_empty() && control.is_derived(&id) {
+            return Err(asked.wrong_topics(format!("no topics for a planned operation of the reverse flow {id}; `strait move` can move single topics once both \
+                 clusters are up to date")));
+        }
+        let is_outdated = control.role(&id).is_held
+            && control.role(&flow.reversed().id()).has_unsent
+            && record.is_some_and(|record| record.has_all_at(&flow.source));
+        if is_outdated && asked.is_move && asked.is_emergency() && !asked.topics.is_empty() {
+            return Err(asked.needs_all_topics(&flow.target));
         }
         let at_target =
             record.filter(|record| record.flow() == id).map_or(TopicSet::NONE, ActiveRecord::at_target);
@@ -68,14 +66,55 @@ impl FailoverOperations {
         }
         operation.topics = asked.named_topics(&known, &at_target)?;
         operation.begin_with(&at_target, &known);
-        // The flow will leave these topics out by patterns, whose size is limited.
-        if [operation.others_at_target(), operation.all_at_target()]
-            .iter()
-            .any(|topics| TopicFilter::new(&[], &topics.exclusions()).is_err())
-        {
-            return Err(asked.wrong_topics("fewer topics, or none in order to move them all"));
+        asked.unless_too_long(operation)
+    }
+
+    /// Finds the topics of a failover from a cluster to which the `opposite` flow has moved them. It goes by the roles, which a daemon knows
+    /// even if it has never reached the lost cluster.
+    fn scope_return(
+        &self,
+        failover: &mut Operation,
+        opposite: &Flow,
+        asked: &Asked,
+        copied: &CopiedTopics,
+    ) -> Result<(), OperationError> {
+        let (control, flow) = (&self.context.control, opposite.reversed());
+        let moved = control.role(&opposite.id()).split().unwrap_or(TopicSet::ALL);
+        let is_copying = control.is_derived(&flow.id()) && self.is_copied_back(opposite);
+        let own_split = control
+            .role(&flow.id())
+            .split()
+            .filter(|_| control.is_derived(&flow.id()) && !control.role(&flow.id()).is_held);
+        let at_target = match own_split.clone() {
+            Some(split) => split,
+            None => remote_set(opposite, &moved)
+                .map_err(|error| OperationError::Target(error.reason))?
+                .complement(),
+        };
+        let mut lost = copied.clone();
+        if !moved.is_open_ended() {
+            let policy = selection_of(opposite).map_err(OperationError::Target)?.policy;
+            lost.extend(
+                moved
+                    .names()
+                    .iter()
+                    .map(|topic| (policy.remote_topic(opposite.name_of_source(), topic), topic.clone())),
+            );
         }
-        Ok(operation)
+        lost.retain(|topic, _| !at_target.contains(topic));
+        let named = asked.matching(&lost)?;
+        // Patterns that match all topics of a split flow leave nothing behind.
+        let takes_all = asked.topics.is_empty() || named.len() == lost.len() && at_target != TopicSet::NONE;
+        if !takes_all && !is_copying {
+            return Err(asked.needs_all_topics(&flow.target));
+        }
+        if !takes_all {
+            failover.topics = named;
+        }
+        if !takes_all || own_split.is_some() || !at_target.is_open_ended() {
+            failover.begin_with(&at_target, copied.keys());
+        }
+        Ok(())
     }
 }
 
@@ -84,24 +123,38 @@ impl Asked {
         OperationError::Option { key: "topics", value: self.topics.join(", "), allowed: allowed.into() }
     }
 
-    /// The topics that have `moved` to a cluster fail over from it together, so patterns must name them all.
-    fn check_names_all(&self, moved: &TopicSet, copied_back: &CopiedTopics) -> Result<(), OperationError> {
-        let filter = self.filter(&self.topics)?;
-        let by_remote_name = BTreeSet::from_iter(
-            copied_back.iter().filter(|(remote, _)| filter.includes(remote)).map(|(_, topic)| topic),
-        );
-        let mut moved =
-            moved.names().iter().chain(copied_back.values()).filter(|topic| moved.contains(topic));
-        let unnamed = moved.find(|topic| !filter.includes(topic) && !by_remote_name.contains(topic));
-        let Some(topic) = unnamed.filter(|_| !self.topics.is_empty()) else { return Ok(()) };
-        Err(self.wrong_topics(format!(
-            "no topics, or patterns that also match {topic}, because all topics that have moved to the lost cluster fail over together"
-        )))
+    /// The other topics would be copied to a cluster that no reverse has examined.
+    fn needs_all_topics(&self, cluster: &str) -> OperationError {
+        self.wrong_topics(format!("no topics, because Strait was not keeping {cluster} up to date, so all topics fail over to it together"))
     }
 
-    fn filter(&self, patterns: &[String]) -> Result<TopicFilter, OperationError> {
-        TopicFilter::new(patterns, &[])
-            .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))
+    /// The flow will leave the moved topics out by patterns, whose size is limited.
+    fn unless_too_long(&self, operation: Operation) -> Result<Operation, OperationError> {
+        let fits = |topics: TopicSet| TopicFilter::new(&[], &topics.exclusions()).is_ok();
+        match fits(operation.others_at_target()) && fits(operation.all_at_target()) {
+            true => Ok(operation),
+            false => Err(self.wrong_topics("fewer topics, or none in order to move them all")),
+        }
+    }
+
+    /// Those of the `candidates` that a pattern matches under either of their names.
+    fn matching(&self, candidates: &CopiedTopics) -> Result<BTreeSet<String>, OperationError> {
+        let mut named = BTreeSet::new();
+        for pattern in &self.topics {
+            let filter = TopicFilter::new(std::slice::from_ref(pattern), &[])
+                .map_err(|error| self.wrong_topics(format!("regular expressions ({})", error.reason)))?;
+            let mut matching = candidates
+                .iter()
+                .filter(|(topic, other)| filter.includes(topic) || filter.includes(other))
+                .peekable();
+            if matching.peek().is_none() {
+                return Err(self.wrong_topics(format!(
+                    "patterns of copied topics whose clients have yet to move, but `{pattern}` matches none"
+                )));
+            }
+            named.extend(matching.map(|(topic, _)| topic.clone()));
+        }
+        Ok(named)
     }
 
     /// See [`Operation::topics`].
@@ -119,21 +172,7 @@ impl Asked {
                 self.wrong_topics("no topics, because a reverse copies back all topics that have moved")
             );
         }
-        let mut named = BTreeSet::new();
-        for pattern in &self.topics {
-            let filter = self.filter(std::slice::from_ref(pattern))?;
-            let mut matching = known
-                .iter()
-                .filter(|topic| at_target.contains(topic) == is_return && filter.includes(topic))
-                .peekable();
-            if matching.peek().is_none() {
-                let side = self.kind.leaves().as_str();
-                return Err(self.wrong_topics(format!(
-                    "patterns of copied topics whose clients use the {side}, but `{pattern}` matches none"
-                )));
-            }
-            named.extend(matching.cloned());
-        }
-        Ok(named)
+        let candidates = known.iter().filter(|topic| at_target.contains(topic) == is_return);
+        self.matching(&candidates.map(|topic| (topic.clone(), topic.clone())).collect())
     }
 }

@@ -17,11 +17,11 @@ use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
-use super::progress::{Leg, application_topics, selection_of};
+use super::progress::{Leg, application_topics, remote_set, selection_of};
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
-use crate::failover::way_back::{Reverse, narrowed};
+use crate::failover::way_back::{Reverse, narrowed, with_moved_topics};
 
 /// The steps of one operation, with connections of their own.
 pub(super) struct Steps {
@@ -108,8 +108,27 @@ impl Steps {
                 Some(moved) if moved.is_open_ended() => narrowed(flow, &moved.complement()),
                 _ => flow,
             },
-            _ => narrowed(flow, &self.asked.moving()),
+            _ => narrowed(flow, &self.selected(self.asked.moving())?),
         })
+    }
+
+    /// Leaves out the topics that a way back does not select. Their clients had returned to its target before it was derived.
+    pub(super) fn selected(&self, topics: TopicSet) -> Result<TopicSet, NotDone> {
+        if topics.is_open_ended() || !self.context.control.is_derived(&self.id) {
+            return Ok(topics);
+        }
+        let selection = selection_of(&with_moved_topics(self.configured_flow()?))?;
+        Ok(TopicSet::only(topics.names().iter().filter(|topic| selection.moves(topic)).cloned().collect()))
+    }
+
+    /// Whether the operation belongs to a way back and leaves some topics at its source.
+    pub(super) fn splits_way_back(&self) -> bool {
+        self.is_partial() && self.context.control.is_derived(&self.id)
+    }
+
+    /// The topics that the operation moves, by their names at the target.
+    pub(super) fn moving_at_target(&self) -> Result<TopicSet, NotDone> {
+        remote_set(&self.configured_flow()?, &self.selected(self.asked.moving())?)
     }
 
     /// The topics of applications that `flow` selects and has copied. The source is not asked.
@@ -138,7 +157,14 @@ impl Steps {
     pub(super) async fn flow_of(&self, direction: Direction) -> Result<Flow, NotDone> {
         match direction {
             Direction::Forward => self.flow(),
-            Direction::Back => Ok(self.reverse_for(&self.flow()?).await?.flow),
+            Direction::Back => {
+                let reverse = self.reverse_for(&self.flow()?).await?.flow;
+                Ok(if self.splits_way_back() {
+                    narrowed(reverse, &self.moving_at_target()?)
+                } else {
+                    reverse
+                })
+            }
         }
     }
 

@@ -12,6 +12,7 @@ use super::outcome::NotDone;
 use super::progress::{Offsets, ends_at, remote_set};
 use super::steps::Steps;
 use crate::failover::pair::SWITCH_POINT;
+use crate::failover::way_back::with_moved_topics;
 
 impl Steps {
     /// Version 0.2.0 stored none, so nothing is known about its moves.
@@ -46,11 +47,20 @@ impl Steps {
             return Ok(());
         }
         if !has_clients {
-            if asked.others_at_target() == TopicSet::NONE || self.context.control.is_derived(&self.id) {
+            let others = self.selected(asked.others_at_target())?;
+            let is_first = match self.context.control.is_derived(&self.id) {
+                // The reverse of an earlier failover has taken its topics out of the way back.
+                true => !self
+                    .copied_by(&with_moved_topics(self.configured_flow()?))
+                    .await?
+                    .keys()
+                    .any(|topic| others.contains(topic)),
+                false => others == TopicSet::NONE,
+            };
+            point.retain(&remote_set(&self.configured_flow()?, &asked.others_at_target())?);
+            if is_first {
                 self.forget_outdated_repair().await?;
-                point = SwitchPoint::at(asked.started_at_ms);
-            } else {
-                point.retain(&remote_set(&self.configured_flow()?, &asked.others_at_target())?);
+                point.begin_move(asked.started_at_ms);
             }
             match self.ends_of_moving_topics().await {
                 Ok(ends) => add_ends(&mut point, &self.cluster(Side::Target).await?, ends).await,
@@ -98,9 +108,16 @@ impl Steps {
         let flow = self.flow()?;
         let copied = self.copied_by(&flow).await?.into_iter();
         let moving = copied.filter(|(topic, _)| !self.asked.already_moved.contains(topic));
-        let topics: Vec<String> = match self.context.control.is_derived(&self.id) && !self.is_partial() {
+        let topics: Vec<String> = match self.context.control.is_derived(&self.id) {
             // The way back may not have copied anything yet.
-            true => self.topics_at(Side::Target).await?,
+            true => {
+                let arrived = remote_set(&flow, &self.selected(self.asked.others_at_target())?)?;
+                self.topics_at(Side::Target)
+                    .await?
+                    .into_iter()
+                    .filter(|topic| !arrived.contains(topic))
+                    .collect()
+            }
             false => moving.map(|(_, remote)| remote).collect(),
         };
         let target = self.cluster(Side::Target).await?;

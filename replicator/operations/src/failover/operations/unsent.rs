@@ -16,7 +16,7 @@ use super::late_batches::rule_out_late_batches;
 use super::outcome::{NotDone, Tried, unchanged};
 use super::progress::{Leg, Offsets, Place, named, read_each, read_from, starts_at};
 use super::steps::Steps;
-use super::{returned_ranges, settle, stretches};
+use super::{returned_ranges, settle, stretches, waiting};
 use crate::failover::reports::REPORT;
 
 /// Reads the source from the end of the copy on.
@@ -63,6 +63,9 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     })
     .await?;
     let mut unsent: Vec<UnsentPartition> = counted.into_iter().flatten().collect();
+    if !repair.as_ref().is_some_and(|repair| repair.is_rebuilt) {
+        unsent.extend(waiting::of_other_topics(steps, leg).await?);
+    }
     unsent.sort_by_key(|partition| std::cmp::Reverse(partition.records));
     let records: u64 = unsent.iter().map(|partition| partition.records).sum();
     if steps.asked.kind == OperationKind::Failback && settle::leaves_records_out(steps, leg, &unsent).await? {

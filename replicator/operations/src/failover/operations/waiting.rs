@@ -1,7 +1,9 @@
 //! Unsent records at the target of the configured flow, which a failover of the way back has left there.
 //!
-//! Single topics always move by an operation of the configured flow, so a promote applies `--unsent` to these records. It relies on the count
-//! of the last reverse.
+//! A planned move of single topics is an operation of the configured flow, so a promote applies `--unsent` to these records. It relies on the
+//! count of the last reverse.
+
+use std::collections::BTreeSet;
 
 use strait_failover::operation::{OperationKind, OperationState};
 use strait_failover::report::{Report, UnsentPartition};
@@ -10,11 +12,12 @@ use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 
 use super::outcome::NotDone;
-use super::progress::remote_set;
+use super::progress::{Leg, remote_set};
 use super::steps::Steps;
 
 use crate::failover::FailoverContext;
 use crate::failover::reports::REPORT;
+use crate::failover::way_back::narrowed;
 
 /// The records that wait for a decision, by their names at the target.
 #[derive(Default)]
@@ -53,6 +56,38 @@ impl Waiting {
     pub(super) fn records(&self) -> u64 {
         self.moving.iter().map(|one| one.records).sum()
     }
+}
+
+/// The records that an earlier reverse of this way back has counted in other topics than those of `leg`, and that it has not passed since.
+pub(super) async fn of_other_topics(steps: &Steps, leg: &Leg) -> Result<Vec<UnsentPartition>, NotDone> {
+    if steps.asked.kind != OperationKind::Reverse || !steps.context.control.is_derived(&steps.id) {
+        return Ok(Vec::new());
+    }
+    let earlier = steps.context.reports(&steps.id, REPORT).into_iter().find(|report| {
+        report.operation.state == OperationState::Done && report.operation.kind != OperationKind::Failover
+    });
+    let mut unsent = earlier
+        .filter(|report| report.operation.kind == OperationKind::Reverse)
+        .and_then(|report| report.findings.unsent)
+        .unwrap_or_default();
+    unsent.retain(|one| !leg.selection().moves(&one.topic));
+    if unsent.is_empty() {
+        return Ok(unsent);
+    }
+    let topics = BTreeSet::from_iter(unsent.iter().map(|one| one.topic.clone()));
+    let others = Leg::new(
+        &steps.context,
+        narrowed(leg.flow.clone(), &TopicSet::only(topics)),
+        leg.source.clone(),
+        leg.target.clone(),
+    )?;
+    let (ends, positions) = (others.ends_to_copy().await?, others.stored().await?);
+    unsent.retain(|one| {
+        let place = (one.topic.clone(), one.partition);
+        ends.get(&place) > Some(&one.last_offset)
+            && positions.get(&place).is_none_or(|position| position.source_offset <= one.first_offset)
+    });
+    Ok(unsent)
 }
 
 /// The report of a reverse, if that was the last operation of the flow to finish.

@@ -40,7 +40,7 @@ pub(super) fn await_records(site: &Site, topic: &str, count: usize) -> Result<()
     })
 }
 
-fn await_reverse(pair: &mut Pair, flow: &str) -> Result<()> {
+pub(super) fn await_reverse(pair: &mut Pair, flow: &str) -> Result<()> {
     let path = format!("/v1/flows/{flow}/operation");
     pair.strait
         .wait_answer(&path, |operation| operation["kind"] == "reverse" && operation["state"] == "done")
@@ -72,7 +72,7 @@ fn every_topic_is_copied_back_after_single_topics_were_lost_with_their_cluster()
         pair.strait.restart()?;
         pair.strait.wait_up()?;
         ensure!(
-            run_move(&pair, "--to east --accept-loss --topics orders")?.1.contains("also match payments")
+            run_move(&pair, "--to east --accept-loss --topics orders")?.1.contains("`orders` matches none")
         );
         pass(&pair, "east", &format!("--accept-loss {topics}"))?;
         pair.west.kafka.restart()?;

@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::moves::{await_records, pass, run_move};
+use super::moves::{await_records, await_reverse, pass, run_move};
 use super::pair::Pair;
 use super::site::Authorizer;
 
@@ -40,4 +40,33 @@ fn single_topics_return_while_the_others_stay() -> Result<()> {
     assert_eq!(pair.east.read("orders")?.len(), 16);
     assert_eq!(pair.east.values("orders")?, pair.west.values("east.orders")?);
     Ok(())
+}
+
+#[test]
+fn a_single_topic_fails_over_from_the_target_and_its_unsent_records_wait() -> Result<()> {
+    let mut pair = Pair::start(Authorizer::Strict)?;
+    pair.east.admit_application(&["payments"], "billing")?;
+    pass(&pair, "west", "")?;
+    pair.strait.kill()?;
+    for topic in ["east.orders", "east.payments"] {
+        pair.west.write(topic, "unsent", 2, false)?;
+    }
+    pair.west.kafka.kill()?;
+    pair.strait.restart()?;
+    pair.strait.wait_up()?;
+    move_topic(&pair, "east", "orders --accept-loss")?;
+    assert_eq!((pair.east.is_closed("orders")?, pair.east.is_closed("payments")?), (false, true));
+    pair.east.write("orders", "b", 4, false)?;
+
+    pair.west.kafka.restart()?;
+    await_reverse(&mut pair, "west--east")?;
+    for (topic, cluster) in [("orders", "east"), ("payments", "west"), ("new", "west")] {
+        assert_eq!(active_cluster(&pair, "east--west", topic)?, cluster);
+    }
+    await_records(&pair.west, "east.orders", 16)?;
+    await_records(&pair.east, "payments", 2)?;
+    let (_, printed) = run_move(&pair, "--to west")?;
+    ensure!(printed.contains("2 records exist only at west"), printed);
+    move_topic(&pair, "west", "orders --unsent replay")?;
+    await_records(&pair.east, "orders", 16)
 }
