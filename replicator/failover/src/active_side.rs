@@ -42,6 +42,9 @@ pub struct ActiveRecord {
     /// Topics that have returned to the source while the others are still at the target.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub returned_topics: BTreeSet<String>,
+    /// The moves were to close the side that clients have left. Version 0.3.0 did not store this.
+    #[serde(default)]
+    pub denies_writes: bool,
     /// While an operation runs: the record of the opposite flow that it has replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replaced: Option<Box<Self>>,
@@ -113,6 +116,9 @@ impl ActiveRecord {
             since_ms: changed.map_or(0, |begun| begun.started_at_ms),
             moved_topics,
             returned_topics,
+            denies_writes: operation.options.deny_writes
+                && (operation.others_at_target() == TopicSet::NONE
+                    || before.is_none_or(|before| before.denies_writes)),
             replaced: replaced.clone().filter(|_| !operation.state.has_ended()),
         };
         // After a clean abort, the earlier move stands, and may still need its reverse or failback.

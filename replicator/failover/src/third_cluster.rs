@@ -125,6 +125,7 @@ mod tests {
     #[test]
     fn a_single_topic_is_found_under_its_name_at_the_source() {
         let record = ActiveRecord {
+            denies_writes: true,
             term: 1,
             term_begun_by: String::new(),
             cluster_ids: [].into(),

@@ -76,14 +76,15 @@ pub(crate) fn check_open_sides(facts: &Facts) -> Option<Failure> {
     {
         return None;
     }
-    facts.topics.keys().find_map(|topic| {
+    let mut writers = facts.topics.keys().flat_map(|topic| [(User::App, topic), (User::Loader, topic)]);
+    writers.find_map(|(user, topic)| {
         let logs = facts.logs.keys().filter(|log| log.is_of(*topic));
         let open: BTreeSet<Site> = logs
-            .filter(|log| is_allowed(facts, log.site, User::App, &log.name, acl::WRITE))
+            .filter(|log| is_allowed(facts, log.site, user, &log.name, acl::WRITE))
             .map(|log| log.site)
             .collect();
         let sites = Vec::from_iter(open.iter().map(Site::to_string)).join(" and ");
         (open.len() > 1)
-            .then(|| Failure::new(Symptom::TwoSidesOpen, format!("app may write to {topic} at {sites}")))
+            .then(|| Failure::new(Symptom::TwoSidesOpen, format!("{user} may write to {topic} at {sites}")))
     })
 }

@@ -36,6 +36,7 @@ fn healthy(topic: Topic) -> Facts {
         are_workers: false,
         authorizer,
         has_acl_for_all: false,
+        has_prefixed_acl: false,
         missing_calls,
         catch_up: CatchUp::Never,
     });

@@ -73,6 +73,8 @@ impl Topic {
 pub(crate) enum User {
     App,
     Partner,
+    /// It has only a prefixed ACL.
+    Loader,
 }
 
 /// The clusters of a flow, which may be configured, derived by Strait, or absent.
@@ -244,6 +246,9 @@ pub(crate) struct Setup {
     pub(crate) authorizer: Authorizer,
     /// Whether `app` has an ACL for all operations, instead of one each for reading and writing.
     pub(crate) has_acl_for_all: bool,
+    /// At east, a prefixed ACL lets another producer write to the topic that is created later.
+    #[serde(default)]
+    pub(crate) has_prefixed_acl: bool,
     pub(crate) missing_calls: Option<(Site, Calls)>,
     #[serde(default)]
     pub(crate) catch_up: CatchUp,

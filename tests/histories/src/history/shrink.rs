@@ -51,6 +51,7 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| (history.setup.daemons, history.setup.are_workers) = (1, false),
     |history| history.setup.authorizer = Authorizer::None,
     |history| history.setup.has_acl_for_all = false,
+    |history| history.setup.has_prefixed_acl = false,
     |history| history.setup.missing_calls = None,
     |history| each_flow(history, |flow| flow.naming = Naming::Default),
     |history| each_flow(history, |flow| flow.offsets = Offsets::Translated),

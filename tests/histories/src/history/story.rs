@@ -50,6 +50,9 @@ impl Display for Setup {
                 "The clusters have an authorizer, and east allows the user app {operations} on its topics."
             )?;
         }
+        if self.has_prefixed_acl && self.authorizer == Authorizer::Standard {
+            writeln!(f, "East allows the user loader to write to topics with the prefix ret.")?;
+        }
         if self.authorizer == Authorizer::OpenByDefault {
             writeln!(
                 f,

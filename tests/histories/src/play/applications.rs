@@ -193,6 +193,15 @@ pub(super) async fn create_topics(stage: &mut Stage) -> Result<()> {
             .create_if_missing(stage)
             .await?;
     }
+    let setup = stage.facts().setup.clone();
+    if let Some(admin) = stage
+        .world
+        .admin(Site::East)
+        .filter(|_| setup.has_prefixed_acl && setup.authorizer == Authorizer::Standard)
+    {
+        let acl = Acl { pattern_type: acl::PREFIXED, ..allow(User::Loader, "ret", acl::WRITE) };
+        admin.create_acls(&[acl]).await?.into_iter().collect::<Result<(), _>>()?;
+    }
     read_cluster(&stage.world, &stage.shared_facts, Site::East).await
 }
 

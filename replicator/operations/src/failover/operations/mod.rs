@@ -13,6 +13,8 @@ mod age_limits;
 mod created_acls;
 // Sending clients away from `strait broker`.
 mod clients_moved;
+// Topics that appear at the side that clients have left.
+mod closed_side;
 // Waiting for the copy, and comparing it.
 mod copying;
 // The first record that a source has lost.
@@ -248,6 +250,7 @@ impl FailoverOperations {
         tokio::join!(
             self.carry_out(),
             self.guard(),
+            closed_side::keep_closed(self),
             self.stray_writes.watch(context),
             self.source_growth.watch(self),
             grants::keep_stored(context),

@@ -1,0 +1,157 @@
+//! Keeps the side that clients have left closed between operations.
+//!
+//! A move denies writes to the topics that exist. A prefixed ACL also lets applications write to topics that are copied there later, and a
+//! cluster that is restored from a snapshot has its earlier ACLs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use strait_failover::active_side::ActiveRecord;
+use strait_failover::operation::Side;
+use strait_failover::permissions;
+use strait_failover::topic_set::TopicSet;
+use strait_replicator_core::acl_plan::{Permission, TopicAcl};
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::last_failure::LastFailure;
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
+
+use super::FailoverOperations;
+use super::created_acls::CreatedAcls;
+use super::grants::read_acls;
+use super::lock_out::deny_others;
+use super::outcome::NotDone;
+use super::steps::Steps;
+use crate::failover::cluster_acls::likely_own_principal;
+
+const INTERVAL: Duration = Duration::from_secs(5);
+const LOOK_LIMIT: Duration = Duration::from_secs(60);
+
+/// The source of one flow, for as long as the pair's record stays the same and both clusters answer.
+struct ClosedSide<'a> {
+    operations: &'a FailoverOperations,
+    record: ActiveRecord,
+    steps: Steps,
+    /// The topics and ACLs that the source had at the last look.
+    seen: (Vec<String>, BTreeSet<TopicAcl>),
+}
+
+/// Looks after the sources of all flows that a move has stopped, forever.
+pub(super) async fn keep_closed(operations: &FailoverOperations) {
+    let (context, mut sides) = (&operations.context, BTreeMap::<String, ClosedSide<'_>>::new());
+    let mut failures = BTreeMap::<String, LastFailure>::new();
+    loop {
+        sleep(INTERVAL).await;
+        let mut before = std::mem::take(&mut sides);
+        for flow in &context.control.applied_flows().flows {
+            let are_up = !context.is_away(&flow.source) && !context.is_away(&flow.target);
+            let Some(record) = closing_record(operations, flow).filter(|_| are_up && !operations.runs(flow))
+            else {
+                continue;
+            };
+            let id = flow.id();
+            let mut side = before.remove(&id).filter(|side| side.record == record).unwrap_or_else(|| {
+                let steps = Steps::watching(context.clone(), &id, &record.at_target());
+                ClosedSide { operations, record, steps, seen: Default::default() }
+            });
+            match timeout(LOOK_LIMIT, Box::pin(side.look(flow))).await.map_err(NotDone::not_yet).flatten() {
+                Ok(()) => {
+                    failures.remove(&id);
+                    sides.insert(id, side);
+                }
+                // The next look connects again.
+                Err(error) => {
+                    if let Some(error) = failures.entry(id.clone()).or_default().news(&error) {
+                        warn!(flow = id, error, "failed to deny writes at the inactive cluster, retrying");
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The pair's record in the terms of `flow`, if it says that the source is closed for some topics.
+fn closing_record(operations: &FailoverOperations, flow: &Flow) -> Option<ActiveRecord> {
+    let (context, id) = (&operations.context, flow.id());
+    let role = context.control.role(&id);
+    if !role.is_held && role.split().is_none() {
+        return None;
+    }
+    let mut record = context.active_record(flow).ok()??;
+    if record.flow() != id {
+        record = record.as_of_opposite_flow().filter(|_| context.control.has_derived_flow(flow))?;
+    }
+    // A later move of another pair may have brought clients to the source.
+    let may_have_opened = |other: &Flow| {
+        other.pair_id() != flow.pair_id()
+            && other.target == flow.source
+            && !context
+                .active_record(other)
+                .is_ok_and(|other| other.is_none_or(|other| other.operation_started_at_ms < record.since_ms))
+    };
+    let is_contested = context.control.applied_flows().flows.iter().any(may_have_opened);
+    (record.denies_writes && record.is_away() && !is_contested).then_some(record)
+}
+
+impl ClosedSide<'_> {
+    async fn look(&mut self, flow: &Flow) -> Result<(), NotDone> {
+        let source = self.steps.cluster(Side::Source).await?;
+        let Some(acls) = read_acls(&source, &flow.source).await? else { return Ok(()) };
+        let metadata =
+            source.refresh(None).await.map_err(|error| NotDone::at_cluster(&flow.source, &error))?;
+        let (id, ids) = (source.cluster_id(), &self.record.cluster_ids);
+        // In a disaster, people point the address of the lost cluster at another one.
+        let is_source = id.as_ref() == ids.get(&flow.source) && id.as_ref() != ids.get(&flow.target);
+        let seen = (metadata.topics.keys().cloned().collect(), acls.of_topics);
+        if is_source && seen != self.seen {
+            self.close_new_topics(flow, &seen.1).await?;
+            self.seen = seen;
+        }
+        Ok(())
+    }
+
+    async fn close_new_topics(&self, flow: &Flow, known: &BTreeSet<TopicAcl>) -> Result<(), NotDone> {
+        let (steps, alias) = (&self.steps, &flow.source);
+        let source = steps.cluster(Side::Source).await?;
+
+        let topics = steps.topics_with_absent(Side::Source, &permissions::writable_names(known)).await?;
+        let own = Vec::from_iter(likely_own_principal(&steps.context.control.configuration(), alias).await);
+        let mut missing = &permissions::close(known, &topics, &own).deny - known;
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let mut made = CreatedAcls::open(steps, Side::Source).await?;
+        // Whoever has opened a topic that Strait had closed has done so on purpose.
+        let closed = BTreeSet::from_iter(
+            made.all().iter().filter(|acl| acl.permission == Permission::Deny).map(|acl| &acl.topics.name),
+        );
+        missing.retain(|acl| !closed.contains(&acl.topics.name));
+        if missing.is_empty() || self.fresh_record(flow).await?.as_ref() != Some(&self.record) {
+            return Ok(());
+        }
+        let note = deny_others(&source, alias, &mut made, &missing).await?;
+        // Another daemon may have opened the source meanwhile.
+        let away = self.fresh_record(flow).await?.map_or(TopicSet::NONE, |record| record.at_target());
+        made.delete(|acl| missing.contains(acl) && !away.contains(&acl.topics.name)).await?;
+        info!(
+            flow = steps.id,
+            cluster = alias,
+            acls = missing.len(),
+            note,
+            "denied writes to further topics at the inactive cluster"
+        );
+        Ok(())
+    }
+
+    async fn fresh_record(&self, flow: &Flow) -> Result<Option<ActiveRecord>, NotDone> {
+        for alias in [&flow.source, &flow.target] {
+            self.steps
+                .context
+                .control
+                .read_documents_at(alias, &self.steps.id)
+                .await
+                .map_err(NotDone::not_yet)?;
+        }
+        Ok(closing_record(self.operations, flow))
+    }
+}
