@@ -40,6 +40,8 @@ pub mod report;
 pub mod repair;
 // Which cluster has which offsets of that source.
 pub mod stretches;
+// What becomes of the records that only that source has.
+pub mod settlement;
 // Where the reverse flow begins in a partition.
 pub mod reverse_start;
 // Where the target was opened.

@@ -78,7 +78,6 @@ impl Steps {
             Step::WriteCanary => self.write_canary(left.other(), findings).await,
             Step::AwaitClients => self.await_clients(left.other(), findings).await,
             Step::CountUnsent => unsent::count(self, findings).await,
-            Step::SettleUnsent if left == Side::Source => settle::settle_waiting(self, findings).await,
             Step::SettleUnsent => settle::settle(self, findings).await,
         }?;
         if operation.closes_after(step) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use strait_failover::operation::{Direction, OperationKind, Unsent};
 use strait_failover::report::{Findings, UnsentPartition};
+use strait_failover::settlement::{Settlement, UnsentRecords};
 use strait_replicator_core::copy::StateName;
 
 use super::export::export;
@@ -25,115 +26,89 @@ type SkippedRange = (Place, i64, i64);
 
 /// Does what `--unsent` says, as far as an abort can still take it back.
 pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
-    let (unsent, records) = (unsent_of(findings), findings.unsent_records().unwrap_or(0));
-    if findings.unsent_records().is_none() {
-        return unchanged(
-            "the source has no records to drop, export or replay; it is not known how many it has lost",
-        );
-    }
-    if records == 0 {
-        return unchanged("all records reached the target, so there are none to drop, export or replay");
-    }
-    let leg = steps.leg(Direction::Forward).await?;
-    match steps.asked.options.unsent {
-        Unsent::Ask => Err(NotDone::lasting(format!(
-            "{records} records never reached the target; repeat the failback with `--unsent drop`, `export` or `replay`"
-        ))),
-        Unsent::Drop => unchanged(format!(
-            "{records} records will not be copied; `strait flow losses` lists them after the failback"
-        )),
-        Unsent::Export => {
-            let topics = export(steps, &leg, unsent).await?;
-            unchanged(format!("{records} records are in {}", topics.join(", ")))
+    let direction = steps.asked.kind.leaves().other().outgoing();
+    let leg = &steps.leg(direction).await?;
+    let unsent = &match (direction, findings.unsent.clone()) {
+        (Direction::Forward, Some(counted)) => counted,
+        (Direction::Forward, None) => {
+            return unchanged(
+                "the source has no records to drop, export or replay; it is not known how many it has lost",
+            );
         }
-        Unsent::Replay if let Err(refusal) = check_replayable(steps, &leg, unsent) => Err(refusal),
-        Unsent::Replay if replays_last(steps)? => put_off_replay(steps, Direction::Forward, unsent).await,
-        Unsent::Replay if !has_compacted(&leg, unsent).await? => replay(steps, &leg, findings).await,
-        Unsent::Replay => changed(format!(
+        (Direction::Back, _) => {
+            let waiting = Waiting::at(steps)?;
+            findings.unsent_at_target = Some(waiting.records());
+            if leaves_records_out(steps, leg, &waiting.moving).await? {
+                rule_out_late_batches(leg, waiting.counted_at_ms).await?;
+            }
+            waiting.moving
+        }
+    };
+    let records: u64 = unsent.iter().map(|one| one.records).sum();
+    match settlement(steps, leg, unsent).await? {
+        Settlement::Nothing => {
+            unchanged("all records reached the target, so there are none to drop, export or replay")
+        }
+        Settlement::Drop => unchanged(format!(
+            "{records} records will not be copied; `strait flow losses` lists them after the {}",
+            steps.asked.kind.as_str()
+        )),
+        Settlement::Export => {
+            unchanged(format!("{records} records are in {}", export(steps, leg, unsent).await?.join(", ")))
+        }
+        Settlement::ReplayNow => replay(steps, leg, findings).await,
+        Settlement::ReplayWhenClosed => changed(format!(
             "{records} records will be replayed after writes to the target are blocked, because some topics are compacted"
         )),
-    }
-}
-
-/// The same in a promote, for the records that are [`Waiting`] at the target. The way back does the rest when it starts.
-pub(super) async fn settle_waiting(steps: &Steps, findings: &mut Findings) -> Tried {
-    let waiting = Waiting::at(steps)?;
-    findings.unsent_at_target = Some(waiting.records());
-    let (back, choice, records) =
-        (steps.leg(Direction::Back).await?, steps.asked.options.unsent, waiting.records());
-    if leaves_records_out(steps, &back, &waiting.moving).await? {
-        rule_out_late_batches(&back, waiting.counted_at_ms).await?;
-    }
-    match choice {
-        Unsent::Export if records > 0 => unchanged(format!(
-            "{records} records are in {}",
-            export(steps, &back, &waiting.moving).await?.join(", ")
-        )),
-        Unsent::Drop | Unsent::Export => unchanged(format!("{records} records will not be copied")),
-        Unsent::Ask | Unsent::Replay => {
-            check_replayable(steps, &back, &waiting.moving)?;
-            put_off_replay(steps, Direction::Back, &waiting.moving).await
+        Settlement::ReplayAfterMove => {
+            // This fails if too many ranges are outdated, while the move can still be aborted.
+            outdated_ranges(steps, direction, ranges_of(unsent)).await?;
+            unchanged(format!("{records} records will be copied when {} resumes", leg.flow.id()))
         }
     }
 }
 
-fn check_replayable(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result<(), NotDone> {
-    if !unsent.is_empty() && steps.gets_anonymous_copies(leg) {
-        return Err(NotDone::lasting(
-            "a replay would also bring back the copies of a flow with `delivery = \"at_least_once\"`; use `--unsent export` or `drop`",
-        ));
-    }
-    match unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic)) {
-        true => Err(NotDone::lasting(
-            "a replay would give records other offsets in topics with `offsets = \"same\"`; use `--unsent export` or `drop`",
-        )),
-        false => Ok(()),
-    }
+async fn examine(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result<UnsentRecords, NotDone> {
+    let mut records = UnsentRecords::default();
+    records.count = unsent.iter().map(|one| one.records).sum();
+    records.keeps_offsets = unsent.iter().any(|one| leg.flow.keeps_offsets(&one.topic));
+    records.is_compacted = records.count > 0
+        && steps.asked.options.unsent == Unsent::Replay
+        && has_compacted(leg, unsent).await?;
+    records.is_among_anonymous_copies = steps.gets_anonymous_copies(leg);
+    records.can_copy_during_move = steps.asked.kind == OperationKind::Failback && leg.flow.has_producer_id();
+    Ok(records)
 }
 
-/// Leaves the replay to the flow. This fails if too many ranges are outdated, while the move can still be aborted.
-async fn put_off_replay(steps: &Steps, direction: Direction, unsent: &[UnsentPartition]) -> Tried {
-    outdated_ranges(steps, direction, ranges_of(unsent)).await?;
-    let records: u64 = unsent.iter().map(|one| one.records).sum();
-    unchanged(format!(
-        "{records} records will be copied when {} resumes",
-        steps.flow_of(direction).await?.id()
-    ))
+async fn settlement(steps: &Steps, leg: &Leg, unsent: &[UnsentPartition]) -> Result<Settlement, NotDone> {
+    examine(steps, leg, unsent).await?.settlement(steps.asked.options.unsent).map_err(NotDone::lasting)
 }
 
-/// Replays what `settle` has put off. Only while the target accepts no writes is it known which keys have newer values there.
+/// Replays what `settle` has put off until the target is closed.
 pub(super) async fn replay_compacted(
     steps: &Steps,
     findings: &mut Findings,
 ) -> Result<Option<Done>, NotDone> {
-    if steps.asked.options.unsent != Unsent::Replay || unsent_of(findings).is_empty() || replays_last(steps)?
-    {
+    if unsent_of(findings).is_empty() {
         return Ok(None);
     }
-    let leg = steps.leg(Direction::Forward).await?;
-    if !has_compacted(&leg, unsent_of(findings)).await? {
-        return Ok(None);
+    let leg = &steps.leg(Direction::Forward).await?;
+    match settlement(steps, leg, unsent_of(findings)).await? {
+        Settlement::ReplayWhenClosed => replay(steps, leg, findings).await.map(Some),
+        _ => Ok(None),
     }
-    replay(steps, &leg, findings).await.map(Some)
-}
-
-/// The reverse flow would take copies without a producer id for new records, so they are replayed only after it has stopped.
-fn replays_last(steps: &Steps) -> Result<bool, NotDone> {
-    Ok(steps.asked.options.unsent == Unsent::Replay && !steps.configured_flow()?.has_producer_id())
 }
 
 /// Enters dropped and exported records into the ledger, so that the flow leaves them out. This happens only after the source
 /// was opened, so an aborted failback has decided nothing.
 pub(super) async fn record_dropped(steps: &Steps, findings: &Findings) -> Result<(), NotDone> {
-    let unsent = ranges_of(unsent_of(findings));
-    let ranges = match steps.asked.options.unsent {
-        Unsent::Drop | Unsent::Export => unsent,
-        _ if !unsent.is_empty() && replays_last(steps)? => {
-            outdated_ranges(steps, Direction::Forward, unsent).await?
-        }
+    let (leg, unsent) = (&steps.leg(Direction::Forward).await?, unsent_of(findings));
+    let ranges = match settlement(steps, leg, unsent).await? {
+        Settlement::Drop | Settlement::Export => ranges_of(unsent),
+        Settlement::ReplayAfterMove => outdated_ranges(steps, Direction::Forward, ranges_of(unsent)).await?,
         _ => return Ok(()),
     };
-    skip(&steps.leg(Direction::Forward).await?, ranges).await
+    skip(leg, ranges).await
 }
 
 /// Whether `--unsent` may make the flow skip some of these records.
@@ -142,12 +117,7 @@ pub(super) async fn leaves_records_out(
     leg: &Leg,
     unsent: &[UnsentPartition],
 ) -> Result<bool, NotDone> {
-    Ok(!unsent.is_empty()
-        && match steps.asked.options.unsent {
-            Unsent::Ask => false,
-            Unsent::Drop | Unsent::Export => true,
-            Unsent::Replay => has_compacted(leg, unsent).await?,
-        })
+    Ok(examine(steps, leg, unsent).await?.may_be_left_out(steps.asked.options.unsent))
 }
 
 fn unsent_of(findings: &Findings) -> &[UnsentPartition] {
