@@ -36,7 +36,7 @@ impl Reader {
     }
 
     /// The commits that take the group back to where each log is intact. Other records will take the offsets beyond that.
-    pub fn rewinds(&self, intact_until: &Offsets) -> BTreeMap<Place, (i64, String)> {
+    fn rewinds(&self, intact_until: &Offsets) -> BTreeMap<Place, (i64, String)> {
         let beyond = self.offsets.iter().filter_map(|(place, offset)| {
             let end = *intact_until.get(place).filter(|end| *end < offset)?;
             Some((place.clone(), (end, self.metadata.get(place).cloned().unwrap_or_default())))
@@ -47,6 +47,20 @@ impl Reader {
 
 /// By group and partition: an offset with its metadata.
 pub type Commits = BTreeMap<String, BTreeMap<Place, (i64, String)>>;
+
+/// Takes the groups of a cluster that has lost records back to where its logs are intact. Also returns the groups that need this and have
+/// members, for which Kafka accepts no commit.
+pub fn rewind(readers: Vec<Reader>, intact_until: &Offsets) -> (Commits, Vec<String>) {
+    let (mut commits, mut active) = (Commits::new(), Vec::new());
+    for reader in readers.into_iter().filter(|reader| reader.left_behind.is_none()) {
+        match reader.rewinds(intact_until) {
+            rewinds if rewinds.is_empty() => {}
+            _ if reader.has_members => active.push(reader.id),
+            rewinds => drop(commits.insert(reader.id, rewinds)),
+        }
+    }
+    (commits, active)
+}
 
 /// One attempt to move all groups.
 #[derive(Debug, Default)]
@@ -239,6 +253,16 @@ mod tests {
         for (offset, leaves_unsent_out, replayed) in [(8, true, Some(0)), (7, true, None), (8, false, None)] {
             let round = add(Round::new([(place(), 7)].into()), None, at(offset), None);
             assert_eq!(round.counted(&[], leaves_unsent_out)[0].replayed, replayed);
+        }
+    }
+
+    #[test]
+    fn a_group_beyond_the_damage_is_rewound_or_named() {
+        for (offset, has_members, expected) in
+            [(5, true, (None, 0)), (6, false, (Some(5), 0)), (6, true, (None, 1))]
+        {
+            let (commits, active) = rewind(vec![reader(offset, has_members)], &[(place(), 5)].into());
+            assert_eq!((commits.get("billing").map(|offsets| offsets[&place()].0), active.len()), expected);
         }
     }
 }

@@ -117,6 +117,81 @@ impl Survey {
     }
 }
 
+/// The offsets of the target at which the records that a partition has lost may begin.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct RefillClues {
+    /// The first lost record that the flow had copied, by its map.
+    pub copied: Option<i64>,
+    /// The first lost record that the reverse flow had brought, by that flow's map. The source may have lost this map too.
+    pub returned: Option<i64>,
+    /// Behind the copy of the last record that the source has kept, if the flow has copied that record.
+    pub behind_kept: Option<i64>,
+    /// The log has never had more than markers and aborted records below the damage.
+    pub has_kept_nothing: bool,
+}
+
+impl RefillClues {
+    /// The earliest of them.
+    pub fn refill_from(self) -> Option<i64> {
+        [self.copied, self.returned, self.behind_kept, self.has_kept_nothing.then_some(0)]
+            .into_iter()
+            .flatten()
+            .min()
+    }
+
+    /// The offset from which the target has to be searched for the last kept record, unless the clues are exact.
+    pub fn search_from(self) -> Option<i64> {
+        let is_exact = self.has_kept_nothing
+            || self.behind_kept.is_some()
+            || self.returned.is_some() && self.returned == self.refill_from();
+        (!is_exact).then(|| self.refill_from().unwrap_or(0))
+    }
+}
+
+/// Where to learn what an offset of the source should hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Witness {
+    /// The flow has copied it to this offset of the target.
+    Copy(i64),
+    /// It may be a copy itself. A way back begins behind the copies of the opposite flow, so its own map does not have them.
+    OppositeMap,
+    /// The flow has passed it without finding a record.
+    Passed,
+    None,
+}
+
+impl Witness {
+    /// `next_copied` is the first offset from this one on that the flow has copied, with the offset of its copy. `is_left_out` says that the
+    /// ledger lists this offset.
+    pub fn of(
+        offset: i64,
+        next_copied: Option<(i64, i64)>,
+        is_left_out: bool,
+        has_anonymous_copies: bool,
+    ) -> Self {
+        match next_copied {
+            Some((copied, at)) if copied == offset => Self::Copy(at),
+            // Copies without a producer id look like the records of applications.
+            _ if has_anonymous_copies => Self::None,
+            Some(_) if is_left_out => Self::None,
+            Some(_) => Self::Passed,
+            None => Self::OppositeMap,
+        }
+    }
+}
+
+/// What an offset of the source holds now.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Found {
+    Record(Record),
+    /// It was committed when the flow read it, so the log has lost the marker of its transaction.
+    LostCommit,
+    /// The log has no record there or later.
+    Nothing,
+}
+
 /// What an offset of the source should hold, according to the offset maps and the other log.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -140,8 +215,16 @@ pub enum Probe {
 }
 
 impl Probe {
-    /// For a record of the source. `moved_at_ms` is the time of the failover.
-    pub fn of_record(record: &Record, expected: &Expected, moved_at_ms: Option<i64>) -> Self {
+    /// `moved_at_ms` is the time of the failover.
+    pub fn of(found: &Found, expected: &Expected, moved_at_ms: Option<i64>) -> Self {
+        match found {
+            Found::Record(record) => Self::of_record(record, expected, moved_at_ms),
+            Found::LostCommit => Self::Differs,
+            Found::Nothing => Self::of_hole(expected),
+        }
+    }
+
+    fn of_record(record: &Record, expected: &Expected, moved_at_ms: Option<i64>) -> Self {
         match expected {
             // The target may stamp its own time.
             Expected::Record(copy) if Likeness::Whole(Timestamps::Replaced).matches(record, copy) => {
@@ -155,7 +238,7 @@ impl Probe {
     }
 
     /// For an offset behind the last record of the source. Compaction removes only a tombstone without leaving a later record.
-    pub fn of_hole(expected: &Expected) -> Self {
+    fn of_hole(expected: &Expected) -> Self {
         match expected {
             Expected::Record(copy) if copy.value.is_some() => Self::Differs,
             Expected::Record(_) => Self::Suspect,
@@ -283,6 +366,34 @@ mod tests {
                 "{expected:?}"
             );
             assert_eq!(Probe::of_hole(&expected), of_hole, "{expected:?}");
+        }
+    }
+
+    #[test]
+    fn the_target_is_searched_unless_a_clue_rules_out_earlier_losses() {
+        for (copied, returned, behind_kept, has_kept_nothing, expected) in [
+            (None, None, None, false, (None, Some(0))),
+            (Some(9), None, None, false, (Some(9), Some(9))),
+            (Some(9), Some(12), None, false, (Some(9), Some(9))),
+            (Some(9), Some(4), None, false, (Some(4), None)),
+            (Some(9), None, Some(6), false, (Some(6), None)),
+            (Some(9), None, None, true, (Some(0), None)),
+        ] {
+            let clues = RefillClues { copied, returned, behind_kept, has_kept_nothing };
+            assert_eq!((clues.refill_from(), clues.search_from()), expected, "{clues:?}");
+        }
+    }
+
+    #[test]
+    fn an_offset_that_the_flow_has_passed_must_be_empty_unless_something_explains_its_record() {
+        for (next_copied, is_left_out, has_anonymous_copies, expected) in [
+            (Some((5, 20)), false, true, Witness::Copy(20)),
+            (Some((6, 20)), false, false, Witness::Passed),
+            (Some((6, 20)), true, false, Witness::None),
+            (Some((6, 20)), false, true, Witness::None),
+            (None, false, false, Witness::OppositeMap),
+        ] {
+            assert_eq!(Witness::of(5, next_copied, is_left_out, has_anonymous_copies), expected);
         }
     }
 }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::Direction;
-use strait_failover::repair::{Bisection, Damage, Expected, Need, PROBED_OFFSETS, Probe};
+use strait_failover::repair::{
+    Bisection, Damage, Expected, Found, Need, PROBED_OFFSETS, Probe, RefillClues, Witness,
+};
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::matching::{Likeness, Timestamps};
 use strait_replicator_core::state_record::StoredPosition;
@@ -69,21 +71,21 @@ impl<'a> Search<'a> {
         if lost_from == position.source_offset {
             return if may_have_crashed { self.lost_beyond(place, position).await } else { Ok(None) };
         }
-        let copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
-        let returned =
-            self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?;
-        let kept = self.last_kept(place, lost_from).await?;
-        let behind_copy = match &kept {
-            Some(kept) => self.behind_last_kept(place, kept.offset).await?,
-            // The log has never had more than markers and aborted records below the damage.
-            None if lost_from <= SEARCHED_OFFSETS && self.source_start(place).await? == 0 => Some(0),
+        let (kept, mut clues) = (self.last_kept(place, lost_from).await?, RefillClues::default());
+        clues.copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
+        clues.returned =
+            self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?.exact();
+        match &kept {
+            Some(kept) => clues.behind_kept = self.behind_last_kept(place, kept.offset).await?,
+            None => {
+                clues.has_kept_nothing = lost_from <= SEARCHED_OFFSETS && self.source_start(place).await? == 0
+            }
+        }
+        let searched = match clues.search_from() {
+            Some(from) => self.behind_last_returned(place, kept, from).await?,
             None => None,
         };
-        let mapped = [copied, returned.exact(), behind_copy].into_iter().flatten().min();
-        let is_exact = behind_copy.is_some() || mapped.is_some() && returned.exact() == mapped;
-        let searched =
-            if is_exact { None } else { self.behind_last_returned(place, kept, mapped.unwrap_or(0)).await? };
-        let refill_from = searched.or(mapped).ok_or_else(|| {
+        let refill_from = searched.or(clues.refill_from()).ok_or_else(|| {
             NotDone::lasting(format!(
                 "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
                  to restore it completely, rebuild the source and run `strait flow reverse` again",
@@ -154,8 +156,7 @@ impl<'a> Search<'a> {
 
     /// Compares the first offset that was copied, or that has the record of an application.
     async fn probe(&self, place: &Place, offset: i64, until: i64) -> Result<Option<(i64, Probe)>, NotDone> {
-        let all = self.leg.copied_reader(place);
-        let originals = all.clone().committed().without(self.copies_at_source.clone());
+        let originals = self.leg.copied_reader(place).committed().without(self.copies_at_source.clone());
         // With equal offsets, the map also has the offsets that were only filled.
         let copied = self
             .next_copied(place, offset)
@@ -164,39 +165,46 @@ impl<'a> Search<'a> {
             .filter(|copied| (offset..until).contains(copied) && !self.leg.flow.keeps_offsets(&place.0));
         let mut record = first(&originals, offset..copied.unwrap_or(until)).await?;
         if let Some(copied) = copied.filter(|_| record.is_none()) {
-            if let Some(record) = first(&all.clone().committed(), copied..copied + 1).await? {
-                return Ok(Some((copied, self.judge(place, &record).await?)));
-            }
-            if let Some(uncommitted) = first(&all, copied..copied + 1).await? {
-                // It was committed when the flow read it, so the log has lost the marker of its transaction.
-                let is_lost = IsolationLevel::from(self.leg.flow.isolation) == IsolationLevel::ReadCommitted;
-                let probe = if is_lost { Probe::Differs } else { self.judge(place, &uncommitted).await? };
-                return Ok(Some((copied, probe)));
-            }
-            if first(&self.leg.source_reader(place).committed(), copied..i64::MAX).await?.is_none() {
-                return Ok(Some((copied, Probe::of_hole(&self.expected(place, copied).await?))));
+            if let Some(found) = self.found_at(place, copied).await? {
+                return Ok(Some((copied, self.judge(place, copied, found).await?)));
             }
             record = first(&originals, copied..until).await?;
         }
         Ok(match record {
-            Some(record) => Some((offset, self.judge(place, &record).await?)),
+            Some(record) => Some((offset, self.judge(place, record.offset, Found::Record(record)).await?)),
             None => None,
         })
     }
 
-    async fn judge(&self, place: &Place, record: &Record) -> Result<Probe, NotDone> {
-        Ok(Probe::of_record(record, &self.expected(place, record.offset).await?, self.switch_point.at_ms))
+    /// Reads an offset that was copied. `None` if compaction has removed its record.
+    async fn found_at(&self, place: &Place, offset: i64) -> Result<Option<Found>, NotDone> {
+        let all = self.leg.copied_reader(place);
+        let is_committed = IsolationLevel::from(self.leg.flow.isolation) == IsolationLevel::ReadCommitted;
+        let visible = if is_committed { all.clone().committed() } else { all.clone() };
+        if let Some(record) = first(&visible, offset..offset + 1).await? {
+            return Ok(Some(Found::Record(record)));
+        }
+        if is_committed && first(&all, offset..offset + 1).await?.is_some() {
+            return Ok(Some(Found::LostCommit));
+        }
+        Ok(first(&self.leg.source_reader(place).committed(), offset..i64::MAX)
+            .await?
+            .is_none()
+            .then_some(Found::Nothing))
+    }
+
+    async fn judge(&self, place: &Place, offset: i64, found: Found) -> Result<Probe, NotDone> {
+        Ok(Probe::of(&found, &self.expected(place, offset).await?, self.switch_point.at_ms))
     }
 
     async fn expected(&self, place: &Place, offset: i64) -> Result<Expected, NotDone> {
-        let (reader, at) = match self.next_copied(place, offset).await? {
-            Some((copied, at)) if copied == offset => (self.leg.target_reader(place), Some(at)),
-            // The copies of such a flow look like the records of applications.
-            _ if !self.back_leg.flow.has_producer_id() => return Ok(Expected::Unknown),
-            Some(_) if self.is_left_out(place, offset) => return Ok(Expected::Unknown),
-            Some(_) => return Ok(Expected::NoRecord),
-            // A way back begins behind the copies of the opposite flow, so its own map does not have them.
-            None => {
+        let (next, is_left_out) = (self.next_copied(place, offset).await?, self.is_left_out(place, offset));
+        let (reader, at) = match Witness::of(offset, next, is_left_out, !self.back_leg.flow.has_producer_id())
+        {
+            Witness::Copy(at) => (self.leg.target_reader(place), Some(at)),
+            Witness::None => return Ok(Expected::Unknown),
+            Witness::Passed => return Ok(Expected::NoRecord),
+            Witness::OppositeMap => {
                 let remote = (self.leg.remote_topic(&place.0), place.1);
                 (self.back_leg.copied_reader(&remote), self.original_of(&remote, offset).await?)
             }

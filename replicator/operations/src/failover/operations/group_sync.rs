@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::{Cluster, CommittedOffset, CommittedOffsets};
-use strait_failover::group_round::{Commits, Reader, Round};
+use strait_failover::group_round::{Commits, Reader, Round, rewind};
 use strait_failover::operation::{Direction, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_failover::way_back::WayBack;
@@ -245,21 +245,11 @@ impl Steps {
         intact_until: &Offsets,
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
-        let (alias, mut commits) = (self.alias(Side::Source)?, Commits::new());
-        for reader in self.readers_at(Side::Source).await? {
-            let rewinds = reader.rewinds(intact_until);
-            if rewinds.is_empty() || reader.left_behind.is_some() {
-                continue;
-            }
-            if reader.has_members {
-                findings.note_gap(format!(
-                    "group {} has read records that {alias} has lost, and may skip those that take their offsets; \
-                     it has members there, so Strait could not rewind it",
-                    reader.id
-                ));
-            } else {
-                commits.insert(reader.id, rewinds);
-            }
+        let alias = self.alias(Side::Source)?;
+        let (commits, active) = rewind(self.readers_at(Side::Source).await?, intact_until);
+        for group in active {
+            findings.note_gap(format!("group {group} has read records that {alias} has lost, and may skip those that take their offsets; \
+                 it has members there, so Strait could not rewind it"));
         }
         commit(&self.cluster(Side::Source).await?, &alias, &commits).await
     }
