@@ -40,12 +40,17 @@ impl Steps {
     /// Compares the source with what was copied from it, and stores what it has lost.
     pub(super) async fn find_damage(&self, leg: &Leg) -> Result<Option<Repair>, NotDone> {
         let source_cluster_id = leg.source.cluster_id().unwrap_or_default();
-        if let Some(repair) =
-            self.pending_repair()?.filter(|repair| repair.source_cluster_id == source_cluster_id)
+        let ends = leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
+        // The source may have lost its data once more, together with the positions of its refill.
+        let is_emptied_again = |repair: &Repair| {
+            repair.is_refill_begun && !self.asked.reverse_ran && ends.values().all(|end| *end == 0)
+        };
+        if let Some(repair) = self
+            .pending_repair()?
+            .filter(|repair| repair.source_cluster_id == source_cluster_id && !is_emptied_again(repair))
         {
             return Ok(Some(repair));
         }
-        let ends = leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
         let (metadata, copied) = (leg.source.metadata().await, self.copied_by(&leg.flow).await?);
         let mut positions = leg.newest_stored().await?;
         positions.retain(|(topic, _), _| copied.contains_key(topic));
