@@ -97,7 +97,16 @@ impl FailoverOperations {
             Some(opposite) if control.is_derived(&flow.id()) => {
                 (opposite, flow.policy().ok()?.remote_topic(flow.name_of_source(), topic))
             }
-            Some(opposite) if !control.is_derived(&opposite.id()) => return None,
+            // Of two configured flows, the one counts along which clients have last moved.
+            Some(opposite)
+                if !control.is_derived(&opposite.id())
+                    && self.context.active_record(flow).ok()??.flow() == opposite.id() =>
+            {
+                let remote = flow.policy().ok()?.remote_topic(flow.name_of_source(), topic);
+                let is_inverse =
+                    opposite.policy().ok()?.remote_topic(opposite.name_of_source(), &remote) == topic;
+                (opposite, if is_inverse { remote } else { topic.to_owned() })
+            }
             _ => (flow.clone(), topic.to_owned()),
         };
         let configured = with_moved_topics(configured);
