@@ -1,11 +1,12 @@
 //! Keeps an offset from naming two different records after a failover of topics with `offsets = "same"`. `strait-failover` has the rule.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{Cluster, Connection, IsolationLevel};
 use strait_failover::jump::LEAST_JUMP;
-use strait_failover::operation::{Direction, Side};
+use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::copy::{Identity, Round, RoundOutcome};
@@ -18,10 +19,12 @@ use tokio::time::Instant;
 
 use super::outcome::{NotDone, counted};
 use super::progress::{
-    Leg, Offsets, Place, ends_at, named, newest_source_id, places_of, selection_of, starts_at,
+    Leg, Offsets, Place, ends_at, named, newest_source_id, places_of, read_each, read_from, selection_of,
+    starts_at,
 };
 use super::source_growth::SourceGrowth;
 use super::steps::Steps;
+use super::waiting::last_finished;
 use crate::control::Document;
 
 const JUMP: &Document<StoredJump> = &Document::new("operation-jump");
@@ -204,13 +207,7 @@ impl Steps {
                 end => _ = overlaps.insert(place, one.last_offset + 1 - end.unwrap_or(one.first_offset)),
             }
         }
-        if !overlaps.is_empty() {
-            findings.note_gap(format!(
-                "the failover did not advance the target's offsets far enough, so some offsets refer to different records on \
-                 the two clusters, and the records that are copied back get different offsets: {}",
-                named(&overlaps)
-            ));
-        }
+        note_short_jump("the failover", &overlaps, findings);
         if !fitted.is_empty() {
             let partitions = counted(fitted.len(), "partition");
             findings.note(format!(
@@ -219,6 +216,48 @@ impl Steps {
                 leg.flow.source
             ));
         }
+    }
+
+    /// The same for an earlier failover in the opposite direction, if clients have failed over again before its reverse had ended.
+    pub(super) async fn check_earlier_jump(&self, leg: &Leg, findings: &mut Findings) -> Result<(), NotDone> {
+        let last = last_finished(&self.context, &leg.flow.reversed().id());
+        let is_unchecked = leg.flow.may_keep_offsets()
+            && last.is_some_and(|report| report.operation.kind == OperationKind::Failover)
+            && self.context.control.role(&leg.flow.reversed().id()).has_unsent;
+        let Some(earlier) = self.opposite_switch_point()?.filter(|point| is_unchecked && point.is_unplanned)
+        else {
+            return Ok(());
+        };
+        let (back, reopened) = (&self.leg(Direction::Back).await?, self.switch_point()?);
+        let copies = &Arc::new(back.producers_at_source().await?);
+        let starts =
+            starts_at(&back.source, &back.flow.source, &places_of(&back.source, &back.topics().await?).await)
+                .await?;
+        let reused = Vec::from_iter(starts.into_iter().filter_map(|(place, start)| {
+            let offsets = earlier.end_of(&back.remote_topic(&place.0), place.1)?.max(start)
+                ..reopened.end_of(&place.0, place.1)?;
+            (back.flow.keeps_offsets(&place.0) && !offsets.is_empty()).then_some((place, offsets))
+        }));
+        let overlaps = read_each(reused, |(place, offsets)| async move {
+            let (reader, mut last) = (back.copied_reader(&place).committed().without(copies.clone()), None);
+            read_from(&reader, offsets.start, |record| {
+                let is_earlier = record.offset < offsets.end;
+                last = is_earlier.then_some(record.offset).or(last);
+                is_earlier
+            })
+            .await?;
+            Ok(last.map(|last| (place, last + 1 - offsets.start)))
+        });
+        let failover = format!("the earlier failover to {}", leg.flow.source);
+        note_short_jump(&failover, &overlaps.await?.into_iter().flatten().collect(), findings);
+        Ok(())
+    }
+}
+
+fn note_short_jump(failover: &str, overlaps: &Offsets, findings: &mut Findings) {
+    if !overlaps.is_empty() {
+        findings.note_gap(format!("{failover} did not advance the target's offsets far enough, so some offsets refer to different records on \
+             the two clusters, and the records that are copied back get different offsets: {}", named(overlaps)));
     }
 }
 

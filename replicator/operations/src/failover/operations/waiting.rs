@@ -92,11 +92,11 @@ pub(super) async fn of_other_topics(steps: &Steps, leg: &Leg) -> Result<Vec<Unse
 
 /// The report of a reverse, if that was the last operation of the flow to finish.
 pub(super) fn last_count(context: &FailoverContext, flow: &str) -> Option<Report> {
-    let last = context
-        .reports(flow, REPORT)
-        .into_iter()
-        .find(|report| report.operation.state == OperationState::Done)?;
-    (last.operation.kind == OperationKind::Reverse).then_some(last)
+    last_finished(context, flow).filter(|report| report.operation.kind == OperationKind::Reverse)
+}
+
+pub(super) fn last_finished(context: &FailoverContext, flow: &str) -> Option<Report> {
+    context.reports(flow, REPORT).into_iter().find(|report| report.operation.state == OperationState::Done)
 }
 
 /// The unsent records of the topics that match `patterns`, if the last reverse still says how many they are.
