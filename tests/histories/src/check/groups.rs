@@ -32,6 +32,19 @@ pub(super) fn rereads(facts: &Facts, group: Group, topic: Topic, site: Site) -> 
     with_offset.flat_map(|(.., ahead)| ahead).filter(|record| reader.read.contains(record)).count()
 }
 
+/// The same, including the records that the cleaner of `site` has removed. The cleaner of another cluster may not have run yet.
+pub(super) fn rereads_before_compaction(facts: &Facts, group: Group, topic: Topic, site: Site) -> usize {
+    let cleaned = divided(facts, group, topic, site).into_iter().filter(|_| topic.is_compacted()).filter_map(
+        |(log, behind, ahead)| {
+            let (reader, committed) =
+                (facts.readers.get(&(group, topic))?, facts.committed.get(&(group, log.clone()))?);
+            let ever = BTreeSet::from_iter(facts.ever_at(log, *committed..=i64::MAX));
+            Some((&(&ever & &reader.read) - &behind.into_iter().chain(ahead).collect()).len())
+        },
+    );
+    rereads(facts, group, topic, site) + cleaned.sum::<usize>()
+}
+
 /// Checks a group that begins to read at another cluster than before. `is_planned_move_running` says whether Strait has sent
 /// it there during a promote or failback.
 pub(crate) fn check_start_of_read(

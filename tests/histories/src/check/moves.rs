@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::answers::PartitionAccount;
-use super::groups::rereads;
+use super::groups::{rereads, rereads_before_compaction};
 use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
 use crate::history::{Calls, Delivery, Group, Move, Naming, Operation, Topic, Unsent};
@@ -27,7 +27,10 @@ pub(crate) struct BeforeMove {
 impl BeforeMove {
     pub(crate) fn new(facts: &Facts, asked: Move) -> Self {
         let at_home = |&(group, topic): &(Group, Topic)| {
-            ((group, topic), rereads(facts, group, topic, facts.topics[&topic].consumers_at))
+            (
+                (group, topic),
+                rereads_before_compaction(facts, group, topic, facts.topics[&topic].consumers_at),
+            )
         };
         let (copied, named) = (facts.ever_copied(), facts.named_records());
         let is_unsent = |id: &RecordId| {
