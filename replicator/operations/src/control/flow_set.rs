@@ -164,14 +164,14 @@ impl FlowSet {
     fn publish(&self) {
         for (alias, target) in &self.targets {
             let of_target = self.flows.values().filter(|entry| entry.settings.borrow().flow.target == *alias);
-            let parts: Parts = of_target.flat_map(|entry| entry.parts.clone()).collect();
-            let epochs = |parts: &Parts| -> Vec<(Shard, u64)> {
-                parts.iter().map(|(shard, context)| (shard.clone(), context.epoch)).collect()
-            };
+            let parts = BTreeMap::from_iter(of_target.flat_map(|entry| &entry.parts));
             target.parts.send_if_modified(|known| {
-                let is_changed = epochs(known) != epochs(&parts);
+                let epochs = parts.iter().map(|(shard, context)| (*shard, context.epoch));
+                let is_changed = known.iter().map(|(shard, context)| (shard, context.epoch)).ne(epochs);
                 if is_changed {
-                    *known = Arc::new(parts);
+                    *known = Arc::new(
+                        parts.into_iter().map(|(shard, context)| (shard.clone(), context.clone())).collect(),
+                    );
                 }
                 is_changed
             });
