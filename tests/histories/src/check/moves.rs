@@ -18,6 +18,7 @@ pub(crate) struct BeforeMove {
     should_pass: bool,
     /// Both clusters are up to date, so `strait move --topics` has to work in either direction.
     should_take_topics: bool,
+    is_one_way: bool,
     /// For each group and topic, the records that it was going to read again anyway.
     rereads: BTreeMap<(Group, Topic), usize>,
     /// The records that the flow's source has accepted, and that Strait has neither copied nor named.
@@ -49,6 +50,7 @@ impl BeforeMove {
         Self {
             asked,
             should_pass: should_pass(facts, asked),
+            is_one_way: !facts.has(Circumstance::TwoWay) && !facts.has(Circumstance::Edit),
             should_take_topics: asked.names_cluster
                 && asked.operation != Operation::Failover
                 && !facts.has(Circumstance::TwoWay)
@@ -64,13 +66,15 @@ impl BeforeMove {
         let is_advised = reason.contains("is not ready: drill: ")
             && reason.contains("aborted: by ")
             && !reason.contains("same_offsets: ");
-        (self.should_pass && !is_advised || self.should_take_topics && reason.contains("expected no topics"))
-            .then(|| {
-                Failure::new(
-                    Symptom::HealthyMoveFailed,
-                    format!("the {} was refused: {reason}", self.asked.operation),
-                )
-            })
+        (self.should_pass && !is_advised
+            || self.is_one_way && reason.contains("you have configured the reverse flow")
+            || self.should_take_topics && reason.contains("expected no topics"))
+        .then(|| {
+            Failure::new(
+                Symptom::HealthyMoveFailed,
+                format!("the {} was refused: {reason}", self.asked.operation),
+            )
+        })
     }
 
     pub(crate) fn check_report(&self, facts: &Facts, report: &Report) -> Vec<Failure> {
