@@ -252,6 +252,8 @@ pub(crate) struct Facts {
     pub(super) hastily_deleted: BTreeSet<LogId>,
     /// The targets to which Strait may copy a record twice, because it was told to or has said so.
     pub(crate) may_repeat_at: BTreeSet<Site>,
+    /// The flows that have ever copied without a producer id.
+    pub(crate) anonymous_flows: BTreeSet<Pair>,
     /// For how many seconds each cluster has appended batches and then answered with an error.
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
@@ -319,6 +321,7 @@ impl Facts {
                 .filter(|flow| flow.delivery == Delivery::AtLeastOnce)
                 .map(|flow| flow.pair.target)
                 .collect(),
+            anonymous_flows: flows().filter(|flow| flow.is_anonymous()).map(|flow| flow.pair).collect(),
             unacknowledged_seconds: BTreeMap::new(),
             rebuilt: BTreeSet::new(),
             has_warned_of_split_brain: false,

@@ -7,7 +7,7 @@ use super::answers::PartitionAccount;
 use super::groups::{rereads, rereads_before_compaction};
 use super::offsets::SHORT_JUMP;
 use super::{Circumstance, Facts, Failure, Fate, LogId, Loss, RecordId, Report, Symptom};
-use crate::history::{Calls, Delivery, Group, Move, Naming, Operation, Topic, Unsent};
+use crate::history::{Calls, Group, Move, Operation, Topic, Unsent};
 
 /// After this long without a disturbance, a planned move has no reason to fail.
 const READY_TIME: Duration = Duration::from_secs(20);
@@ -199,10 +199,7 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
     let is_whole =
         facts.topics.values().all(|topic| topic.producers_at == facts.topics[&Topic::Orders].producers_at);
     let has_anonymous_copies = facts.setup.flow(asked.flow).is_none()
-        && facts
-            .setup
-            .flow(asked.flow.reversed())
-            .is_some_and(|flow| flow.delivery == Delivery::AtLeastOnce && flow.naming != Naming::Identity);
+        && facts.setup.flow(asked.flow.reversed()).is_some_and(|flow| flow.is_anonymous());
     let is_due = facts.status.of(asked.flow).any(|flow| match asked.operation {
         Operation::Promote => {
             flow.inactive.is_none() && facts.topics[&Topic::Orders].producers_at == asked.flow.source

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::routes::{Route, routes};
 use super::{Circumstance, Facts, Failure, Fate, Log, LogId, RecordId, Symptom, Written, written_name};
-use crate::history::{Delivery, Flow, Naming, Site, Topic};
+use crate::history::{Flow, Naming, Site, Topic};
 
 /// More copies of a record than crashes and aborted transactions can explain.
 const MOST_COPIES: usize = 12;
@@ -273,12 +273,8 @@ fn blind_retries(facts: &Facts, log: &LogId) -> usize {
     let feeds_log = |site| {
         site == log.site || flows.iter().any(|next| (next.pair.source, next.pair.target) == (site, log.site))
     };
-    let blind = flows.iter().filter(|flow| {
-        flow.delivery == Delivery::AtLeastOnce
-            && flow.naming != Naming::Identity
-            && feeds_log(flow.pair.target)
-    });
-    let seconds: u64 = blind.filter_map(|flow| facts.unacknowledged_seconds.get(&flow.pair.target)).sum();
+    let blind = facts.anonymous_flows.iter().filter(|flow| feeds_log(flow.target));
+    let seconds: u64 = blind.filter_map(|flow| facts.unacknowledged_seconds.get(&flow.target)).sum();
     (seconds / RETRY_SECONDS) as usize
 }
 

@@ -152,6 +152,11 @@ pub(crate) struct Flow {
 }
 
 impl Flow {
+    /// Whether its copies have no producer id.
+    pub(crate) fn is_anonymous(&self) -> bool {
+        self.delivery == Delivery::AtLeastOnce && self.naming != Naming::Identity
+    }
+
     #[cfg(test)]
     pub(crate) fn with_defaults(pair: Pair) -> Self {
         let (naming, offsets, delivery) = Default::default();

@@ -288,6 +288,7 @@ async fn follow_settings(rest: &Rest, facts: &RefCell<Facts>, pair: Pair) -> Res
         false => serde_json::from_value(value("offsets"))?,
     };
     facts.circumstances.extend(flow.keeps_offsets().then_some(Circumstance::SameOffsets));
+    facts.anonymous_flows.extend(flow.is_anonymous().then_some(pair));
     facts.mistyped.retain(|mistyped| {
         *mistyped != pair || value("topics").to_string().contains(crate::history::MISTYPED_PATTERN)
     });
