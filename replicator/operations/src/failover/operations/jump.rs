@@ -73,6 +73,11 @@ impl Steps {
                     findings.note_gap(format!("Strait does not know how far applications wrote at {}, so new records at {} may get the same offsets", flow.source, flow.target));
                 }
                 jumping.extend(uncopied);
+                // The copy may not have reached the offsets to which an earlier failover made the source jump.
+                let opened = self.opposite_switch_point()?.unwrap_or_default();
+                for one in &mut jumping {
+                    one.position = one.position.max(opened.end_of(&one.source.0, one.source.1).unwrap_or(0));
+                }
                 let goals = goals(&target, &flow.target, &jumping, &likely_ends, findings).await?;
                 self.store(JUMP, &(self.asked.id.clone(), goals.clone())).await?;
                 goals
@@ -178,16 +183,14 @@ impl Steps {
         }
         let outbound = self.flow_of(Direction::Back).await?;
         let (names, returning) = (selection_of(&outbound)?.policy, selection_of(flow)?);
-        let (opened, copied) =
-            (self.opposite_switch_point()?, BTreeSet::from_iter(copied.iter().map(|one| &one.remote)));
+        let copied = BTreeSet::from_iter(copied.iter().map(|one| &one.remote));
         let places = places_of(target, &self.topics_at(Side::Target).await?).await;
         let jumping = places.into_iter().filter(|place| !copied.contains(place)).filter_map(|remote| {
             let topic = names.remote_topic(outbound.name_of_source(), &remote.0);
             let jumps = returning.selects(&topic).is_selected()
                 && flow.keeps_offsets(&topic)
                 && !self.asked.already_moved.contains(&topic);
-            let position = opened.as_ref().and_then(|point| point.end_of(&topic, remote.1)).unwrap_or(0);
-            jumps.then_some(Jumping { source: (topic, remote.1), remote, position, padded: None })
+            jumps.then_some(Jumping { source: (topic, remote.1), remote, position: 0, padded: None })
         });
         Ok(jumping.collect())
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use strait_client::Cluster;
 use strait_failover::jump::Growth;
+use strait_failover::operation::OperationKind;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, Isolation};
@@ -108,7 +109,10 @@ impl SourceGrowth {
         refresh: Duration,
     ) -> usize {
         let (context, id) = (&operations.context, flow.id());
-        if operations.running_of(flow).is_some() || operations.has_left_source(flow) {
+        // A reverse moves no clients, and can take long.
+        let is_moving =
+            operations.running_of(flow).is_some_and(|running| running.kind != OperationKind::Reverse);
+        if is_moving || operations.has_left_source(flow) {
             self.flows().entry(id).or_default().is_interrupted = true;
             return 0;
         }
