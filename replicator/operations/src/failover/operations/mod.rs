@@ -269,6 +269,10 @@ impl FailoverOperations {
                 self.show_active_side(flow);
                 let id = flow.id();
                 let Some(operation) = self.stored(&id).filter(is_under_way) else { continue };
+                // A replaced operation can be ended only when its cluster has returned.
+                if self.context.is_away(&flow.target) && self.is_overtaken(flow, &operation) {
+                    continue;
+                }
                 if candidates.may_run(&self.context, &id) && self.take(&id) {
                     tasks.push(Box::pin(self.continue_operation(flow.clone(), operation)));
                 }
