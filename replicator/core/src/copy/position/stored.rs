@@ -109,6 +109,11 @@ impl StoredPosition {
         NoticedLoss::from_names(self.sequences.iter().map(|(name, _)| name.as_str())).kept_end()
     }
 
+    /// The offset from which the flow has found that its source no longer has the records that it copied.
+    pub fn lost_at_source(&self) -> Option<i64> {
+        Position::from_stored(self, &[]).noticed_loss.at_source.map(|truncation| truncation.offset)
+    }
+
     /// The sum of the sequences of all origins. `None` if the position has none.
     pub fn total_sequence(&self) -> Option<Sequence> {
         let sequences = self.sequences.iter().filter(|(name, _)| !name.starts_with('#'));

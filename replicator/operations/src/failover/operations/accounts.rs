@@ -8,10 +8,12 @@ use strait_failover::operation::{Direction, OperationState, Side};
 use strait_failover::report::{Findings, PartitionAccount};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
+use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_flow::state_topic::Isolation;
 
 use super::export::EXPORTED;
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, places_of, read_each, read_from, selection_of};
+use super::progress::{Leg, Offsets, newest_source_id, places_of, read_each, read_from, selection_of};
 use super::steps::Steps;
 use crate::failover::reports::REPORT;
 
@@ -52,6 +54,24 @@ impl Steps {
             }
         });
         Ok(accounts.collect())
+    }
+
+    /// The accounts of a failover, which cannot ask the source. Other records may have taken the offsets that a log has lost.
+    pub(super) async fn accounts_without_source(&self) -> Result<Vec<PartitionAccount>, NotDone> {
+        let (alias, target) = (self.alias(Side::Target)?, self.cluster(Side::Target).await?);
+        let known = self.state(&alias);
+        let state = known.read(&target, &alias, Isolation::OutsideTransactions).await?;
+        let source_id = newest_source_id(&state, &self.id).unwrap_or_default();
+        let truncated = Offsets::from_iter(state.iter().filter_map(|record| match record {
+            (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
+                if *flow == self.id && *source_cluster_id == source_id =>
+            {
+                Some(((topic.clone(), *partition), position.lost_at_source()?.min(position.source_offset)))
+            }
+            _ => None,
+        }));
+        drop(state);
+        self.accounts(Direction::Forward, &truncated, None).await
     }
 
     /// A failover opens partitions whose copy has stopped because it no longer matches the source. Once the flow is held, nothing shows them.

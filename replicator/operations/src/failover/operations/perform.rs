@@ -11,7 +11,6 @@ use super::age_limits;
 use super::deleted_topics;
 use super::grants::Needs;
 use super::outcome::{Done, NotDone, Tried, unchanged};
-use super::progress::Offsets;
 use super::schemas::with_schemas;
 use super::steps::Steps;
 use super::third_cluster::Surroundings;
@@ -191,8 +190,7 @@ impl Steps {
         self.serve_clients(side).await?;
         age_limits::restore(self, side, findings).await?;
         if operation.kind == OperationKind::Failover && moves_clients {
-            let accounts =
-                timeout(SHORT_LIMIT, self.accounts(Direction::Forward, &Offsets::new(), None)).await;
+            let accounts = timeout(SHORT_LIMIT, self.accounts_without_source()).await;
             findings.partitions.extend(accounts.ok().and_then(Result::ok).unwrap_or_default());
             // The accounts of recreated partitions are there already, and take precedence.
             findings
