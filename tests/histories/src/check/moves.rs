@@ -90,7 +90,7 @@ impl BeforeMove {
             gaps(report).filter(|_| has_passed && self.asked.operation != Operation::Reverse),
             self.unsent_count(facts, report),
             self.reread_count(facts, report),
-            report.findings.partitions.iter().find_map(|account| self.wrong_account(facts, account)),
+            report.findings.partitions.iter().find_map(|account| self.wrong_account(facts, report, account)),
         ];
         failed.into_iter().chain(figures.into_iter().flatten().filter(|_| is_done)).collect()
     }
@@ -137,7 +137,7 @@ impl BeforeMove {
     }
 
     /// Compares what a promote or a failover says of a source partition with its log.
-    fn wrong_account(&self, facts: &Facts, account: &PartitionAccount) -> Option<Failure> {
+    fn wrong_account(&self, facts: &Facts, report: &Report, account: &PartitionAccount) -> Option<Failure> {
         let log =
             LogId { site: self.asked.flow.source, name: account.topic.clone(), partition: account.partition };
         let is_forward = matches!(self.asked.operation, Operation::Promote | Operation::Failover);
@@ -149,6 +149,24 @@ impl BeforeMove {
         if self.asked.operation == Operation::Failover
             && was_deleted
             && facts.topics[&Topic::named(&log.name)?].changed_at.is_some_and(is_unseen)
+        {
+            return None;
+        }
+        // The same holds for a log that damage has replaced, unless the flow has noticed that.
+        let mut last_copied = facts.ever_at(&log, account.copied_until - 2..=account.copied_until - 1);
+        let is_of_earlier_log = last_copied.any(|id| {
+            facts.records[id].destroyed_at.contains(&log.site)
+                && entries.iter().all(|entry| entry.record != Some(id))
+        });
+        let is_noticed = report
+            .findings
+            .gaps
+            .iter()
+            .any(|gap| gap.contains(&format!("; {}-{} was ", log.name, log.partition)));
+        if self.asked.operation == Operation::Failover
+            && facts.has(Circumstance::Damage)
+            && is_of_earlier_log
+            && !is_noticed
         {
             return None;
         }
