@@ -151,7 +151,19 @@ impl<'a> Search<'a> {
             );
             search.answer(offset, probe);
         }
-        Ok(search.first_replaced())
+        self.behind_kept_copies(place, search.first_replaced()..until).await
+    }
+
+    /// A way back begins behind the copies of the opposite flow, so a probe among them is answered by the first record of an application.
+    /// If that one differs, the copies before it are still intact.
+    async fn behind_kept_copies(&self, place: &Place, damaged: Range<i64>) -> Result<i64, NotDone> {
+        if damaged.is_empty() || self.next_copied(place, damaged.start).await?.is_some() {
+            return Ok(damaged.start);
+        }
+        let originals = self.leg.source_reader(place).committed().without(self.copies_at_source.clone());
+        let Some(original) = first(&originals, damaged.clone()).await? else { return Ok(damaged.start) };
+        let last_copy = self.last_kept(place, original.offset).await?;
+        Ok(last_copy.map_or(damaged.start, |copy| damaged.start.max(copy.offset + 1)))
     }
 
     /// Compares the first offset that was copied, or that has the record of an application.
