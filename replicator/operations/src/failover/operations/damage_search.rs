@@ -95,6 +95,26 @@ impl<'a> Search<'a> {
         Ok(Some(Damage::new(lost_from, refill_from.max(self.target_start(place).await?))))
     }
 
+    /// Whether a difference is the target's doing: after a loss of its own, it has accepted later records in the place of earlier copies.
+    pub(super) async fn is_loss_of_target(
+        &self,
+        place: &Place,
+        position: &StoredPosition,
+        damage: Damage,
+    ) -> Result<bool, NotDone> {
+        let Expected::Record(copy) = self.expected(place, damage.lost_from).await? else { return Ok(false) };
+        let source = self.leg.copied_reader(place).committed().without(self.copies_at_source.clone());
+        let (from, mut is_found) = (position.source_offset, false);
+        if damage.lost_from < from && copy.timestamp >= 0 {
+            read_from(&source, from, |record| {
+                is_found = Likeness::Whole(Timestamps::Kept).matches(&record, &copy);
+                !is_found && record.offset < from + SEARCHED_OFFSETS
+            })
+            .await?;
+        }
+        Ok(is_found)
+    }
+
     /// The target offset behind the copy of the last record that the source has kept, if the flow has copied that record. The source has
     /// nothing that the target got later. Unlike the map of the reverse flow, this survives a restore of the source.
     async fn behind_last_kept(&self, place: &Place, offset: i64) -> Result<Option<i64>, NotDone> {

@@ -5,9 +5,10 @@
 
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Side};
-use strait_failover::repair::{Repair, Survey};
+use strait_failover::repair::{Need, Repair, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
+use strait_replicator_core::copy::StateName;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::state_topic::Isolation;
@@ -38,7 +39,11 @@ impl Steps {
     }
 
     /// Compares the source with what was copied from it, and stores what it has lost.
-    pub(super) async fn find_damage(&self, leg: &Leg) -> Result<Option<Repair>, NotDone> {
+    pub(super) async fn find_damage(
+        &self,
+        leg: &Leg,
+        findings: &mut Findings,
+    ) -> Result<Option<Repair>, NotDone> {
         let source_cluster_id = leg.source.cluster_id().unwrap_or_default();
         let ends = leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
         // The source may have lost its data once more, together with the positions of its refill.
@@ -68,11 +73,24 @@ impl Steps {
             let mut survey = Survey::default();
             (survey.is_same_topic, survey.end) = (is_intact(&place, &position), ends.get(&place).copied());
             survey.is_copy_recreated = recreated.contains(&leg.remote_topic(&place.0));
-            let damage = search.damage(&place, &position, survey.need(is_rebuilt)).await?;
-            Ok::<_, NotDone>(damage.map(|damage| (place, damage)))
+            let need = survey.need(is_rebuilt);
+            let Some(damage) = search.damage(&place, &position, need).await? else { return Ok(None) };
+            let is_of_target =
+                need != Need::Everything && search.is_loss_of_target(&place, &position, damage).await?;
+            Ok(Some((place, damage, is_of_target.then_some(position.source_offset - 1))))
         })
         .await?;
-        let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, found.into_iter().flatten()) else {
+        let (mut damages, mut lost_at_target) = (Vec::new(), Vec::new());
+        for (place, damage, last_lost_at_target) in found.into_iter().flatten() {
+            match last_lost_at_target {
+                Some(last) => lost_at_target.push((place, 0, last)),
+                None => damages.push((place, damage)),
+            }
+        }
+        if let Some(lost) = leg.report_losses(&self.context, StateName::Truncated, lost_at_target).await? {
+            findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
+        }
+        let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, damages.into_iter()) else {
             return Ok(None);
         };
         if is_rebuilt && self.switch_point()?.is_unplanned {

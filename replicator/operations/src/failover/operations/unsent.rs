@@ -39,7 +39,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         .chain(record.map(|record| record.since_ms))
         .min();
     let late_batches = rule_out_late_batches(leg, stopped_at_ms.unwrap_or(0)).await;
-    let repair = steps.find_damage(leg).await?;
+    let repair = steps.find_damage(leg, findings).await?;
     let starts = starts_at(&leg.source, &leg.flow.source, &Vec::from_iter(ends.keys().cloned())).await?;
     let returned = returned_ranges::confirmed(steps, leg, Direction::Back).await?;
     let copied = copied_until(leg, (&starts, &ends), &producers, &returned, repair.as_ref()).await?;
