@@ -18,6 +18,7 @@ use super::deleted_topics;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_source_id, position_at, read_each};
 use super::steps::Steps;
+use super::waiting::last_count;
 use crate::control::Document;
 use crate::failover::FailoverContext;
 
@@ -202,6 +203,16 @@ impl Steps {
             }
         }
         leg.write_state(written, &removed).await?;
+        // These positions pass the unsent records, also if a failover has left nobody the choice.
+        let unsent =
+            last_count(&self.context, &self.id).and_then(|report| report.findings.unsent).unwrap_or_default();
+        let mut passed = Vec::from_iter(
+            unsent.into_iter().map(|one| ((one.topic, one.partition), one.first_offset, one.last_offset)),
+        );
+        passed.retain(|(place, ..)| {
+            is_moved(&place.0) && leg.flow.keeps_offsets(&place.0) && repair.damage(place).is_some()
+        });
+        leg.record_losses(StateName::Refused, passed).await?;
         leg.store_positions(positions).await?;
         match repair.without(is_moved) {
             None => self.context.control.remove_document(&self.id, REPAIR).await.map_err(NotDone::not_yet),
