@@ -198,18 +198,39 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
     let is_growing = steps.context.applied_flow(&leg.flow.reversed().id()).is_some_and(|flow| !flow.paused);
     let (positions, places) = (&leg.stored().await?, places_of(&leg.source, &leg.topics().await?).await);
     let starts = starts_at(&leg.source, &leg.flow.source, &places).await?;
+    let log_ends = &leg.ends_to_copy().await?;
+    let mapped = match map.stored() {
+        Some(stored) => stored.partitions().await.map_err(NotDone::not_yet)?,
+        None => Vec::new(),
+    };
+    let begins = &BTreeMap::from_iter(
+        mapped.into_iter().map(|one| ((one.name.topic, one.name.partition), one.begin.target)),
+    );
+    let shown =
+        steps.context.status.flow(&leg.flow.reversed().id()).into_iter().flat_map(|status| status.partitions);
+    let written =
+        &BTreeMap::from_iter(shown.filter_map(|one| Some(((one.topic, one.partition), one.target_offset?))));
     let found = read_each(starts, |(place, start)| async move {
         let remote = (leg.remote_topic(&place.0), place.1);
         let Some((position, copied)) = positions.get(&place).zip(copies.get(&remote)) else {
             return Ok(None);
         };
-        let Some(original) = map.next_copied_one(&remote, position.source_offset).await?.offset() else {
+        // A map that the last reverse has begun starts behind the unsent records.
+        let from =
+            begins.get(&remote).map_or(position.source_offset, |begin| position.source_offset.max(*begin));
+        let Some(original) = map.next_copied_one(&remote, from).await?.offset() else {
             return Ok(None);
         };
         let first = map.translate_one(ToTarget, &remote, original).await?.exact();
         let is_copied = map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
         let Some(first) = first.filter(|first| is_copied && *first >= position.source_offset) else {
-            return Ok(None);
+            if is_growing && written.get(&remote) > Some(&copied.target_offset) {
+                return Err(NotDone::not_yet(format!(
+                    "{} has yet to store where its copies begin",
+                    leg.flow.reversed().id()
+                )));
+            }
+            return Ok(log_ends.get(&place).filter(|_| is_growing).map(|end| (place, *end..i64::MAX)));
         };
         let end = if is_growing { i64::MAX } else { copied.copy_end() };
         let others = leg.source_reader(&place).committed().without(Arc::new([NO_PRODUCER_ID].into()));
