@@ -204,6 +204,7 @@ impl FailoverOperations {
             });
         self.context.applied_flow(&flow.reversed().id()).is_some_and(|reverse| !reverse.paused)
             && !awaits_reverse
+            && !self.coverage.has_gap(&self.context, flow)
             && !self.stored(&flow.id()).is_some_and(has_outgrown_it)
     }
 

@@ -107,6 +107,8 @@ mod translation;
 mod unsent;
 // Unsent records at the target.
 mod waiting;
+// Moved topics that nothing copies back.
+mod way_back_coverage;
 // Who may write.
 mod writes;
 
@@ -138,6 +140,7 @@ pub use request::{Asked, OperationError};
 use runner::Runner;
 use source_growth::SourceGrowth;
 use stray_writes::StrayWrites;
+use way_back_coverage::WayBackCoverage;
 
 /// A failover that waits for its approval while another operation is still running.
 const WAITING: &Document<Operation> = &Document::new("operation-waiting");
@@ -152,6 +155,7 @@ pub struct FailoverOperations {
     verifications: Verifications,
     stray_writes: StrayWrites,
     source_growth: SourceGrowth,
+    coverage: WayBackCoverage,
     wake: Arc<Notify>,
     /// The flows for which this daemon is changing a cluster.
     busy: Arc<Mutex<BTreeSet<String>>>,
@@ -165,8 +169,8 @@ impl FailoverOperations {
         readiness: Evaluations,
         verifications: Verifications,
     ) -> Self {
-        let (stray_writes, source_growth, wake, busy, storing) = Default::default();
-        Self { context, readiness, verifications, stray_writes, source_growth, wake, busy, storing }
+        let (stray_writes, source_growth, coverage, wake, busy, storing) = Default::default();
+        Self { context, readiness, verifications, stray_writes, source_growth, coverage, wake, busy, storing }
     }
 
     /// The newest operation of a flow.
