@@ -208,6 +208,13 @@ impl Control {
         let is_at_rest = (way_back.is_held || serves_other_topics) && way_back.is_settled_way_back();
         flows.retain(|other| !is_at_rest || other.id() != reverse);
         if self.flow(&reverse).is_some() && !is_at_rest && partition.remote_topic == topic {
+            if way_back.derived.is_some() && !way_back.is_settled_way_back() {
+                let target = &flow.target;
+                return conflict(&format!(
+                    "a failover may have left records that exist only at {target}. Settle them with `strait move {reverse} --to {target} \
+                     --unsent export`, and move back; if you do not need them, delete the flow {reverse} instead"
+                ));
+            }
             return conflict(&format!(
                 "it has the same name on both clusters and there is a flow in each direction, so the target may hold records that the \
                  source does not have. If it has none, as after a promote or a failback, delete the flow {reverse} first; the next \
