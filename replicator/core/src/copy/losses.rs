@@ -255,6 +255,12 @@ impl LossRules<'_> {
         }
     }
 
+    /// A truncated remote partition has also lost records of its own, whose copies begin at this offset of the source.
+    pub fn on_lost_originals(&mut self, offset: i64) -> Vec<LossAction> {
+        let is_passed = offset < self.replicator.position().source_offset;
+        if is_passed && !self.replicator.state().is_stopped() { self.reset(offset) } else { Vec::new() }
+    }
+
     /// The source topic was deleted and created again, and the old one had been copied up to `stopped_at`.
     pub fn on_recreated(&mut self, stopped_at: i64) -> Vec<LossAction> {
         if self.policies.on_recreated == LossPolicy::Stop {

@@ -1,14 +1,18 @@
-//! Remote partitions that are found empty. The source may hold records that came from them, which the flow would drop as if they were
-//! still there. So such a partition fetches nothing until its position has the right [`EmptiedTarget`].
+//! Remote partitions that are found empty or truncated. The source may hold records that came from them, which the flow would drop as if
+//! they were still there. So such a partition fetches nothing until its position has the right [`EmptiedTarget`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{EmptiedTarget, Loss, StateName};
+use strait_replicator_core::group::{ByPartition, Translated};
 
 use super::{CopyTask, Event};
+use crate::flow::offsets::question::Direction;
+use crate::flow::offsets::stored::StoredOffsets;
 use crate::flow::provenance::Returned;
+use crate::state_topic::StateError;
 
 /// A partition without a leader holds the others up for at most this long.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -21,11 +25,21 @@ type Place = (String, i32);
 pub(super) struct EmptyTargets {
     waiting: BTreeSet<usize>,
     asking: BTreeSet<usize>,
+    /// Where those of them end that have lost only their last records.
+    kept_ends: BTreeMap<usize, i64>,
     retry_at_ms: u64,
 }
 
-/// By partition, with the start of the source's log. One whose ends could not be read is missing.
-pub(super) type Answers = BTreeMap<usize, Option<(EmptiedTarget, i64)>>;
+/// By partition. One whose ends could not be read is missing.
+pub(super) type Answers = BTreeMap<usize, Option<(EmptiedTarget, Lost)>>;
+
+/// Which of the records that came from a remote partition it no longer has.
+pub(super) enum Lost {
+    /// All in the source's log, which starts at this offset.
+    All(i64),
+    /// Those from this offset of the source on.
+    From(i64),
+}
 
 struct Question {
     index: usize,
@@ -33,16 +47,26 @@ struct Question {
     target: Place,
     /// Only the flow writes to such a partition, and it may have begun to pad it.
     keeps_offsets: bool,
+    kept_end: Option<i64>,
 }
 
 impl CopyTask {
     pub(super) fn on_empty_target(&mut self, index: usize) {
         self.with_partition(index, |copied| copied.has_empty_target = true);
         self.empty_targets.waiting.insert(index);
+        self.empty_targets.kept_ends.remove(&index);
+    }
+
+    /// The partition is about to copy again what its remote partition has lost behind `kept_end`.
+    pub(super) fn on_truncated_target(&mut self, index: usize, kept_end: i64) {
+        if kept_end > 0 {
+            self.on_empty_target(index);
+            self.empty_targets.kept_ends.insert(index, kept_end);
+        }
     }
 
     pub(super) fn ask_about_empty_targets(&mut self) {
-        let EmptyTargets { waiting, asking, retry_at_ms } = &self.empty_targets;
+        let EmptyTargets { waiting, asking, retry_at_ms, .. } = &self.empty_targets;
         if waiting.is_empty() || !asking.is_empty() || self.now_ms() < *retry_at_ms {
             return;
         }
@@ -54,6 +78,7 @@ impl CopyTask {
                 source: (name.topic.clone(), name.partition),
                 target: (remote_topic, name.partition),
                 keeps_offsets: copied.replicator.position().alignment.is_some(),
+                kept_end: self.empty_targets.kept_ends.get(&index).copied(),
             })
         });
         let questions = Vec::from_iter(questions);
@@ -66,7 +91,9 @@ impl CopyTask {
         self.events.push(Box::pin(async move {
             let returned = provenance.lock().await.returned(&flow).await;
             Event::EmptyTargets(match returned {
-                Ok(Some(returned)) => answers(&source, &target, &returned, questions).await,
+                Ok(Some(returned)) => {
+                    answers(&source, &target, &flow.reversed().id(), &returned, questions).await
+                }
                 Ok(None) => Ok(questions.iter().map(|question| (question.index, None)).collect()),
                 Err(error) => Err(format!("source: {error}")),
             })
@@ -83,11 +110,14 @@ impl CopyTask {
             };
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.has_empty_target = self.empty_targets.waiting.contains(&index);
-            if let Some((emptied, log_start)) = emptied
-                && Some(emptied) != copied.replicator.position().emptied
+            if let Some((emptied, lost)) = emptied
+                && (matches!(lost, Lost::From(_)) || Some(emptied) != copied.replicator.position().emptied)
             {
                 copied.replicator.set_emptied_target(Some(emptied));
-                self.apply_loss_rules(index, |rules| rules.on_emptied_target(log_start));
+                self.apply_loss_rules(index, |rules| match lost {
+                    Lost::All(log_start) => rules.on_emptied_target(log_start),
+                    Lost::From(offset) => rules.on_lost_originals(offset),
+                });
                 self.publisher.store_position(index, &mut self.copied);
             }
             self.touch(index);
@@ -110,6 +140,7 @@ impl CopyTask {
 async fn answers(
     source: &Cluster,
     target: &Cluster,
+    opposite_flow: &str,
     returned: &Returned,
     questions: Vec<Question>,
 ) -> Result<Answers, String> {
@@ -126,12 +157,52 @@ async fn answers(
             .await?;
     let until =
         if returned.is_target_standby { EmptiedTarget::RefillUntil } else { EmptiedTarget::ReportUntil };
+    let first_lost =
+        first_lost(source, opposite_flow, questions.iter().filter(|_| returned.is_target_standby).collect())
+            .await
+            .map_err(|error| format!("source: {error}"))?;
     let answers = questions.iter().filter_map(|question| {
         let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);
+        if question.kept_end.is_some() {
+            let lost =
+                first_lost.get(&question.index).map(|offset| (until(end), Lost::From(start.max(*offset))));
+            return Some((question.index, lost));
+        }
         let is_empty = question.keeps_offsets || *target_ends.get(&question.target)? == 0;
-        Some((question.index, (is_empty && end > 0).then(|| (until(end), start))))
+        Some((question.index, (is_empty && end > 0).then(|| (until(end), Lost::All(start)))))
     });
     Ok(answers.chain(others.iter().map(|question| (question.index, None))).collect())
+}
+
+/// For each truncated partition: the source offset of the first record that the opposite flow has copied from its lost offsets.
+async fn first_lost(
+    source: &Cluster,
+    opposite_flow: &str,
+    questions: Vec<&Question>,
+) -> Result<BTreeMap<usize, i64>, StateError> {
+    let mut asked = ByPartition::<Vec<i64>>::new();
+    for Question { target: (topic, partition), kept_end, .. } in &questions {
+        if let Some(kept_end) = kept_end {
+            asked.entry(topic.clone()).or_default().insert(*partition, vec![*kept_end, i64::MAX]);
+        }
+    }
+    if asked.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let Some(map) = StoredOffsets::find(opposite_flow, source).await? else { return Ok(BTreeMap::new()) };
+    let mut answers = map.translate(Direction::ToTarget, &asked).await?;
+    let lost = questions.into_iter().filter_map(|Question { index, target: (topic, partition), .. }| {
+        let answers = answers.get_mut(topic)?.get_mut(partition)?;
+        let (first, end) = (answers.next()?, answers.next()?.offset()?);
+        // A map begins behind this flow's own copies, so all its records follow the ones that are copied again.
+        let first = if first == Translated::NoMapping {
+            i64::MAX
+        } else {
+            first.exact().filter(|first| *first < end)?
+        };
+        Some((*index, first))
+    });
+    Ok(lost.collect())
 }
 
 async fn offsets(

@@ -88,14 +88,17 @@ impl CopyTask {
                 "some records may be written twice to the target: Strait cannot tell exactly where to resume replication, because the \
                  source has deleted records or the partition was reset"
             ),
-            LossAction::ReportCopiedAgain { first_offset, last_offset } => warn!(
-                flow,
-                topic,
-                partition,
-                from = first_offset,
-                to = last_offset,
-                "the target lost records that were already copied, so Strait copies them again"
-            ),
+            LossAction::ReportCopiedAgain { first_offset, last_offset } => {
+                warn!(
+                    flow,
+                    topic,
+                    partition,
+                    from = first_offset,
+                    to = last_offset,
+                    "the target lost records that were already copied, so Strait copies them again"
+                );
+                self.on_truncated_target(index, copied.replicator.position().target_offset);
+            }
             LossAction::RefreshMetadata => self.context.refresh.notify_one(),
         }
     }
