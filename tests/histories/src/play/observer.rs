@@ -29,6 +29,8 @@ struct RunningMove {
 
 pub(super) struct Observer {
     running: Option<RunningMove>,
+    /// An operation of another pair that was still running when that one began.
+    earlier: Option<RunningMove>,
     last_report: Option<Report>,
     /// An operation that may begin although its request has failed, with the time of that request.
     pub(super) unconfirmed: Option<(Move, SystemTime)>,
@@ -44,6 +46,7 @@ impl Observer {
             setup.flows.iter().filter(|flow| flow.starts_at_latest).map(|flow| flow.pair).collect();
         Self {
             running: None,
+            earlier: None,
             last_report: None,
             unconfirmed: None,
             awaiting_reverse: BTreeSet::new(),
@@ -71,6 +74,12 @@ impl Observer {
     }
 
     pub(super) fn watch_move(&mut self, facts: &mut Facts, asked: Move, id: String) {
+        let is_of_other_pair =
+            |running: &mut RunningMove| ![asked.flow, asked.flow.reversed()].contains(&running.asked.flow);
+        self.earlier = self
+            .running
+            .take_if(is_of_other_pair)
+            .or(self.earlier.take().and_then(|mut one| is_of_other_pair(&mut one).then_some(one)));
         self.running = Some(RunningMove { asked, id, third_cluster: third_cluster(facts, asked) });
         (self.last_report, self.unconfirmed) = (None, None);
         facts.moved.extend(
@@ -88,7 +97,8 @@ impl Observer {
 
     pub(super) async fn look(&mut self, world: &World, facts: &RefCell<Facts>) -> Result<Vec<Failure>> {
         self.look_for_unconfirmed(world, facts).await?;
-        let failures = Vec::from_iter(self.look_at_move(world, facts).await?);
+        let mut failures = Vec::from_iter(self.look_at_earlier_move(world, facts).await?);
+        failures.extend(self.look_at_move(world, facts).await?);
         for &site in world.admins().keys() {
             read_cluster(world, facts, site).await?;
         }
@@ -152,6 +162,18 @@ impl Observer {
             }
         }
         Ok(())
+    }
+
+    async fn look_at_earlier_move(
+        &mut self,
+        world: &World,
+        facts: &RefCell<Facts>,
+    ) -> Result<Option<Failure>> {
+        let (running, report) =
+            (std::mem::replace(&mut self.running, self.earlier.take()), self.last_report.take());
+        let failure = self.look_at_move(world, facts).await;
+        (self.earlier, self.last_report) = (std::mem::replace(&mut self.running, running), report);
+        failure
     }
 
     /// Follows the running operation, if there is one.
