@@ -389,6 +389,8 @@ impl CopyTask {
             }
         }
         self.show_status();
+        // Nothing polls these any more, and one that is connecting holds a lock which the last writes need.
+        self.events.clear();
         // An instance that may have been fenced writes no positions.
         if self.end.is_none() && self.owns_flow() {
             self.publish_positions_at_end().await;
