@@ -290,6 +290,13 @@ impl Remedies {
                         let Err(problem) = change_topic(stage, flow, topic, command).await.0 else { break };
                         self.needs_failback |= problem.contains("fail back first");
                         self.advised_move = advised_move(&problem);
+                        // The refusal has named a move, after which the recopy gets one more attempt.
+                        if self.advised_move.is_some()
+                            && is_second
+                            && self.attempt(format!("repeat {flow} {name}")) == Some(false)
+                        {
+                            self.attempts.insert(format!("{flow} {name} {state}"), 1);
+                        }
                     }
                 }
                 (_, "shifted") => continue,
