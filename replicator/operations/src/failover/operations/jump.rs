@@ -1,7 +1,6 @@
 //! Keeps an offset from naming two different records after a failover of topics with `offsets = "same"`. `strait-failover` has the rule.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use strait_client::{Cluster, Connection, IsolationLevel};
@@ -19,8 +18,7 @@ use tokio::time::Instant;
 
 use super::outcome::{NotDone, counted};
 use super::progress::{
-    Leg, Offsets, Place, ends_at, named, newest_source_id, places_of, read_each, read_from, selection_of,
-    starts_at,
+    Leg, Offsets, Place, ends_at, named, newest_source_id, places_of, selection_of, starts_at,
 };
 use super::source_growth::SourceGrowth;
 use super::steps::Steps;
@@ -78,6 +76,7 @@ impl Steps {
                 for one in &mut jumping {
                     one.position = one.position.max(opened.end_of(&one.source.0, one.source.1).unwrap_or(0));
                 }
+                self.check_earlier_jump(&opened, &jumping, findings).await?;
                 let goals = goals(&target, &flow.target, &jumping, &likely_ends, findings).await?;
                 self.store(JUMP, &(self.asked.id.clone(), goals.clone())).await?;
                 goals
@@ -221,38 +220,36 @@ impl Steps {
         }
     }
 
-    /// The same for an earlier failover in the opposite direction, if clients have failed over again before its reverse had ended.
-    pub(super) async fn check_earlier_jump(&self, leg: &Leg, findings: &mut Findings) -> Result<(), NotDone> {
-        let last = last_finished(&self.context, &leg.flow.reversed().id());
-        let is_unchecked = leg.flow.may_keep_offsets()
-            && last.is_some_and(|report| report.operation.kind == OperationKind::Failover)
-            && self.context.control.role(&leg.flow.reversed().id()).has_unsent;
-        let Some(earlier) = self.opposite_switch_point()?.filter(|point| is_unchecked && point.is_unplanned)
-        else {
+    /// The same for an earlier failover from the target, which has had no reverse. `opened` says where it made the source continue.
+    async fn check_earlier_jump(
+        &self,
+        opened: &SwitchPoint,
+        jumping: &[Jumping],
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let flow = self.configured_flow()?;
+        let last = last_finished(&self.context, &flow.reversed().id());
+        if self.asked.flow_ran || last.is_none_or(|report| report.operation.kind != OperationKind::Failover) {
             return Ok(());
-        };
-        let (back, reopened) = (&self.leg(Direction::Back).await?, self.switch_point()?);
-        let copies = &Arc::new(back.producers_at_source().await?);
-        let starts =
-            starts_at(&back.source, &back.flow.source, &places_of(&back.source, &back.topics().await?).await)
-                .await?;
-        let reused = Vec::from_iter(starts.into_iter().filter_map(|(place, start)| {
-            let offsets = earlier.end_of(&back.remote_topic(&place.0), place.1)?.max(start)
-                ..reopened.end_of(&place.0, place.1)?;
-            (back.flow.keeps_offsets(&place.0) && !offsets.is_empty()).then_some((place, offsets))
-        }));
-        let overlaps = read_each(reused, |(place, offsets)| async move {
-            let (reader, mut last) = (back.copied_reader(&place).committed().without(copies.clone()), None);
-            read_from(&reader, offsets.start, |record| {
-                let is_earlier = record.offset < offsets.end;
-                last = is_earlier.then_some(record.offset).or(last);
-                is_earlier
-            })
-            .await?;
-            Ok(last.map(|last| (place, last + 1 - offsets.start)))
+        }
+        let topics = Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
+        let ends = ends_at(
+            &self.cluster(Side::Target).await?,
+            &flow.target,
+            &topics,
+            IsolationLevel::ReadUncommitted,
+        )
+        .await?;
+        let overlaps = jumping.iter().filter_map(|one| {
+            let continued_at = *opened
+                .ends
+                .get(&one.source.0)?
+                .get(&one.source.1)
+                .filter(|offset| **offset >= one.position)?;
+            Some((one.remote.clone(), ends.get(&one.remote)? - continued_at))
+                .filter(|(_, offsets)| *offsets > 0)
         });
-        let failover = format!("the earlier failover to {}", leg.flow.source);
-        note_short_jump(&failover, &overlaps.await?.into_iter().flatten().collect(), findings);
+        note_short_jump(&format!("the earlier failover to {}", flow.source), &overlaps.collect(), findings);
         Ok(())
     }
 }

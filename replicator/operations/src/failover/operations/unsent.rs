@@ -87,7 +87,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
         steps.change_role(&leg.flow, |role| role.unsent_records = findings.unsent_records()).await?;
     }
     steps.check_jump(leg, &steps.switch_point()?, findings);
-    steps.check_earlier_jump(leg, findings).await?;
+
     let (source, target) = (&leg.flow.source, &leg.flow.target);
     let Some(repair) = repair else {
         if has_expired {
