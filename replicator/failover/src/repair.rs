@@ -32,6 +32,9 @@ pub struct Damage {
     pub lost_from: i64,
     /// The target offset of that record.
     pub refill_from: i64,
+    /// The source still has the originals of the copies below this target offset. A replay has put them behind records that it has lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_copies_until: Option<i64>,
 }
 
 impl Repair {
@@ -76,7 +79,7 @@ impl Repair {
 
 impl Damage {
     pub fn new(lost_from: i64, refill_from: i64) -> Self {
-        Self { lost_from, refill_from }
+        Self { lost_from, refill_from, kept_copies_until: None }
     }
 }
 
@@ -125,6 +128,10 @@ pub struct RefillClues {
     pub copied: Option<i64>,
     /// The first lost record that the reverse flow had brought, by that flow's map. The source may have lost this map too.
     pub returned: Option<i64>,
+    /// Where that map ends, if it has no lost record.
+    pub returned_until: Option<i64>,
+    /// Behind the original of the last record that the source has kept, if a search has found it.
+    pub behind_original: Option<i64>,
     /// Behind the copy of the last record that the source has kept, if the flow has copied that record.
     pub behind_kept: Option<i64>,
     /// The log has never had more than markers and aborted records below the damage.
@@ -132,20 +139,25 @@ pub struct RefillClues {
 }
 
 impl RefillClues {
-    /// The earliest of them.
-    pub fn refill_from(self) -> Option<i64> {
-        [self.copied, self.returned, self.behind_kept, self.has_kept_nothing.then_some(0)]
-            .into_iter()
-            .flatten()
-            .min()
+    /// Whether the target has to be searched for the original of the last kept record.
+    pub fn needs_search(self) -> bool {
+        !self.has_kept_nothing
+            && self.behind_kept.is_none()
+            && self.returned.is_none_or(|returned| self.copied.is_some_and(|copied| returned > copied))
     }
 
-    /// The offset from which the target has to be searched for the last kept record, unless the clues are exact.
-    pub fn search_from(self) -> Option<i64> {
-        let is_exact = self.has_kept_nothing
-            || self.behind_kept.is_some()
-            || self.returned.is_some() && self.returned == self.refill_from();
-        (!is_exact).then(|| self.refill_from().unwrap_or(0))
+    /// `None` if nothing says where the lost records begin.
+    pub fn damage(self, lost_from: i64) -> Option<Damage> {
+        let behind_kept = self.behind_kept.or(self.has_kept_nothing.then_some(0));
+        // The map of a restored source ends before the records that the reverse flow has brought since the snapshot.
+        let returned = self.returned.or(self.returned_until.filter(|_| behind_kept.is_none()));
+        let refill_from =
+            self.behind_original.or([self.copied, returned, behind_kept].into_iter().flatten().min())?;
+        Some(Damage {
+            lost_from,
+            refill_from,
+            kept_copies_until: self.copied.filter(|until| *until > refill_from && !self.has_kept_nothing),
+        })
     }
 }
 
@@ -371,16 +383,22 @@ mod tests {
 
     #[test]
     fn the_target_is_searched_unless_a_clue_rules_out_earlier_losses() {
-        for (copied, returned, behind_kept, has_kept_nothing, expected) in [
-            (None, None, None, false, (None, Some(0))),
-            (Some(9), None, None, false, (Some(9), Some(9))),
-            (Some(9), Some(12), None, false, (Some(9), Some(9))),
-            (Some(9), Some(4), None, false, (Some(4), None)),
-            (Some(9), None, Some(6), false, (Some(6), None)),
-            (Some(9), None, None, true, (Some(0), None)),
+        let copied = RefillClues { copied: Some(9), ..RefillClues::default() };
+        for (clues, refill_from, needs_search) in [
+            (RefillClues::default(), None, true),
+            (copied, Some(9), true),
+            (RefillClues { returned: Some(12), ..copied }, Some(9), true),
+            (RefillClues { returned: Some(4), ..copied }, Some(4), false),
+            (RefillClues { returned_until: Some(3), ..copied }, Some(3), true),
+            (RefillClues { returned_until: Some(3), behind_original: Some(5), ..copied }, Some(5), true),
+            (RefillClues { returned_until: Some(3), behind_kept: Some(6), ..copied }, Some(6), false),
+            (RefillClues { has_kept_nothing: true, ..copied }, Some(0), false),
         ] {
-            let clues = RefillClues { copied, returned, behind_kept, has_kept_nothing };
-            assert_eq!((clues.refill_from(), clues.search_from()), expected, "{clues:?}");
+            assert_eq!(
+                (clues.damage(1).map(|damage| damage.refill_from), clues.needs_search()),
+                (refill_from, needs_search),
+                "{clues:?}"
+            );
         }
     }
 

@@ -221,6 +221,11 @@ fn unless_lost(
     let first_offset = batch.header().base_offset;
     match emptied {
         Some(EmptiedTarget::RefillUntil(end)) if first_offset < end => Ok(Verdict::Copy(Origin::SOURCE)),
+        Some(EmptiedTarget::RefillBetween(from, end))
+            if first_offset < end && batch.header().last_offset() >= from =>
+        {
+            Ok(Verdict::Copy(Origin::SOURCE))
+        }
         Some(EmptiedTarget::ReportUntil(end))
             if verdict == Verdict::Return
                 && first_offset < end

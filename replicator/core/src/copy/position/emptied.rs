@@ -13,6 +13,8 @@ const REPORTS: &str = "#unreturned:";
 pub enum EmptiedTarget {
     /// They are copied. Clients have moved between the two clusters, so the target is a standby and must get everything.
     RefillUntil(i64),
+    /// The same from the first offset on. The target has lost only its tail, and still has the earlier ones.
+    RefillBetween(i64, i64),
     /// They are entered into the ledger. Applications and other flows may write to the target, so a copy could double a record, or put
     /// an old value behind a new one.
     ReportUntil(i64),
@@ -23,6 +25,7 @@ impl EmptiedTarget {
     pub(crate) fn truncated(self, offset: i64) -> Self {
         match self {
             Self::RefillUntil(end) => Self::RefillUntil(end.min(offset)),
+            Self::RefillBetween(from, end) => Self::RefillBetween(from, end.min(offset)),
             Self::ReportUntil(end) => Self::ReportUntil(end.min(offset)),
         }
     }
@@ -30,11 +33,15 @@ impl EmptiedTarget {
     pub(super) fn to_name(self) -> String {
         match self {
             Self::RefillUntil(end) => format!("{REFILLS}{end}"),
+            Self::RefillBetween(from, end) => format!("{REFILLS}{from}-{end}"),
             Self::ReportUntil(end) => format!("{REPORTS}{end}"),
         }
     }
 
     pub(super) fn from_name(name: &str) -> Option<Self> {
+        if let Some((from, end)) = name.strip_prefix(REFILLS).and_then(|range| range.split_once('-')) {
+            return Some(Self::RefillBetween(from.parse().ok()?, end.parse().ok()?));
+        }
         let end = |prefix| name.strip_prefix(prefix)?.parse().ok();
         end(REFILLS).map(Self::RefillUntil).or_else(|| end(REPORTS).map(Self::ReportUntil))
     }

@@ -162,13 +162,23 @@ impl StoredPosition {
 
     /// The source offset below which the batches that came from the target are copied too.
     pub fn refills_until(&self) -> i64 {
-        if let Some(EmptiedTarget::RefillUntil(end)) = self.emptied() { end } else { 0 }
+        match self.emptied() {
+            Some(EmptiedTarget::RefillUntil(end) | EmptiedTarget::RefillBetween(_, end)) => end,
+            _ => 0,
+        }
     }
 
     /// This position with another [`Self::refills_until`].
-    pub fn refilling_until(mut self, end: i64) -> Self {
+    pub fn refilling_until(self, end: i64) -> Self {
+        self.refilling(None, end)
+    }
+
+    /// The same for a target that still has the originals of the batches before `from`.
+    pub fn refilling(mut self, from: Option<i64>, end: i64) -> Self {
+        let refill =
+            from.map_or(EmptiedTarget::RefillUntil(end), |from| EmptiedTarget::RefillBetween(from, end));
         self.sequences.retain(|(name, _)| EmptiedTarget::from_name(name).is_none());
-        self.sequences.extend((end > 0).then(|| (EmptiedTarget::RefillUntil(end).to_name(), 1)));
+        self.sequences.extend((end > 0).then(|| (refill.to_name(), 1)));
         self
     }
 

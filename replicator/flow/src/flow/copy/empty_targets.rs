@@ -164,8 +164,10 @@ async fn answers(
     let answers = questions.iter().filter_map(|question| {
         let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);
         if question.kept_end.is_some() {
-            let lost =
-                first_lost.get(&question.index).map(|offset| (until(end), Lost::From(start.max(*offset))));
+            let lost = first_lost.get(&question.index).map(|offset| match *offset {
+                None => (until(end), Lost::From(end)),
+                Some(offset) => (EmptiedTarget::RefillBetween(offset, end), Lost::From(start.max(offset))),
+            });
             return Some((question.index, lost));
         }
         let is_empty = question.keeps_offsets || *target_ends.get(&question.target)? == 0;
@@ -174,12 +176,13 @@ async fn answers(
     Ok(answers.chain(others.iter().map(|question| (question.index, None))).collect())
 }
 
-/// For each truncated partition: the source offset of the first record that the opposite flow has copied from its lost offsets.
+/// For each truncated partition: the source offset of the first record that the opposite flow has copied from its lost offsets. It is
+/// `None` if the loss reaches back before that flow's map.
 async fn first_lost(
     source: &Cluster,
     opposite_flow: &str,
     questions: Vec<&Question>,
-) -> Result<BTreeMap<usize, i64>, StateError> {
+) -> Result<BTreeMap<usize, Option<i64>>, StateError> {
     let mut asked = ByPartition::<Vec<i64>>::new();
     for Question { target: (topic, partition), kept_end, .. } in &questions {
         if let Some(kept_end) = kept_end {
@@ -196,9 +199,9 @@ async fn first_lost(
         let (first, end) = (answers.next()?, answers.next()?.offset()?);
         // A map begins behind this flow's own copies, so all its records follow the ones that are copied again.
         let first = if first == Translated::NoMapping {
-            i64::MAX
+            None
         } else {
-            first.exact().filter(|first| *first < end)?
+            Some(first.exact().filter(|first| *first < end)?)
         };
         Some((*index, first))
     });

@@ -71,28 +71,30 @@ impl<'a> Search<'a> {
         if lost_from == position.source_offset {
             return if may_have_crashed { self.lost_beyond(place, position).await } else { Ok(None) };
         }
-        let (kept, mut clues) = (self.last_kept(place, lost_from).await?, RefillClues::default());
+        let (kept, mut clues) = (self.last_shared(place, lost_from).await?, RefillClues::default());
         clues.copied = self.forward.translate_one(ToTarget, place, lost_from).await?.offset();
-        clues.returned =
-            self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?.exact();
+        let returned =
+            self.back.next_copied_one(&(self.leg.remote_topic(&place.0), place.1), lost_from).await?;
+        (clues.returned, clues.returned_until) = (returned.exact(), returned.offset());
+
         match &kept {
             Some(kept) => clues.behind_kept = self.behind_last_kept(place, kept.offset).await?,
             None => {
                 clues.has_kept_nothing = lost_from <= SEARCHED_OFFSETS && self.source_start(place).await? == 0
             }
         }
-        let searched = match clues.search_from() {
-            Some(from) => self.behind_last_returned(place, kept, from).await?,
-            None => None,
-        };
-        let refill_from = searched.or(clues.refill_from()).ok_or_else(|| {
+        if clues.needs_search() {
+            clues.behind_original = self.behind_last_returned(place, kept).await?;
+        }
+        let mut damage = clues.damage(lost_from).ok_or_else(|| {
             NotDone::lasting(format!(
                 "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
                  to restore it completely, rebuild the source and run `strait flow reverse` again",
                 place.0, place.1
             ))
         })?;
-        Ok(Some(Damage::new(lost_from, refill_from.max(self.target_start(place).await?))))
+        damage.refill_from = damage.refill_from.max(self.target_start(place).await?);
+        Ok(Some(damage))
     }
 
     /// Whether a difference is the target's doing: after a loss of its own, it has accepted later records in the place of earlier copies.
@@ -139,16 +141,12 @@ impl<'a> Search<'a> {
         &self,
         place: &Place,
         kept: Option<Record>,
-        from: i64,
     ) -> Result<Option<i64>, NotDone> {
-        // A producer may have sent a dropped record to the target again.
-        let Some(kept) = kept.filter(|kept| !self.is_left_out(place, kept.offset) && kept.timestamp >= 0)
-        else {
+        let Some(kept) = kept.filter(|kept| kept.timestamp >= 0) else {
             return Ok(None);
         };
         let (target, mut found) = (self.leg.target_reader(place).committed(), None);
-        let from = from
-            .max(target.offset(ListOffsetsAt::Timestamp(kept.timestamp)).await.map_err(NotDone::not_yet)?);
+        let from = target.offset(ListOffsetsAt::Timestamp(kept.timestamp)).await.map_err(NotDone::not_yet)?;
         read_from(&target, from, |record| {
             found = Likeness::Whole(Timestamps::Kept).matches(&record, &kept).then_some(record.offset + 1);
             found.is_none() && record.offset < from + SEARCHED_OFFSETS
@@ -230,7 +228,8 @@ impl<'a> Search<'a> {
     }
 
     async fn expected(&self, place: &Place, offset: i64) -> Result<Expected, NotDone> {
-        let (next, is_left_out) = (self.next_copied(place, offset).await?, self.is_left_out(place, offset));
+        let (next, is_left_out) =
+            (self.next_copied(place, offset).await?, self.left_out_from(place, offset).is_some());
         let (reader, at) = match Witness::of(offset, next, is_left_out, !self.back_leg.flow.has_producer_id())
         {
             Witness::Copy(at) => (self.leg.target_reader(place), Some(at)),
@@ -274,6 +273,18 @@ impl<'a> Search<'a> {
         Ok(Some(Damage::new(lost_from, refill_from)))
     }
 
+    /// The last kept record that the ledger does not list, and that the target should therefore have too.
+    async fn last_shared(&self, place: &Place, mut below: i64) -> Result<Option<Record>, NotDone> {
+        // Each round passes one range of the ledger.
+        loop {
+            let Some(kept) = self.last_kept(place, below).await? else { return Ok(None) };
+            match self.left_out_from(place, kept.offset) {
+                Some(first) => below = first,
+                None => return Ok(Some(kept)),
+            }
+        }
+    }
+
     async fn last_kept(&self, place: &Place, lost_from: i64) -> Result<Option<Record>, NotDone> {
         let (source, mut kept) = (self.leg.source_reader(place).committed(), None);
         for offsets in [PROBED_OFFSETS, SEARCHED_OFFSETS] {
@@ -291,8 +302,13 @@ impl<'a> Search<'a> {
         Ok(kept)
     }
 
-    fn is_left_out(&self, place: &Place, offset: i64) -> bool {
-        self.ledger.get(place).into_iter().flatten().any(|(first, last)| (*first..=*last).contains(&offset))
+    /// The first offset of the ledger's range that has this one.
+    fn left_out_from(&self, place: &Place, offset: i64) -> Option<i64> {
+        self.ledger
+            .get(place)?
+            .iter()
+            .find(|(first, last)| (*first..=*last).contains(&offset))
+            .map(|(first, _)| *first)
     }
 
     async fn source_start(&self, place: &Place) -> Result<i64, NotDone> {

@@ -69,10 +69,8 @@ impl Steps {
             facts.copied = copied.get(place).map(|at| Point::new(at.source_offset, at.target_offset));
             facts.returned =
                 begun.get(&remote).filter(is_valid).map(|at| Point::new(at.target_offset, at.source_offset));
-            facts.lost = repair
-                .as_ref()
-                .and_then(|repair| repair.damage(place))
-                .map(|damage| Point::new(damage.lost_from, damage.refill_from));
+            let damage = repair.as_ref().and_then(|repair| repair.damage(place));
+            facts.lost = damage.map(|damage| Point::new(damage.lost_from, damage.refill_from));
             facts.switched_at = point.end_of(&remote.0, remote.1);
             // Without a stored id, a position that had to be discarded is the only sign.
             let is_discarded =
@@ -113,7 +111,10 @@ impl Steps {
                 ..position_at(topic.id, start.remote_offset, facts.home_end)
             }
             .replacing(begun.get(&remote))
-            .refilling_until(refills_until);
+            .refilling(
+                damage.and_then(|damage| damage.kept_copies_until).filter(|_| !facts.is_recreated),
+                refills_until,
+            );
             // The flow that has reported a shift rests from now on. A complete refill repairs it.
             let shifted = copied
                 .get(place)
