@@ -439,8 +439,8 @@ impl CopyTask {
         let lease = *self.context.lease.borrow();
         if lease.is_fenced() {
             self.end = Some(CopyTaskEnd::Fenced);
-        } else if lease.has_lost_producer_ids {
-            self.reload("the target was rebuilt and the flow needs new producer ids");
+        } else if lease.is_state_lost {
+            self.reload("the target has lost the flow's lease or its producer ids");
         }
         lease.is_valid_at(Instant::now())
     }

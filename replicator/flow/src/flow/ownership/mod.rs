@@ -39,14 +39,14 @@ pub(super) struct Lease {
     pub(super) is_unauthorized: bool,
     /// How often state that was lost at the target was written again: positions in it are not the newest.
     pub(super) restored: u64,
-    /// The target was rebuilt, so the producer ids that the shard has in memory are no longer its own.
-    pub(super) has_lost_producer_ids: bool,
+    /// The target has lost the shard's claim, or was rebuilt, so that its producer ids are no longer its own. The shard starts again.
+    pub(super) is_state_lost: bool,
 }
 
 impl Lease {
     /// Whether this instance may write now.
     pub(super) fn is_valid_at(self, now: Instant) -> bool {
-        self.held.is_valid_at(now.into_std()) && !self.has_lost_producer_ids
+        self.held.is_valid_at(now.into_std()) && !self.is_state_lost
     }
 
     /// Whether another instance has taken the shard over.
@@ -166,7 +166,7 @@ impl Ownership {
             }
             let rival = waiting.living_owner(&view.state, looked_at);
             let held = lease::Lease::new(TERMS, looked_at.into_std());
-            let lease = Lease { held, is_unauthorized: false, restored: 0, has_lost_producer_ids: false };
+            let lease = Lease { held, is_unauthorized: false, restored: 0, is_state_lost: false };
             let claim = Arc::new(Claim {
                 shard: shard.clone(),
                 owner: claim,
@@ -302,7 +302,7 @@ impl Renewed {
         let mut awake: Vec<Arc<Claim>> =
             self.claims.iter().filter(|claim| claim.is_awake(verified_at)).cloned().collect();
         let mut records = known.contested(&flow);
-        let keeping_ids = awake.iter().filter(|claim| !claim.lease.borrow().has_lost_producer_ids);
+        let keeping_ids = awake.iter().filter(|claim| !claim.lease.borrow().is_state_lost);
         records.extend(keeping_ids.flat_map(|claim| claim.published_ids.missing_from(known)));
         records.extend(awake.iter().map(|claim| claim.owner.record(&claim.shard)));
         // A topic that is gone is seen at the next look, so this must not wait for it.
@@ -348,7 +348,7 @@ impl Renewed {
         self.view = state.restore(&known, &parts).await?;
         self.restored += 1;
         for claim in self.claims.iter().filter(|_| is_rebuilt) {
-            claim.lease.send_modify(|lease| lease.has_lost_producer_ids = true);
+            claim.lease.send_modify(|lease| lease.is_state_lost = true);
         }
         Ok(())
     }
@@ -374,6 +374,10 @@ impl Claim {
     fn fence(&self, state: &State) {
         let owner = state.owner(&self.shard.to_string());
         let Owner { instance, generation } = &self.owner;
+        if owner.as_ref().is_some_and(|owner| owner.generation < *generation) {
+            // Nobody has taken over: the state topic has lost its tail, and shows an owner from before this claim.
+            return self.lease.send_modify(|lease| lease.is_state_lost = true);
+        }
         error!(code = "fenced", flow = %self.shard, instance, generation, ?owner, "fenced: another instance took the flow over");
         self.lease.send_modify(|lease| lease.held.fence());
     }
