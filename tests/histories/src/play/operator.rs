@@ -141,6 +141,11 @@ impl Operator {
         self.file.iter().find(|(pair, _)| *pair == flow).map(|(_, keys)| keys)
     }
 
+    /// Whether an undo was refused even after the move that Strait had advised.
+    pub(super) fn has_changes(&self) -> bool {
+        !self.undos.is_empty()
+    }
+
     /// Undoes the operator's own pauses, limits and removals, and reloads the file everywhere.
     pub(super) async fn undo_changes(
         &mut self,
@@ -149,6 +154,7 @@ impl Operator {
     ) -> Result<()> {
         let mut undos = self.undos.clone();
         undos.sort_by_key(|undo| !matches!(undo, Command::Create(_)));
+        let mut refused = Vec::new();
         for undo in undos {
             stage.tell(&undo);
             let refusal = self.change(stage, &undo).await.err();
@@ -156,10 +162,10 @@ impl Operator {
                 stage.tell(asked);
                 run_move(stage, applications, asked).await?;
                 stage.tell(&undo);
-                drop(self.change(stage, &undo).await);
+                refused.extend(self.change(stage, &undo).await.is_err().then_some(undo));
             }
         }
-        self.undos.clear();
+        self.undos = refused;
         stage.is_held_by_operator = false;
         if stage.facts().has(Circumstance::Edit) {
             drop(reload(stage).await);

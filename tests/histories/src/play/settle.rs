@@ -49,12 +49,15 @@ pub(super) async fn settle(
     operator.undo_changes(stage, applications).await?;
     probe(stage, applications).await?;
     let (mut remedies, mut changed_at) = (Remedies::default(), stage.now());
-    let mut has_written_again = false;
+    let (mut has_written_again, mut has_undone_again) = (false, false);
     loop {
         let is_overdue = stage.now() > changed_at + PATIENCE;
         if remedies.try_next(stage, applications).await?
             || is_overdue && remedies.end_interruption(stage, applications).await?
         {
+            changed_at = stage.now();
+        } else if is_overdue && operator.has_changes() && !std::mem::replace(&mut has_undone_again, true) {
+            operator.undo_changes(stage, applications).await?;
             changed_at = stage.now();
         } else if is_overdue && awaits_next_record(stage) && !std::mem::replace(&mut has_written_again, true)
         {
