@@ -15,6 +15,8 @@ pub(super) const FIRST_SEED: u64 = 1_000_000;
 const FIRST_EXTENDED_SEED: u64 = 2_000_000;
 /// From this seed on, single topics also fail over.
 const FIRST_SINGLE_FAILOVER_SEED: u64 = 3_000_000;
+/// From this seed on, a history has a few moves, and then a restore from a snapshot that was taken between them.
+const FIRST_RESTORE_SEED: u64 = 4_000_000;
 const MOST_STEPS: usize = 60;
 const CATCH_UP: Step = Step::Wait { seconds: 22 };
 
@@ -45,6 +47,10 @@ pub(super) fn draw(seed: u64, mut random: Rng, mut setup: Setup) -> History {
         choices,
         steps: vec![Step::Wait { seconds: 3 }],
     };
+    if seed >= FIRST_RESTORE_SEED {
+        operator.restore_after_moves(runbooks - 2);
+        return History { seed, setup, prelude: Vec::new(), steps: operator.steps };
+    }
     for _ in 0..runbooks {
         operator.let_applications_work();
         operator.steps.push(CATCH_UP);
@@ -156,6 +162,51 @@ impl Operator {
         }
         self.steps.extend([Step::Fault(Fault::Start(Process::Broker(site), Disk::Whole)), CATCH_UP]);
         self.has_moved = true;
+    }
+
+    fn restore_after_moves(&mut self, moves: usize) {
+        let (site, snapshot) =
+            (pick(&mut self.random, &[Site::East, Site::West]), self.random.usize(..=moves));
+        for stay in 0..=moves {
+            self.let_applications_work();
+            self.wait_briefly();
+            if stay == snapshot {
+                self.faults([Fault::Snapshot(site)]);
+                self.let_applications_work();
+                self.wait_briefly();
+            }
+            match self.random.u8(..4) {
+                _ if stay == moves => self.restart(site, Disk::Snapshot),
+                0 => {
+                    self.faults([Fault::Cut { site: self.flow.source, daemon: None }]);
+                    self.let_applications_work();
+                    self.restart(self.flow.source, Disk::Whole);
+                }
+                _ => self.move_as_planned(),
+            }
+        }
+        self.let_applications_work();
+        if self.random.bool() {
+            self.steps.push(Step::Operator(Command::FollowStatus));
+            self.wait_briefly();
+            self.move_as_planned();
+        }
+    }
+
+    /// If clients work at that cluster, they fail over while it is down.
+    fn restart(&mut self, site: Site, disk: Disk) {
+        self.faults([Fault::Stop(Process::Broker(site), Signal::Kill), Fault::Mend(site)]);
+        if site == self.flow.source {
+            self.run_move(Operation::Failover, self.flow);
+            self.flow = self.flow.reversed();
+        }
+        self.let_applications_work();
+        self.steps
+            .extend([Step::Fault(Fault::Start(Process::Broker(site), disk)), Step::Wait { seconds: 7 }]);
+    }
+
+    fn wait_briefly(&mut self) {
+        self.steps.push(Step::Wait { seconds: pick(&mut self.random, &[2, 7]) });
     }
 
     fn move_as_planned(&mut self) {
