@@ -305,8 +305,8 @@ impl Steps {
                 deleted_topics::forget_positions(&self.leg(Direction::Back).await?).await?;
             }
             self.position_reverse(way_back, findings).await?;
-            if role.has_unsent && !must_refill {
-                settle::skip_outdated_back(self, findings).await?;
+            if role.has_unsent {
+                settle::skip_outdated_back(self, must_refill, findings).await?;
             }
             let is_emptied = is_source_rebuilt(&self.context, &self.id)?;
             if (!role.has_unsent || is_emptied) && (existing.is_none() || role.is_held) {

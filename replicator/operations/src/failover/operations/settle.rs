@@ -164,9 +164,17 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
 
 /// Prepares a reverse flow that a failover once stopped. Its unsent records are at the active cluster now, so they are copied, except
 /// for those that the user has dropped and those whose keys have newer values at its target.
-pub(super) async fn skip_outdated_back(steps: &Steps, findings: &mut Findings) -> Result<(), NotDone> {
+pub(super) async fn skip_outdated_back(
+    steps: &Steps,
+    begins_refill: bool,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
     let (back, point) = (steps.leg(Direction::Back).await?, steps.switch_point()?);
     let (stored, mut places) = (back.stored().await?, places_of(&back.source, &back.topics().await?).await);
+    if let Some(repair) = steps.pending_repair()?.filter(|_| begins_refill) {
+        // A refill brings the newer values too, in their order.
+        places.retain(|(topic, partition)| repair.damage(&(back.remote_topic(topic), *partition)).is_none());
+    }
     if steps.asked.kind == OperationKind::Promote
         && (matches!(steps.asked.options.unsent, Unsent::Drop | Unsent::Export)
             || steps.gets_anonymous_copies(&back))
