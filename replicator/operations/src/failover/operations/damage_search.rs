@@ -63,7 +63,7 @@ impl<'a> Search<'a> {
             Need::Comparison { end } => end,
         };
         // A source that has crashed may have written new records in the place of lost ones, so its end proves nothing.
-        let may_have_crashed = self.switch_point.is_unplanned;
+        let may_have_crashed = self.switch_point.is_unplanned || end < position.source_offset;
         let mut lost_from = position.source_offset.min(end);
         if may_have_crashed {
             lost_from = self.first_replaced(place, lost_from).await?;
