@@ -27,14 +27,17 @@ impl UnsentRange {
         !self.is_empty() && self.log_start > self.offsets.start
     }
 
-    /// The first of the offsets that the log still has.
-    pub fn first_kept(&self) -> Option<i64> {
-        Some(self.offsets.start.max(self.log_start)).filter(|first| *first < self.offsets.end)
+    /// The offsets that the log still has.
+    pub fn kept(&self) -> Range<i64> {
+        self.offsets.start.max(self.log_start)..self.offsets.end
     }
 
-    /// Whether the user has dropped everything from the first record on.
-    pub fn is_dropped_from(&self, first_record: i64) -> bool {
-        self.ledger.refused().any(|(first, last)| first <= first_record && last + 1 >= self.offsets.end)
+    /// The offset behind the range in which the user has dropped this record. `None` if the record has yet to be copied.
+    pub fn behind_dropped(&self, record: i64) -> Option<i64> {
+        self.ledger
+            .refused()
+            .find(|(first, last)| (*first..=*last).contains(&record))
+            .map(|(_, last)| last + 1)
     }
 
     /// The deleted offsets, from the first one on that the ledger lacks.
@@ -75,7 +78,7 @@ mod tests {
         ];
         for (log_start, losses, kept, lost) in cases {
             let range = unsent(log_start, losses);
-            assert_eq!((range.first_kept(), range.unreported_loss()), (kept, lost), "{range:?}");
+            assert_eq!((range.kept().next(), range.unreported_loss()), (kept, lost), "{range:?}");
             assert_eq!(range.has_expired(), log_start > 10);
         }
     }
@@ -88,7 +91,7 @@ mod tests {
             ((Refused, 11, 18), false),
             ((RetentionGap, 11, 19), false),
         ] {
-            assert_eq!(unsent(0, &[loss]).is_dropped_from(11), is_dropped, "{loss:?}");
+            assert_eq!(unsent(0, &[loss]).behind_dropped(11) >= Some(20), is_dropped, "{loss:?}");
         }
     }
 }

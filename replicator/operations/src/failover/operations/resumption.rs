@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use strait_client::IsolationLevel;
 use strait_failover::operation::Direction;
 use strait_failover::report::Findings;
 use strait_failover::unsent_range::UnsentRange;
@@ -75,10 +76,18 @@ impl Resting {
         if must_stop || leg.copied_beyond(&self.place, &self.position).await? > 0 {
             return Ok(false);
         }
-        let Some(first) = self.unsent.first_kept() else { return Ok(true) };
-        let record =
-            first_in(&leg.source_reader(&self.place), first..i64::MAX).await.map_err(NotDone::not_yet)?;
-        Ok(record.is_some_and(|record| self.unsent.is_dropped_from(record.offset)))
+        let (mut reader, mut left) = (leg.copied_reader(&self.place), self.unsent.kept());
+        if IsolationLevel::from(leg.flow.isolation) == IsolationLevel::ReadCommitted {
+            reader = reader.committed();
+        }
+        // Each round passes one range of the ledger. Markers and aborted records are in none.
+        while !left.is_empty()
+            && let Some(record) = first_in(&reader, left.clone()).await.map_err(NotDone::not_yet)?
+        {
+            let Some(next) = self.unsent.behind_dropped(record.offset) else { return Ok(false) };
+            left.start = next;
+        }
+        Ok(true)
     }
 }
 
