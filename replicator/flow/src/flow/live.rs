@@ -19,6 +19,8 @@ pub(super) struct LiveFlow {
     pub(super) requests: Arc<Requests>,
     /// Greater with each change.
     pub(super) version: u64,
+    /// A move has given the flow a role, so its source may have records that came from its target.
+    pub(super) has_role: bool,
 }
 
 /// Keys that can't be used.
@@ -35,7 +37,14 @@ impl LiveFlow {
     pub(super) fn new(flow: Flow, settings: &FlowSettings) -> Result<Self, LiveFlowError> {
         let selection = flow.selection(flow.policy().map_err(LiveFlowError::Configuration)?)?;
         let rules = TopicRules { replication_factor: flow.replication_factor, configs: flow.config_rules()? };
-        Ok(Self { flow, selection, rules, requests: settings.requests.clone(), version: settings.version })
+        Ok(Self {
+            flow,
+            selection,
+            rules,
+            requests: settings.requests.clone(),
+            version: settings.version,
+            has_role: settings.role_generation > 0,
+        })
     }
 
     /// The same flow with other settings; what was found out about its clusters stays.

@@ -196,6 +196,14 @@ impl Operator {
     /// If clients work at that cluster, they fail over while it is down.
     fn restart(&mut self, site: Site, disk: Disk) {
         self.faults([Fault::Stop(Process::Broker(site), Signal::Kill), Fault::Mend(site)]);
+        if disk == Disk::Snapshot && self.random.bool() {
+            // Nobody remembers what that cluster had.
+            self.faults([
+                Fault::Stop(Process::Daemon(0), Signal::Kill),
+                Fault::Start(Process::Daemon(0), Disk::Whole),
+            ]);
+            self.wait_briefly();
+        }
         if site == self.flow.source {
             self.run_move(Operation::Failover, self.flow);
             self.flow = self.flow.reversed();

@@ -21,6 +21,12 @@ pub enum EmptiedTarget {
 }
 
 impl EmptiedTarget {
+    /// The source offset from which on it no longer applies.
+    pub fn end(self) -> i64 {
+        let (Self::RefillUntil(end) | Self::RefillBetween(_, end) | Self::ReportUntil(end)) = self;
+        end
+    }
+
     /// After the source has lost its records from `offset` on.
     pub(crate) fn truncated(self, offset: i64) -> Self {
         match self {

@@ -2,6 +2,7 @@
 //! they were still there. So such a partition fetches nothing until its position has the right [`EmptiedTarget`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
@@ -25,8 +26,8 @@ type Place = (String, i32);
 pub(super) struct EmptyTargets {
     waiting: BTreeSet<usize>,
     asking: BTreeSet<usize>,
-    /// Where those of them end that have lost only their last records.
-    kept_ends: BTreeMap<usize, i64>,
+    /// Those of them that have lost at most their last records.
+    kept_ends: BTreeMap<usize, KeptEnd>,
     retry_at_ms: u64,
 }
 
@@ -37,8 +38,15 @@ pub(super) type Answers = BTreeMap<usize, Option<(EmptiedTarget, Lost)>>;
 pub(super) enum Lost {
     /// All in the source's log, which starts at this offset.
     All(i64),
-    /// Those from this offset of the source on.
-    From(i64),
+    /// Those at these offsets of the source.
+    Tail(Range<i64>),
+}
+
+#[derive(Clone, Copy)]
+struct KeptEnd {
+    offset: i64,
+    /// The flow has found that its own copies behind this offset are lost.
+    is_truncated: bool,
 }
 
 struct Question {
@@ -47,21 +55,38 @@ struct Question {
     target: Place,
     /// Only the flow writes to such a partition, and it may have begun to pad it.
     keeps_offsets: bool,
-    kept_end: Option<i64>,
+    kept_end: Option<KeptEnd>,
 }
 
 impl CopyTask {
     pub(super) fn on_empty_target(&mut self, index: usize) {
-        self.with_partition(index, |copied| copied.has_empty_target = true);
+        self.with_partition(index, |copied| (copied.has_empty_target, copied.has_seen_target) = (true, true));
         self.empty_targets.waiting.insert(index);
         self.empty_targets.kept_ends.remove(&index);
     }
 
     /// The partition is about to copy again what its remote partition has lost behind `kept_end`.
     pub(super) fn on_truncated_target(&mut self, index: usize, kept_end: i64) {
-        if kept_end > 0 {
+        self.ask_about_tail(index, KeptEnd { offset: kept_end, is_truncated: true });
+    }
+
+    /// A cluster that was restored together with its state topic agrees with the flow's position, and still lacks its own later records.
+    pub(super) fn on_first_target_end(&mut self, index: usize, log_end: i64) {
+        let Some(copied) = self.copied[index].as_mut() else { return };
+        let position = copied.replicator.position();
+        let is_refilling = position.emptied.is_some_and(|emptied| emptied.end() > position.source_offset);
+        if !std::mem::replace(&mut copied.has_seen_target, true)
+            && !is_refilling
+            && self.context.live.borrow().has_role
+        {
+            self.ask_about_tail(index, KeptEnd { offset: log_end, is_truncated: false });
+        }
+    }
+
+    fn ask_about_tail(&mut self, index: usize, end: KeptEnd) {
+        if end.offset > 0 {
             self.on_empty_target(index);
-            self.empty_targets.kept_ends.insert(index, kept_end);
+            self.empty_targets.kept_ends.insert(index, end);
         }
     }
 
@@ -110,13 +135,21 @@ impl CopyTask {
             };
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.has_empty_target = self.empty_targets.waiting.contains(&index);
-            if let Some((emptied, lost)) = emptied
-                && (matches!(lost, Lost::From(_)) || Some(emptied) != copied.replicator.position().emptied)
-            {
+            let is_truncated = self.empty_targets.kept_ends.get(&index).is_some_and(|end| end.is_truncated);
+            let position = copied.replicator.position();
+            let emptied = emptied.filter(|(emptied, lost)| match lost {
+                Lost::All(_) => Some(*emptied) != position.emptied,
+                // The map of the opposite flow does not show what an earlier refill has brought.
+                Lost::Tail(offsets) => is_truncated || offsets.end > position.source_offset,
+            });
+            if let Some((emptied, lost)) = emptied {
                 copied.replicator.set_emptied_target(Some(emptied));
                 self.apply_loss_rules(index, |rules| match lost {
                     Lost::All(log_start) => rules.on_emptied_target(log_start),
-                    Lost::From(offset) => rules.on_lost_originals(offset),
+                    Lost::Tail(offsets) if is_truncated && !offsets.is_empty() => {
+                        rules.on_lost_originals(offsets.start)
+                    }
+                    Lost::Tail(_) => Vec::new(),
                 });
                 self.publisher.store_position(index, &mut self.copied);
             }
@@ -152,22 +185,29 @@ async fn answers(
         offsets(source, "source", ListOffsetsAt::Earliest, at_source()),
         offsets(source, "source", ListOffsetsAt::Latest, at_source())
     )?;
+    let lost_tails =
+        lost_tails(source, opposite_flow, questions.iter().filter(|_| returned.is_target_standby).collect())
+            .await
+            .map_err(|error| format!("source: {error}"))?;
     let target_ends =
         offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
             .await?;
     let until =
         if returned.is_target_standby { EmptiedTarget::RefillUntil } else { EmptiedTarget::ReportUntil };
-    let first_lost =
-        first_lost(source, opposite_flow, questions.iter().filter(|_| returned.is_target_standby).collect())
-            .await
-            .map_err(|error| format!("source: {error}"))?;
+
     let answers = questions.iter().filter_map(|question| {
         let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);
-        if question.kept_end.is_some() {
-            let lost = first_lost.get(&question.index).map(|offset| match *offset {
-                None => (until(end), Lost::From(end)),
-                Some(offset) => (EmptiedTarget::RefillBetween(offset, end), Lost::From(start.max(offset))),
-            });
+        if let Some(kept) = question.kept_end {
+            // If the target is growing, the opposite flow may have copied records that came after this end.
+            let is_still_end = *target_ends.get(&question.target)? == kept.offset;
+            let lost = lost_tails.get(&question.index).filter(|_| kept.is_truncated || is_still_end).map(
+                |&(first, end)| {
+                    (
+                        EmptiedTarget::RefillBetween(first.unwrap_or(0), end),
+                        Lost::Tail(first.map_or(end, |first| first.max(start))..end),
+                    )
+                },
+            );
             return Some((question.index, lost));
         }
         let is_empty = question.keeps_offsets || *target_ends.get(&question.target)? == 0;
@@ -176,17 +216,17 @@ async fn answers(
     Ok(answers.chain(others.iter().map(|question| (question.index, None))).collect())
 }
 
-/// For each truncated partition: the source offset of the first record that the opposite flow has copied from its lost offsets. It is
-/// `None` if the loss reaches back before that flow's map.
-async fn first_lost(
+/// Where the records begin and end at the source that the opposite flow has copied from behind each kept end. The beginning is `None` if
+/// the loss reaches back before that flow's map.
+async fn lost_tails(
     source: &Cluster,
     opposite_flow: &str,
     questions: Vec<&Question>,
-) -> Result<BTreeMap<usize, Option<i64>>, StateError> {
+) -> Result<BTreeMap<usize, (Option<i64>, i64)>, StateError> {
     let mut asked = ByPartition::<Vec<i64>>::new();
     for Question { target: (topic, partition), kept_end, .. } in &questions {
         if let Some(kept_end) = kept_end {
-            asked.entry(topic.clone()).or_default().insert(*partition, vec![*kept_end, i64::MAX]);
+            asked.entry(topic.clone()).or_default().insert(*partition, vec![kept_end.offset, i64::MAX]);
         }
     }
     if asked.is_empty() {
@@ -203,7 +243,7 @@ async fn first_lost(
         } else {
             Some(first.exact().filter(|first| *first < end)?)
         };
-        Some((*index, first))
+        Some((*index, (first, end)))
     });
     Ok(lost.collect())
 }

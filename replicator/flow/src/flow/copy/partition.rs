@@ -61,6 +61,8 @@ pub(in crate::flow) struct CopiedPartition {
     pub(in crate::flow) is_asking: bool,
     /// The remote partition was found empty, and it is not known yet whether it has lost records of its own.
     pub(super) has_empty_target: bool,
+    /// The end of the remote partition has been read since the partition was assigned.
+    pub(super) has_seen_target: bool,
     pub(super) awaited: Option<Awaited>,
     pub(super) deletions: PendingDeletions,
     /// The newest leader epoch in which the source's log is known to have continued what was copied.
@@ -146,6 +148,7 @@ impl CopiedPartition {
             stalled_at: None,
             is_asking: false,
             has_empty_target: false,
+            has_seen_target: false,
             awaited: None,
             deletions: PendingDeletions::default(),
             policies: flow.loss_policies(&assignment.name.topic),

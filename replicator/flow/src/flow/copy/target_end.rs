@@ -184,6 +184,8 @@ impl CopyTask {
         }
         if is_empty {
             self.on_empty_target(index);
+        } else if !is_stopped {
+            self.on_first_target_end(index, end.log_end);
         }
         if effect.must_store_position {
             self.publisher.store_position(index, &mut self.copied);
