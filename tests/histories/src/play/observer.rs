@@ -198,6 +198,14 @@ impl Observer {
         if let Some(last_look) = report.operation.last_look_at_groups() {
             facts.forget_unseen_offsets(last_look);
         }
+        // A damaged cluster may hold an outdated offset of a group that the report names as not moved.
+        let is_damaged = facts.has(Circumstance::Damage);
+        for ((group, topic), reader) in &mut facts.readers {
+            let is_named = |gap: &String| {
+                gap.starts_with(&format!("group {group} was not moved")) && gap.contains(&format!("{topic}-"))
+            };
+            reader.may_skip |= is_done && is_damaged && report.findings.gaps.iter().any(is_named);
+        }
         // A cluster that has lost its ACLs does not show which of the missing ones were revoked afterwards.
         let has_unknown_acls =
             report.findings.gaps.iter().any(|gap| gap.contains("no longer has the list of its ACLs"));
