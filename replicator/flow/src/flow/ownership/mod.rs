@@ -77,6 +77,8 @@ pub struct Renewals(Arc<Mutex<Renewed>>);
 /// What the last renewal knew.
 #[derive(Default)]
 struct Renewed {
+    /// The next generation of the flow when this instance last stood by for another one.
+    awaited_generation: i64,
     view: StateView,
     claims: Vec<Arc<Claim>>,
     restored: u64,
@@ -143,9 +145,16 @@ impl Ownership {
         loop {
             let looked_at = Instant::now();
             state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
+            let next_generation = view.state.next_generation(&shard.flow);
             if let Some(owner) = waiting.living_owner(&view.state, looked_at) {
                 stand_by(&owner);
+                renewals.0.lock().await.awaited_generation = next_generation;
                 tokio::time::sleep(TERMS.renewal_interval).await;
+                continue;
+            }
+            if next_generation < std::mem::take(&mut renewals.0.lock().await.awaited_generation) {
+                // The target has lost the owner's record. That instance may still be writing, and is about to restore its state.
+                tokio::time::sleep(TERMS.valid_for).await;
                 continue;
             }
             let claim = Owner::claim(&view.state, &shard, &instance);
