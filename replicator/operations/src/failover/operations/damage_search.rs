@@ -33,6 +33,8 @@ pub(super) struct Search<'a> {
     ledger: BTreeMap<Place, Vec<(i64, i64)>>,
     forward: OffsetMap,
     back: OffsetMap,
+    /// The target offset at which each forward map begins.
+    map_begins: Offsets,
     copies_at_source: Arc<BTreeSet<i64>>,
     switch_point: SwitchPoint,
 }
@@ -40,11 +42,13 @@ pub(super) struct Search<'a> {
 impl<'a> Search<'a> {
     pub(super) async fn open(steps: &Steps, leg: &'a Leg, ends: &Offsets) -> Result<Self, NotDone> {
         let accounts = steps.accounts(Direction::Forward, &Offsets::new(), Some(ends)).await?.into_iter();
+        let forward = steps.offset_map(Direction::Forward).await?;
         Ok(Self {
             leg,
             back_leg: steps.leg(Direction::Back).await?,
             ledger: accounts.map(|one| ((one.topic, one.partition), one.not_copied)).collect(),
-            forward: steps.offset_map(Direction::Forward).await?,
+            map_begins: forward.begins().await?,
+            forward,
             back: steps.offset_map(Direction::Back).await?,
             copies_at_source: Arc::new(leg.producers_at_source().await?),
             switch_point: steps.switch_point()?,
@@ -95,6 +99,37 @@ impl<'a> Search<'a> {
         })?;
         damage.refill_from = damage.refill_from.max(self.target_start(place).await?);
         Ok(Some(damage))
+    }
+
+    /// The offsets of the target's own records that lie between the opposite flow's `position` and copies whose originals the source has kept.
+    /// They were unsent when the source last had its data. A refill cannot bring them without putting them behind newer records.
+    pub(super) async fn passed_by_refill(
+        &self,
+        place: &Place,
+        position: i64,
+        damage: Damage,
+    ) -> Result<Option<Range<i64>>, NotDone> {
+        let offsets = position.max(self.target_start(place).await?)..damage.refill_from;
+        if offsets.is_empty() || !self.leg.flow.has_producer_id() {
+            return Ok(None);
+        }
+        let originals = self
+            .back_leg
+            .copied_reader(&(self.leg.remote_topic(&place.0), place.1))
+            .committed()
+            .without(Arc::new(self.back_leg.producers_at_source().await?));
+        let Some(unsent) =
+            first(&originals, offsets.start..offsets.end.min(offsets.start + SEARCHED_OFFSETS)).await?
+        else {
+            return Ok(None);
+        };
+        // The map may begin behind these records.
+        let kept = self.forward.next_copied_one(place, unsent.offset).await?;
+        let next_copy = match kept.exact() {
+            Some(kept) => self.next_copied(place, kept).await?.map(|(_, at)| at),
+            None => self.map_begins.get(place).copied(),
+        };
+        Ok(next_copy.filter(|at| (unsent.offset + 1..offsets.end).contains(at)).map(|at| unsent.offset..at))
     }
 
     /// Whether a difference is the target's doing: after a loss of its own, it has accepted later records in the place of earlier copies.

@@ -61,6 +61,17 @@ impl OffsetMap {
         self.stored.as_deref()
     }
 
+    /// The target offset at which the stored map of each partition begins.
+    pub(super) async fn begins(&self) -> Result<BTreeMap<Place, i64>, NotDone> {
+        let Some(stored) = self.stored() else { return Ok(BTreeMap::new()) };
+        let partitions =
+            stored.partitions().await.map_err(|error| NotDone::at_cluster(&self.alias, &error))?;
+        Ok(partitions
+            .into_iter()
+            .map(|one| ((one.name.topic, one.name.partition), one.begin.target))
+            .collect())
+    }
+
     /// Offsets without an answer belong to partitions that the flow has not copied.
     pub(super) async fn translate(&self, way: Way, asked: &Asked) -> Result<Answers, NotDone> {
         self.translate_by(self.stored(), way, asked).await

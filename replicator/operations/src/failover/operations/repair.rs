@@ -94,12 +94,39 @@ impl Steps {
         let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, damages.into_iter()) else {
             return Ok(None);
         };
+        if !is_rebuilt && self.context.control.has_derived_flow(&leg.flow) {
+            self.report_passed(search, leg, &repair, findings).await?;
+        }
         if is_rebuilt && self.switch_point()?.is_unplanned {
             // The topics of a cluster that has lost its data looked deleted.
             deleted_topics::store(self, &leg.flow.reversed(), &Leftovers::default()).await?;
         }
         self.store(REPAIR, &repair).await?;
         Ok(Some(repair))
+    }
+
+    /// Enters the records into the ledger of the opposite flow that its refill will pass.
+    async fn report_passed(
+        &self,
+        search: &Search<'_>,
+        leg: &Leg,
+        repair: &Repair,
+        findings: &mut Findings,
+    ) -> Result<(), NotDone> {
+        let back = self.leg(Direction::Back).await?;
+        let positions = &back.stored().await?;
+        let passed = read_each(Vec::from_iter(repair.places()), |(place, damage)| async move {
+            let remote = (leg.remote_topic(&place.0), place.1);
+            let Some(position) = positions.get(&remote) else { return Ok(None) };
+            let offsets = search.passed_by_refill(&place, position.source_offset, damage).await?;
+            Ok(offsets.map(|offsets| (remote, offsets.start, offsets.end - 1)))
+        });
+        let passed = Vec::from_iter(passed.await?.into_iter().flatten());
+        if let Some(lacking) = back.report_losses(&self.context, StateName::Truncated, passed).await? {
+            findings.note_gap(format!("{} lacks records that an earlier failover had left unsent, even if they were replayed since. Strait does not copy \
+                 them behind newer records; `strait flow losses {}` lists their offsets: {lacking}", leg.flow.source, back.flow.id()));
+        }
+        Ok(())
     }
 
     /// A failover may open a cluster that the flow was still refilling. The records that it lacks are then no unsent ones, so no later count

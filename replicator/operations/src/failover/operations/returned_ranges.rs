@@ -199,13 +199,7 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
     let (positions, places) = (&leg.stored().await?, places_of(&leg.source, &leg.topics().await?).await);
     let starts = starts_at(&leg.source, &leg.flow.source, &places).await?;
     let log_ends = &leg.ends_to_copy().await?;
-    let mapped = match map.stored() {
-        Some(stored) => stored.partitions().await.map_err(NotDone::not_yet)?,
-        None => Vec::new(),
-    };
-    let begins = &BTreeMap::from_iter(
-        mapped.into_iter().map(|one| ((one.name.topic, one.name.partition), one.begin.target)),
-    );
+    let begins = &map.begins().await?;
     let shown =
         steps.context.status.flow(&leg.flow.reversed().id()).into_iter().flat_map(|status| status.partitions);
     let written =
