@@ -466,10 +466,12 @@ pub(super) fn follow(
                         format!("superseded by {}", newest["id"].as_str().unwrap_or_default()),
                     )
                 };
-                return daemon
-                    .read(&path)
-                    .map(|report| report["operation"].clone())
-                    .map_err(|_| superseded());
+                let ended = daemon.read(&path).map_err(|_| superseded())?["operation"].take();
+                if ended["state"] != "done" {
+                    return Ok(ended);
+                }
+                // An automatic reverse has begun since the last poll, and the last steps are yet to be shown.
+                ended
             }
             // It continues, here or on another daemon.
             Err(_) => operation,
