@@ -127,7 +127,8 @@ impl Intake<'_> {
         rewriter: &mut Rewriter,
         replicator: &mut PartitionReplicator,
     ) -> Result<(), IntakeError> {
-        let emptied = replicator.position().emptied.or(Some(EmptiedTarget::RefillUntil(self.refills_until)));
+        let emptied =
+            replicator.position().emptied.or(Some(EmptiedTarget::RefillBetween(0, self.refills_until)));
         let mut read = Ok(());
         let mut entries = Vec::new();
         for entry in entries_of(data) {
@@ -220,7 +221,6 @@ fn unless_lost(
     };
     let first_offset = batch.header().base_offset;
     match emptied {
-        Some(EmptiedTarget::RefillUntil(end)) if first_offset < end => Ok(Verdict::Copy(Origin::SOURCE)),
         Some(EmptiedTarget::RefillBetween(from, end))
             if first_offset < end && batch.header().last_offset() >= from =>
         {

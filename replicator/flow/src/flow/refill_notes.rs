@@ -38,9 +38,9 @@ impl RefillNote {
                 return None;
             };
             let end = *ends.get(&TopicPartition::new(topic, *partition))?;
-            let mut migrated = position.clone().refilling_until(end);
+            let mut migrated = position.clone().refilling(0..end);
             migrated.generation = generation;
-            (position.source_offset.max(position.refills_until()) < end)
+            (position.source_offset.max(position.refill().end) < end)
                 .then(|| (key.clone(), Value::Position(migrated)))
         });
         Ok(positions.collect())
@@ -92,7 +92,7 @@ mod tests {
                 },
                 Value::Position(
                     StoredPosition { generation, source_offset: 3, ..StoredPosition::default() }
-                        .refilling_until(end),
+                        .refilling(0..end),
                 ),
             )
         };

@@ -1,7 +1,7 @@
 //! A remote partition that was seen empty has none of the records that once came from it, whoever wrote them to the source.
 //!
 //! A recopy, a rebuilt target and the repair of a cluster after a failover are all the same job: a flow that runs from a position
-//! with [`EmptiedTarget::RefillUntil`].
+//! with [`EmptiedTarget::RefillBetween`].
 
 const REFILLS: &str = "#refill:";
 const REPORTS: &str = "#unreturned:";
@@ -11,9 +11,8 @@ const REPORTS: &str = "#unreturned:";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum EmptiedTarget {
-    /// They are copied. Clients have moved between the two clusters, so the target is a standby and must get everything.
-    RefillUntil(i64),
-    /// The same from the first offset on. The target has lost only its tail, and still has the earlier ones.
+    /// They are copied from the first offset on, below which the target still has them. Clients have moved between the two clusters, so
+    /// the target is a standby and must get everything.
     RefillBetween(i64, i64),
     /// They are entered into the ledger. Applications and other flows may write to the target, so a copy could double a record, or put
     /// an old value behind a new one.
@@ -23,14 +22,13 @@ pub enum EmptiedTarget {
 impl EmptiedTarget {
     /// The source offset from which on it no longer applies.
     pub fn end(self) -> i64 {
-        let (Self::RefillUntil(end) | Self::RefillBetween(_, end) | Self::ReportUntil(end)) = self;
+        let (Self::RefillBetween(_, end) | Self::ReportUntil(end)) = self;
         end
     }
 
     /// After the source has lost its records from `offset` on.
     pub(crate) fn truncated(self, offset: i64) -> Self {
         match self {
-            Self::RefillUntil(end) => Self::RefillUntil(end.min(offset)),
             Self::RefillBetween(from, end) => Self::RefillBetween(from, end.min(offset)),
             Self::ReportUntil(end) => Self::ReportUntil(end.min(offset)),
         }
@@ -38,7 +36,7 @@ impl EmptiedTarget {
 
     pub(super) fn to_name(self) -> String {
         match self {
-            Self::RefillUntil(end) => format!("{REFILLS}{end}"),
+            Self::RefillBetween(..=0, end) => format!("{REFILLS}{end}"),
             Self::RefillBetween(from, end) => format!("{REFILLS}{from}-{end}"),
             Self::ReportUntil(end) => format!("{REPORTS}{end}"),
         }
@@ -49,7 +47,7 @@ impl EmptiedTarget {
             return Some(Self::RefillBetween(from.parse().ok()?, end.parse().ok()?));
         }
         let end = |prefix| name.strip_prefix(prefix)?.parse().ok();
-        end(REFILLS).map(Self::RefillUntil).or_else(|| end(REPORTS).map(Self::ReportUntil))
+        end(REFILLS).map(|end| Self::RefillBetween(0, end)).or_else(|| end(REPORTS).map(Self::ReportUntil))
     }
 }
 
@@ -60,8 +58,12 @@ mod tests {
 
     #[test]
     fn it_is_stored_with_the_position() {
-        for emptied in [None, Some(EmptiedTarget::RefillUntil(1 << 40)), Some(EmptiedTarget::ReportUntil(7))]
-        {
+        for emptied in [
+            None,
+            Some(EmptiedTarget::RefillBetween(0, 1 << 40)),
+            Some(EmptiedTarget::RefillBetween(3, 9)),
+            Some(EmptiedTarget::ReportUntil(7)),
+        ] {
             let position = Position { emptied, ..Position::beginning_at(Default::default(), 0) };
             assert_eq!(Position::from_stored(&position.to_stored(&[], 1), &[]).emptied, emptied);
         }
@@ -69,7 +71,7 @@ mod tests {
 
     #[test]
     fn it_does_not_cover_records_that_replace_lost_ones() {
-        assert_eq!(EmptiedTarget::RefillUntil(10).truncated(4), EmptiedTarget::RefillUntil(4));
+        assert_eq!(EmptiedTarget::RefillBetween(0, 10).truncated(4), EmptiedTarget::RefillBetween(0, 4));
         assert_eq!(EmptiedTarget::ReportUntil(10).truncated(12), EmptiedTarget::ReportUntil(10));
     }
 }

@@ -4,6 +4,8 @@
 //! not know. Values that were added later are listed there under names that no cluster has, so that workers of an
 //! earlier version can still read the record during a rolling upgrade or after a rollback.
 
+use std::ops::Range;
+
 use super::{Alignment, EmptiedTarget, NoticedLoss, Origin, Position, Sequence};
 use crate::copy::LateRange;
 use crate::state_record::StoredPosition;
@@ -138,7 +140,7 @@ impl StoredPosition {
                 || self.source_offset != self.target_offset
                 || target_end < source_offset
         };
-        let is_refilling = emptied.is_some() && !(1..=self.source_offset).contains(&self.refills_until());
+        let is_refilling = emptied.is_some() && !(1..=self.source_offset).contains(&self.refill().end);
         if is_refilling
             || noticed_loss != NoticedLoss::default()
             || alignment.as_ref().is_some_and(is_unaligned)
@@ -160,25 +162,19 @@ impl StoredPosition {
         self.sequences.iter().find_map(|(name, _)| EmptiedTarget::from_name(name))
     }
 
-    /// The source offset below which the batches that came from the target are copied too.
-    pub fn refills_until(&self) -> i64 {
+    /// The source offsets at which the batches that came from the target are copied too.
+    pub fn refill(&self) -> Range<i64> {
         match self.emptied() {
-            Some(EmptiedTarget::RefillUntil(end) | EmptiedTarget::RefillBetween(_, end)) => end,
-            _ => 0,
+            Some(EmptiedTarget::RefillBetween(from, end)) => from..end,
+            _ => 0..0,
         }
     }
 
-    /// This position with another [`Self::refills_until`].
-    pub fn refilling_until(self, end: i64) -> Self {
-        self.refilling(None, end)
-    }
-
-    /// The same for a target that still has the originals of the batches before `from`.
-    pub fn refilling(mut self, from: Option<i64>, end: i64) -> Self {
-        let refill =
-            from.map_or(EmptiedTarget::RefillUntil(end), |from| EmptiedTarget::RefillBetween(from, end));
+    /// This position with another [`Self::refill`].
+    pub fn refilling(mut self, offsets: Range<i64>) -> Self {
+        let refill = EmptiedTarget::RefillBetween(offsets.start, offsets.end);
         self.sequences.retain(|(name, _)| EmptiedTarget::from_name(name).is_none());
-        self.sequences.extend((end > 0).then(|| (refill.to_name(), 1)));
+        self.sequences.extend((offsets.end > 0).then(|| (refill.to_name(), 1)));
         self
     }
 
@@ -270,7 +266,7 @@ mod tests {
         let aligned = stored(|position| position.alignment = Some(Alignment::default()));
         assert_eq!([40, 29].map(|end| passed(&aligned, end)), [Some((30, 30)), None]);
         assert_eq!(
-            passed(&stored(|position| position.emptied = Some(EmptiedTarget::RefillUntil(11))), 40),
+            passed(&stored(|position| position.emptied = Some(EmptiedTarget::RefillBetween(0, 11))), 40),
             None
         );
     }

@@ -192,8 +192,13 @@ async fn answers(
     let target_ends =
         offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
             .await?;
-    let until =
-        if returned.is_target_standby { EmptiedTarget::RefillUntil } else { EmptiedTarget::ReportUntil };
+    let until = |end| {
+        if returned.is_target_standby {
+            EmptiedTarget::RefillBetween(0, end)
+        } else {
+            EmptiedTarget::ReportUntil(end)
+        }
+    };
 
     let answers = questions.iter().filter_map(|question| {
         let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);

@@ -1,6 +1,7 @@
 //! Offsets of partitions that other workers copy: looked up in what those wrote down at the target.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,8 +59,8 @@ pub struct CopiedPartition {
     pub end: Bound,
     /// First and last source offsets that were not copied, as the ledger has them.
     pub losses: Vec<(i64, i64)>,
-    /// Below this source offset the flow also copied the records that had come from its target.
-    pub refills_until: i64,
+    /// At these source offsets the flow also copied the records that had come from its target.
+    pub refill: Range<i64>,
 }
 
 /// Which copied record is sought near an offset of the target.
@@ -161,7 +162,10 @@ impl PeerOffsets {
                 begin: map.translates_from(),
                 end: map.end(),
                 losses: losses.remove(&name).unwrap_or_default(),
-                refills_until: refills.get(&name).copied().unwrap_or(0).max(position.refills_until()),
+                refill: refills
+                    .get(&name)
+                    .filter(|end| **end > position.refill().end)
+                    .map_or(position.refill(), |end| 0..*end),
                 name,
             });
         }

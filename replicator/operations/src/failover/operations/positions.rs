@@ -82,7 +82,7 @@ impl Steps {
             facts.has_anonymous_copies = !forward.flow.has_producer_id();
             facts.may_have_unsent = has_unsent || was_two_way;
             facts.has_refilled =
-                is_new_cluster || begun.get(&remote).is_some_and(|known| known.refills_until() > 0);
+                is_new_cluster || begun.get(&remote).is_some_and(|known| known.refill().end > 0);
 
             let Some(start) = facts.start() else { continue };
             if facts.is_recreated {
@@ -91,10 +91,9 @@ impl Steps {
                     remote.0, place.0, back.flow.target
                 ));
             }
-            let refills_until = if start.refills {
-                *end
-            } else {
-                begun.get(&remote).filter(is_valid).map_or(0, StoredPosition::refills_until)
+            let refill = match damage.filter(|_| start.refills) {
+                Some(damage) => damage.kept_copies_until.filter(|_| !facts.is_recreated).unwrap_or(0)..*end,
+                None => begun.get(&remote).filter(is_valid).map(StoredPosition::refill).unwrap_or_default(),
             };
             // Without the map of its earlier runs, a group that has yet to read their copies would be moved past them.
             let keeps_map = facts.has_anonymous_copies
@@ -111,10 +110,7 @@ impl Steps {
                 ..position_at(topic.id, start.remote_offset, facts.home_end)
             }
             .replacing(begun.get(&remote))
-            .refilling(
-                damage.and_then(|damage| damage.kept_copies_until).filter(|_| !facts.is_recreated),
-                refills_until,
-            );
+            .refilling(refill);
             // The flow that has reported a shift rests from now on. A complete refill repairs it.
             let shifted = copied
                 .get(place)

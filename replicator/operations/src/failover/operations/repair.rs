@@ -260,7 +260,7 @@ fn unrefilled(state: &State, flow: &str) -> Offsets {
         (Key::Position { source_cluster_id, topic, partition, .. }, Value::Position(position))
             if *source_cluster_id == source_id =>
         {
-            Some(((topic.clone(), *partition), position.refills_until() - position.source_offset))
+            Some(((topic.clone(), *partition), position.refill().end - position.source_offset))
         }
         _ => None,
     });

@@ -43,7 +43,7 @@ pub(super) async fn account(
             (*start..*end, copied_until, opened.is_unplanned);
         facts.is_damaged = repair.is_some_and(|repair| repair.damage(&place).is_some());
         facts.sent = sent.map(|at| Point::new(at.source_offset, at.target_offset));
-        facts.refills_until = sent.map_or(0, |at| at.refills_until());
+        facts.refills_until = sent.map_or(0, |at| at.refill().end);
         facts.received = received.map(|at| Point::new(at.target_offset, at.source_offset));
         facts.is_receiving = opposite.as_ref().is_some_and(|flow| !flow.paused);
         facts.has_anonymous_copies = opposite.as_ref().is_some_and(|flow| !flow.has_producer_id());
@@ -63,7 +63,7 @@ pub(super) async fn account(
         };
         ended_refills.extend(
             sent.zip(facts.interrupted_refill())
-                .map(|(at, _)| (place.clone(), at.clone().refilling_until(at.source_offset))),
+                .map(|(at, _)| (place.clone(), at.clone().refilling(at.refill().start..at.source_offset))),
         );
         found.insert(place, facts.stretches(kept_until));
     }

@@ -58,8 +58,8 @@ pub(super) struct Log {
     reader: PartitionReader,
     leader: Leader,
     left_out: Arc<BTreeSet<i64>>,
-    /// No producer is left out below this offset.
-    complete_until: i64,
+    /// No producer is left out at these offsets.
+    complete_at: Range<i64>,
     /// It has the batches that would be left out for their producer, and no others.
     is_inverted: bool,
     /// With record rules: the copies have the times of their producers, and not those of the log.
@@ -89,15 +89,15 @@ impl Log {
             reader,
             leader,
             left_out,
-            complete_until: 0,
+            complete_at: 0..0,
             is_inverted: false,
             has_producer_times: false,
         }))
     }
 
-    /// Includes the records of every producer below an offset.
-    pub(super) fn complete_until(self, offset: i64) -> Self {
-        Self { complete_until: offset, ..self }
+    /// Includes the records of every producer at these offsets.
+    pub(super) fn complete_at(self, offsets: Range<i64>) -> Self {
+        Self { complete_at: offsets, ..self }
     }
 
     /// The records that this log leaves out because of their producer.
@@ -226,7 +226,7 @@ impl Reading<'_> {
                         LogError::Unreadable { topic, partition, offset, source }
                     };
                     let is_of_other = self.log.left_out.contains(&header.producer_id)
-                        && header.next_offset() > self.log.complete_until;
+                        && !self.log.complete_at.contains(&header.last_offset());
                     let is_left_out = aborted.covers(&batch).map_err(unreadable)?
                         || header.attributes.is_control()
                         || is_of_other != self.log.is_inverted;

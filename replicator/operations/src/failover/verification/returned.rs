@@ -29,7 +29,7 @@ pub(super) async fn look_for(
     let are_rules_known = rules_back.is_some();
     let record_rules = rules_back.unwrap_or_default();
     let source = logs.source.clone().only_left_out().without_schema_ids(&record_rules);
-    let target = logs.target.clone().complete_until(i64::MAX).with_record_rules(record_rules, false);
+    let target = logs.target.clone().complete_at(0..i64::MAX).with_record_rules(record_rules, false);
     let ignores_times = work.sides.settings(&copied.name.topic).has_append_times;
     let rules = Rules { ignores_times, ..logs.rules.clone() };
 

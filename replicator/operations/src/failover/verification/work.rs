@@ -62,7 +62,7 @@ impl Work<'_> {
         // After a move, the last value of a key may have been written at either cluster.
         let is_whole = sides.have_clients_moved && sides.settings(&name.topic).is_compacted;
         let Some(source) =
-            source.map(|log| log.complete_until(if is_whole { i64::MAX } else { copied.refills_until }))
+            source.map(|log| log.complete_at(if is_whole { 0..i64::MAX } else { copied.refill.clone() }))
         else {
             return Ok(Opened::NotComparable("the source no longer has the topic"));
         };
@@ -78,7 +78,7 @@ impl Work<'_> {
         }
         // The source's anonymous copies include those of the records that a third cluster has sent to the target.
         let copied_back_until = if sides.has_anonymous_copies() { copied.begin.target } else { 0 };
-        let target = target.complete_until(if is_whole { i64::MAX } else { copied_back_until });
+        let target = target.complete_at(0..if is_whole { i64::MAX } else { copied_back_until });
         Ok(Opened::Both(Logs { source, target: target.without_schema_ids(&record_rules), rules }))
     }
 }
