@@ -5,6 +5,7 @@ use super::partition::PartitionReplicator;
 use super::position::{TargetEnd, Truncation, TruncationKind};
 use super::state::{PartitionState, Side};
 use super::state_name::StateName;
+use super::target_loss::{Suspicion, TargetSurvey};
 use crate::rewrite::{LeftOut, Poison};
 
 /// Whether a partition continues after a loss.
@@ -68,7 +69,8 @@ pub enum LossAction {
     ReportStop(&'static str),
     /// Warn that up to so many records may reach the target twice.
     ReportRepeats(u64),
-    /// Warn that the target lost these source offsets, which are copied again.
+    /// Warn that the target lost these source offsets, which are copied again. It may have lost records of its own too, so ask both
+    /// clusters for [`LossRules::on_target_survey`].
     ReportCopiedAgain { first_offset: i64, last_offset: i64 },
     /// The answer contradicts the rejection, so the broker that gave it is probably not the leader any more.
     RefreshMetadata,
@@ -240,9 +242,22 @@ impl LossRules<'_> {
         actions
     }
 
+    /// Both clusters have answered whether the remote partition has lost records that came from it.
+    pub fn on_target_survey(&mut self, suspicion: Suspicion, survey: &TargetSurvey) -> Vec<LossAction> {
+        let Some(loss) = survey.loss(suspicion, self.replicator.position()) else { return Vec::new() };
+        self.replicator.set_emptied_target(Some(loss.emptied));
+        let mut actions = match loss.first_lost {
+            Some(log_start) if suspicion == Suspicion::Empty => self.on_emptied_target(log_start),
+            Some(offset) => self.on_lost_originals(offset),
+            None => Vec::new(),
+        };
+        actions.push(LossAction::StorePosition);
+        actions
+    }
+
     /// The remote partition has lost its own records before anything was copied to it, so its end shows no loss. The partition has
     /// dropped their copies at the source, whose log begins at `log_start`, and reads those again.
-    pub fn on_emptied_target(&mut self, log_start: i64) -> Vec<LossAction> {
+    fn on_emptied_target(&mut self, log_start: i64) -> Vec<LossAction> {
         let position = self.replicator.position();
         let accounted = self.ledger.losses().map(|loss| loss.last_offset + 1);
         let from = accounted.fold(log_start.max(self.replicator.map().begin().source), i64::max);
@@ -256,7 +271,7 @@ impl LossRules<'_> {
     }
 
     /// A truncated remote partition has also lost records of its own, whose copies begin at this offset of the source.
-    pub fn on_lost_originals(&mut self, offset: i64) -> Vec<LossAction> {
+    fn on_lost_originals(&mut self, offset: i64) -> Vec<LossAction> {
         let is_passed = offset < self.replicator.position().source_offset;
         if is_passed && !self.replicator.state().is_stopped() { self.reset(offset) } else { Vec::new() }
     }

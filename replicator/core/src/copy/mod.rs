@@ -28,6 +28,8 @@ mod acknowledgement_pace;
 mod ledger;
 // The reaction to lost and refused records.
 mod losses;
+// Records that came from the target and are no longer there.
+mod target_loss;
 // When positions are written to the state topic.
 mod publishing;
 // How the machines of a shard reach its partitions.
@@ -86,6 +88,7 @@ pub use slot::PartitionSlot;
 pub use start::{ProducerIdLost, Restored, StartStep, StartUp};
 pub use state::{PartitionState, Side};
 pub use state_name::StateName;
+pub use target_loss::{Suspicion, TargetSurvey};
 pub use transaction::{
     BlockedIds, FailedCommits, TransactionConditions, TransactionCycle, TransactionEffect, TransactionEvent,
     TransactionPacing, TransactionRequest, TransactionalId,

@@ -1,12 +1,11 @@
 //! Remote partitions that are found empty or truncated. The source may hold records that came from them, which the flow would drop as if
-//! they were still there. So such a partition fetches nothing until its position has the right [`EmptiedTarget`].
+//! they were still there. So such a partition fetches nothing until the core has judged a [`TargetSurvey`].
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::{Cluster, IsolationLevel, ListOffsetsAt};
-use strait_replicator_core::copy::{EmptiedTarget, Loss, StateName};
+use strait_replicator_core::copy::{Loss, StateName, Suspicion, TargetSurvey};
 use strait_replicator_core::group::{ByPartition, Translated};
 
 use super::{CopyTask, Event};
@@ -24,53 +23,32 @@ type Place = (String, i32);
 /// One question is in flight at a time, for all partitions that wait.
 #[derive(Default)]
 pub(super) struct EmptyTargets {
-    waiting: BTreeSet<usize>,
-    asking: BTreeSet<usize>,
-    /// Those of them that have lost at most their last records.
-    kept_ends: BTreeMap<usize, KeptEnd>,
+    waiting: BTreeMap<usize, Suspicion>,
+    asking: BTreeMap<usize, Suspicion>,
     retry_at_ms: u64,
 }
 
-/// By partition. One whose ends could not be read is missing.
-pub(super) type Answers = BTreeMap<usize, Option<(EmptiedTarget, Lost)>>;
-
-/// Which of the records that came from a remote partition it no longer has.
-pub(super) enum Lost {
-    /// All in the source's log, which starts at this offset.
-    All(i64),
-    /// Those at these offsets of the source.
-    Tail(Range<i64>),
-}
-
-#[derive(Clone, Copy)]
-struct KeptEnd {
-    offset: i64,
-    /// The flow has found that its own copies behind this offset are lost.
-    is_truncated: bool,
-}
+/// By partition; `None` if no record has come from its target. One whose ends could not be read is missing.
+pub(super) type Answers = BTreeMap<usize, Option<TargetSurvey>>;
 
 struct Question {
     index: usize,
     source: Place,
     target: Place,
-    /// Only the flow writes to such a partition, and it may have begun to pad it.
-    keeps_offsets: bool,
-    kept_end: Option<KeptEnd>,
+    kept_end: Option<i64>,
 }
 
 impl CopyTask {
-    pub(super) fn on_empty_target(&mut self, index: usize) {
-        self.with_partition(index, |copied| (copied.has_empty_target, copied.has_seen_target) = (true, true));
-        self.empty_targets.waiting.insert(index);
-        self.empty_targets.kept_ends.remove(&index);
+    pub(super) fn suspect_target(&mut self, index: usize, suspicion: Suspicion) {
+        // An empty log has raised its own suspicion.
+        if suspicion.kept_end().is_none_or(|end| end > 0) {
+            self.with_partition(index, |copied| {
+                (copied.suspicion, copied.has_seen_target) = (Some(suspicion), true)
+            });
+            self.empty_targets.waiting.insert(index, suspicion);
+        }
     }
 
-    /// The partition is about to copy again what its remote partition has lost behind `kept_end`.
-    pub(super) fn on_truncated_target(&mut self, index: usize, kept_end: i64) {
-        self.ask_about_tail(index, KeptEnd { offset: kept_end, is_truncated: true });
-    }
-
-    /// A cluster that was restored together with its state topic agrees with the flow's position, and still lacks its own later records.
     pub(super) fn on_first_target_end(&mut self, index: usize, log_end: i64) {
         let Some(copied) = self.copied[index].as_mut() else { return };
         let position = copied.replicator.position();
@@ -79,38 +57,32 @@ impl CopyTask {
             && !is_refilling
             && self.context.live.borrow().has_role
         {
-            self.ask_about_tail(index, KeptEnd { offset: log_end, is_truncated: false });
-        }
-    }
-
-    fn ask_about_tail(&mut self, index: usize, end: KeptEnd) {
-        if end.offset > 0 {
-            self.on_empty_target(index);
-            self.empty_targets.kept_ends.insert(index, end);
+            self.suspect_target(index, Suspicion::Restored(log_end));
         }
     }
 
     pub(super) fn ask_about_empty_targets(&mut self) {
-        let EmptyTargets { waiting, asking, retry_at_ms, .. } = &self.empty_targets;
+        let EmptyTargets { waiting, asking, retry_at_ms } = &self.empty_targets;
         if waiting.is_empty() || !asking.is_empty() || self.now_ms() < *retry_at_ms {
             return;
         }
-        let questions = std::mem::take(&mut self.empty_targets.waiting).into_iter().filter_map(|index| {
+        let mut asking = std::mem::take(&mut self.empty_targets.waiting);
+        asking.retain(|index, _| self.copied[*index].is_some());
+        let questions = asking.iter().filter_map(|(&index, suspicion)| {
             let copied = self.copied[index].as_ref()?;
             let (name, remote_topic) = (&copied.assignment.name, copied.assignment.target.topic.clone());
             Some(Question {
                 index,
                 source: (name.topic.clone(), name.partition),
                 target: (remote_topic, name.partition),
-                keeps_offsets: copied.replicator.position().alignment.is_some(),
-                kept_end: self.empty_targets.kept_ends.get(&index).copied(),
+                kept_end: suspicion.kept_end(),
             })
         });
         let questions = Vec::from_iter(questions);
         if questions.is_empty() {
             return;
         }
-        self.empty_targets.asking = questions.iter().map(|question| question.index).collect();
+        self.empty_targets.asking = asking;
         let (provenance, flow) = (self.context.provenance.clone(), self.context.flow.clone());
         let (source, target) = (self.context.source.clone(), self.context.target.clone());
         self.events.push(Box::pin(async move {
@@ -127,31 +99,16 @@ impl CopyTask {
 
     pub(super) fn on_empty_targets(&mut self, answers: Result<Answers, String>) {
         let mut answers = answers.inspect_err(|error| self.report(error)).unwrap_or_default();
-        for index in std::mem::take(&mut self.empty_targets.asking) {
-            let Some(emptied) = answers.remove(&index) else {
-                self.empty_targets.waiting.insert(index);
+        for (index, suspicion) in std::mem::take(&mut self.empty_targets.asking) {
+            let Some(survey) = answers.remove(&index) else {
+                self.empty_targets.waiting.entry(index).or_insert(suspicion);
                 self.empty_targets.retry_at_ms = self.now_ms() + RETRY_INTERVAL_MS;
                 continue;
             };
             let Some(copied) = self.copied[index].as_mut() else { continue };
-            copied.has_empty_target = self.empty_targets.waiting.contains(&index);
-            let is_truncated = self.empty_targets.kept_ends.get(&index).is_some_and(|end| end.is_truncated);
-            let position = copied.replicator.position();
-            let emptied = emptied.filter(|(emptied, lost)| match lost {
-                Lost::All(_) => Some(*emptied) != position.emptied,
-                // The map of the opposite flow does not show what an earlier refill has brought.
-                Lost::Tail(offsets) => is_truncated || offsets.end > position.source_offset,
-            });
-            if let Some((emptied, lost)) = emptied {
-                copied.replicator.set_emptied_target(Some(emptied));
-                self.apply_loss_rules(index, |rules| match lost {
-                    Lost::All(log_start) => rules.on_emptied_target(log_start),
-                    Lost::Tail(offsets) if is_truncated && !offsets.is_empty() => {
-                        rules.on_lost_originals(offsets.start)
-                    }
-                    Lost::Tail(_) => Vec::new(),
-                });
-                self.publisher.store_position(index, &mut self.copied);
+            copied.suspicion = self.empty_targets.waiting.get(&index).copied();
+            if let Some(survey) = survey {
+                self.apply_loss_rules(index, |rules| rules.on_target_survey(suspicion, &survey));
             }
             self.touch(index);
         }
@@ -169,7 +126,6 @@ impl CopyTask {
     }
 }
 
-/// The target is asked after the source, because it may still have a record that has reached the source since it was seen empty.
 async fn answers(
     source: &Cluster,
     target: &Cluster,
@@ -185,53 +141,37 @@ async fn answers(
         offsets(source, "source", ListOffsetsAt::Earliest, at_source()),
         offsets(source, "source", ListOffsetsAt::Latest, at_source())
     )?;
-    let lost_tails =
-        lost_tails(source, opposite_flow, questions.iter().filter(|_| returned.is_target_standby).collect())
-            .await
-            .map_err(|error| format!("source: {error}"))?;
+    let opposite_maps = opposite_maps(
+        source,
+        opposite_flow,
+        questions.iter().filter(|_| returned.is_target_standby).collect(),
+    )
+    .await
+    .map_err(|error| format!("source: {error}"))?;
     let target_ends =
         offsets(target, "target", ListOffsetsAt::Latest, questions.iter().map(|question| &question.target))
             .await?;
-    let until = |end| {
-        if returned.is_target_standby {
-            EmptiedTarget::RefillBetween(0, end)
-        } else {
-            EmptiedTarget::ReportUntil(end)
-        }
-    };
-
     let answers = questions.iter().filter_map(|question| {
-        let (start, end) = (*source_starts.get(&question.source)?, *source_ends.get(&question.source)?);
-        if let Some(kept) = question.kept_end {
-            // If the target is growing, the opposite flow may have copied records that came after this end.
-            let is_still_end = *target_ends.get(&question.target)? == kept.offset;
-            let lost = lost_tails.get(&question.index).filter(|_| kept.is_truncated || is_still_end).map(
-                |&(first, end)| {
-                    (
-                        EmptiedTarget::RefillBetween(first.unwrap_or(0), end),
-                        Lost::Tail(first.map_or(end, |first| first.max(start))..end),
-                    )
-                },
-            );
-            return Some((question.index, lost));
-        }
-        let is_empty = question.keeps_offsets || *target_ends.get(&question.target)? == 0;
-        Some((question.index, (is_empty && end > 0).then(|| (until(end), Lost::All(start)))))
+        let mut survey = TargetSurvey::default();
+        survey.source_log = *source_starts.get(&question.source)?..*source_ends.get(&question.source)?;
+        survey.target_end = *target_ends.get(&question.target)?;
+        survey.is_standby = returned.is_target_standby;
+        survey.opposite_map = opposite_maps.get(&question.index).copied();
+        Some((question.index, Some(survey)))
     });
     Ok(answers.chain(others.iter().map(|question| (question.index, None))).collect())
 }
 
-/// Where the records begin and end at the source that the opposite flow has copied from behind each kept end. The beginning is `None` if
-/// the loss reaches back before that flow's map.
-async fn lost_tails(
+/// See [`TargetSurvey::opposite_map`].
+async fn opposite_maps(
     source: &Cluster,
     opposite_flow: &str,
     questions: Vec<&Question>,
-) -> Result<BTreeMap<usize, (Option<i64>, i64)>, StateError> {
+) -> Result<BTreeMap<usize, (Translated, i64)>, StateError> {
     let mut asked = ByPartition::<Vec<i64>>::new();
     for Question { target: (topic, partition), kept_end, .. } in &questions {
         if let Some(kept_end) = kept_end {
-            asked.entry(topic.clone()).or_default().insert(*partition, vec![kept_end.offset, i64::MAX]);
+            asked.entry(topic.clone()).or_default().insert(*partition, vec![*kept_end, i64::MAX]);
         }
     }
     if asked.is_empty() {
@@ -241,14 +181,7 @@ async fn lost_tails(
     let mut answers = map.translate(Direction::ToTarget, &asked).await?;
     let lost = questions.into_iter().filter_map(|Question { index, target: (topic, partition), .. }| {
         let answers = answers.get_mut(topic)?.get_mut(partition)?;
-        let (first, end) = (answers.next()?, answers.next()?.offset()?);
-        // A map begins behind this flow's own copies, so all its records follow the ones that are copied again.
-        let first = if first == Translated::NoMapping {
-            None
-        } else {
-            Some(first.exact().filter(|first| *first < end)?)
-        };
-        Some((*index, (first, end)))
+        Some((*index, (answers.next()?, answers.next()?.offset()?)))
     });
     Ok(lost.collect())
 }

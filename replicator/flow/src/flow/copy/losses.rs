@@ -3,7 +3,7 @@
 use strait_client::{BrokerError, ClientError, Cluster, IsolationLevel, ListOffsetsAt};
 use strait_replicator_core::copy::{
     AtTarget, EpochEnd, Identities, LossAction, LossPolicy, LossRules, PartitionState, Policies,
-    RefusalPolicy, RejectedFetch,
+    RefusalPolicy, RejectedFetch, Suspicion,
 };
 use strait_replicator_core::rewrite::Poison;
 use strait_wire::batch::DecompressionLimit;
@@ -97,7 +97,7 @@ impl CopyTask {
                     to = last_offset,
                     "the target lost records that were already copied, so Strait copies them again"
                 );
-                self.on_truncated_target(index, copied.replicator.position().target_offset);
+                self.suspect_target(index, Suspicion::Truncated(copied.replicator.position().target_offset));
             }
             LossAction::RefreshMetadata => self.context.refresh.notify_one(),
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use strait_replicator_core::coalesce::CoalesceRules;
 use strait_replicator_core::copy::{
     BatchProducer, FetchPosition, Intake, PartitionReplicator, PartitionState, PendingDeletions, Position,
-    Settings, SourceLog, StateName, TransactionUse, WriteRules,
+    Settings, SourceLog, StateName, Suspicion, TransactionUse, WriteRules,
 };
 use strait_replicator_core::distance::{Budget, Range, ReadAhead};
 use strait_replicator_core::rewrite::{Editor, RewriteRules, Rewriter, Timestamps};
@@ -59,8 +59,8 @@ pub(in crate::flow) struct CopiedPartition {
     pub(super) stalled_at: Option<i64>,
     /// Something is being asked about it before it can be fetched again.
     pub(in crate::flow) is_asking: bool,
-    /// The remote partition was found empty, and it is not known yet whether it has lost records of its own.
-    pub(super) has_empty_target: bool,
+    /// It is not known yet whether the remote partition has lost records of its own.
+    pub(super) suspicion: Option<Suspicion>,
     /// The end of the remote partition has been read since the partition was assigned.
     pub(super) has_seen_target: bool,
     pub(super) awaited: Option<Awaited>,
@@ -147,7 +147,7 @@ impl CopiedPartition {
             is_listed_behind: false,
             stalled_at: None,
             is_asking: false,
-            has_empty_target: false,
+            suspicion: None,
             has_seen_target: false,
             awaited: None,
             deletions: PendingDeletions::default(),
@@ -210,7 +210,7 @@ impl CopiedPartition {
     pub(super) fn session_offset(&self) -> Option<i64> {
         self.replicator
             .fetch_offset()
-            .filter(|_| !self.is_asking && !self.has_empty_target && self.ranges.is_none())
+            .filter(|_| !self.is_asking && self.suspicion.is_none() && self.ranges.is_none())
     }
 
     pub(super) fn ranges(&mut self) -> Option<&mut ReadAhead<PartitionData>> {

@@ -8,7 +8,7 @@ mod beyond_position;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use strait_replicator_core::copy::{PartitionState, TargetEnd};
+use strait_replicator_core::copy::{PartitionState, Suspicion, TargetEnd};
 use strait_wire::error_code::ErrorCode;
 use tracing::{debug, error, warn};
 
@@ -183,7 +183,7 @@ impl CopyTask {
             );
         }
         if is_empty {
-            self.on_empty_target(index);
+            self.suspect_target(index, Suspicion::Empty);
         } else if !is_stopped {
             self.on_first_target_end(index, end.log_end);
         }
