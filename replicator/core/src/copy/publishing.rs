@@ -139,7 +139,10 @@ impl PositionPublisher {
             return None;
         }
         self.is_due = false;
-        let (positions, unstored) = (self.changed_positions(partitions), std::mem::take(&mut self.waiting));
+        let (positions, mut unstored) =
+            (self.changed_positions(partitions), std::mem::take(&mut self.waiting));
+        self.waiting.jumped =
+            unstored.jumped.extract_if(.., |index| partitions[*index].awaits_refill()).collect();
         let (ledger, removals) = (unstored.ledger.clone(), unstored.removals.clone());
         let indexes = positions.iter().map(|stored| stored.index).collect();
         self.writer = Writer::Publication { positions: indexes, unstored };
@@ -158,10 +161,12 @@ impl PositionPublisher {
         if !std::mem::take(&mut self.has_changes) {
             return Vec::new();
         }
-        let changed = partitions.iter_mut().enumerate().filter_map(|(index, slot)| {
-            let (position, chunks) = slot.replicator_mut()?.take_changed_position()?;
-            Some(PositionToStore { index, position, chunks })
-        });
+        let changed = partitions.iter_mut().enumerate().filter(|(_, slot)| !slot.awaits_refill()).filter_map(
+            |(index, slot)| {
+                let (position, chunks) = slot.replicator_mut()?.take_changed_position()?;
+                Some(PositionToStore { index, position, chunks })
+            },
+        );
         changed.collect()
     }
 

@@ -11,6 +11,12 @@ pub trait PartitionSlot {
 
     /// Whether records are queued, or known to be at the source and not fetched yet.
     fn is_behind(&self) -> bool;
+
+    /// Whether the position has moved back after a truncation of the target, and may still need a refill. A restart from it would not
+    /// find the truncation again, so it is not stored yet.
+    fn awaits_refill(&self) -> bool {
+        false
+    }
 }
 
 impl<P: PartitionSlot> PartitionSlot for Option<P> {
@@ -24,5 +30,9 @@ impl<P: PartitionSlot> PartitionSlot for Option<P> {
 
     fn is_behind(&self) -> bool {
         self.as_ref().is_some_and(P::is_behind)
+    }
+
+    fn awaits_refill(&self) -> bool {
+        self.as_ref().is_some_and(P::awaits_refill)
     }
 }

@@ -77,3 +77,33 @@ fn the_last_write_repeats_one_that_is_still_on_its_way() {
     publisher.poll(&mut partitions);
     assert_eq!(offsets(&publisher.poll_last(&mut partitions)), [(1, 110)]);
 }
+
+#[test]
+fn a_position_that_may_need_a_refill_is_neither_stored_nor_released() {
+    struct Slot {
+        replicator: PartitionReplicator,
+        awaits_refill: bool,
+    }
+    impl PartitionSlot for Slot {
+        fn replicator(&self) -> Option<&PartitionReplicator> {
+            Some(&self.replicator)
+        }
+        fn replicator_mut(&mut self) -> Option<&mut PartitionReplicator> {
+            Some(&mut self.replicator)
+        }
+        fn is_behind(&self) -> bool {
+            false
+        }
+        fn awaits_refill(&self) -> bool {
+            self.awaits_refill
+        }
+    }
+    let mut publisher = PositionPublisher::default();
+    let mut partitions = [Slot { replicator: running(100, 100), awaits_refill: true }];
+    for (stored, released) in [(vec![], vec![]), (vec![(0, 100)], vec![0])] {
+        publisher.store_position(0, &mut partitions);
+        assert_eq!(offsets(&publisher.poll(&mut partitions).expect("due")), stored);
+        assert_eq!(publisher.on_written(WRITTEN, &mut partitions), AfterWrite::Continue(released));
+        partitions[0].awaits_refill = false;
+    }
+}

@@ -107,6 +107,9 @@ impl CopyTask {
             };
             let Some(copied) = self.copied[index].as_mut() else { continue };
             copied.suspicion = self.empty_targets.waiting.get(&index).copied();
+            if copied.replicator.awaits_stored_position() {
+                self.publisher.store_position(index, &mut self.copied);
+            }
             if let Some(survey) = survey {
                 self.apply_loss_rules(index, |rules| rules.on_target_survey(suspicion, &survey));
             }

@@ -77,7 +77,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use strait_client::{ClientError, Cluster, Connection, ConnectionError};
 use strait_replicator_core::copy::{
     Abilities, FailedCommits, Identities, PartitionReplicator, PartitionSlot, Position, PositionPublisher,
-    Route, Settings, Side, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
+    Route, Settings, Side, Suspicion, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
 use strait_replicator_core::shares::Shard;
@@ -647,6 +647,10 @@ impl PartitionSlot for CopiedPartition {
 
     fn is_behind(&self) -> bool {
         self.replicator.has_unsent_records(self.source.end)
+    }
+
+    fn awaits_refill(&self) -> bool {
+        matches!(self.suspicion, Some(Suspicion::Truncated(_)))
     }
 }
 
