@@ -85,7 +85,7 @@ impl Alignment {
     /// Adds the offsets that name different records on the two clusters because of the `late` ranges of the opposite direction.
     pub(super) fn add_reversed(&mut self, late: &[LateRange]) {
         let reversed = late.iter().map(|range| LateRange {
-            first_offset: range.first_offset + range.shift.min(0),
+            first_offset: (range.first_offset + range.shift.min(0)).max(0),
             last_offset: range.last_offset + range.shift.max(0),
             shift: -range.shift,
         });
