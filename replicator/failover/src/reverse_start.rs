@@ -37,6 +37,10 @@ pub struct PartitionFacts {
     pub has_anonymous_copies: bool,
     /// If the reverse flow has run since home was emptied, it has noticed that and copied every record.
     pub has_refilled: bool,
+    /// The reverse flow was already copying this topic when the operation began, and has checked its position against home itself.
+    pub was_copying: bool,
+    /// The remote offset up to which that flow has refilled home, if it began at or before the first lost record.
+    pub refilled_until: Option<i64>,
     /// The remote cluster may have accepted records of its own before the move, which the reverse flow has not copied.
     pub may_have_unsent: bool,
 }
@@ -65,7 +69,9 @@ impl PartitionFacts {
                 self.returned.filter(|returned| (lost.home + 1..=self.home_end).contains(&returned.home));
             let repeated = behind_damage.map_or(0, |returned| returned.home - lost.home);
             let remote_offset = if self.is_recreated { 0 } else { lost.remote };
-            let is_complete = copied.home == 0 || self.has_refilled && lost.home == 0;
+            let is_complete = copied.home == 0
+                || self.has_refilled && lost.home == 0
+                || self.was_copying && self.refilled_until >= Some(copied.remote);
             return (repeated == 0 || !is_complete).then_some(Start {
                 remote_offset,
                 refills: true,
@@ -87,6 +93,8 @@ impl PartitionFacts {
         let earliest = behind_unsent.or(self.has_anonymous_copies.then_some(switched_at));
         match self.returned {
             Some(returned) => earliest.filter(|offset| returned.remote < *offset).map(at),
+            // Home has lost the position. It may have kept copies, which only the flow can count off.
+            None if self.was_copying && earliest.is_none() && !self.keeps_offsets => None,
             // The flow then begins as it does in any new partition, and leaves the copies out by their producer id.
             None if self.may_have_unsent && earliest.is_none() && !self.keeps_offsets => None,
             None => Some(at(earliest.unwrap_or(switched_at.min(copied.remote)))),
@@ -112,7 +120,19 @@ mod tests {
         let anonymous = PartitionFacts { has_anonymous_copies: true, ..moved };
         let equal = PartitionFacts { keeps_offsets: true, remote_start: Some(0), ..moved };
         let emptied = PartitionFacts { lost: point(0, 3), home_end: 2, ..moved };
+        let refilled = PartitionFacts {
+            lost: point(12, 12),
+            returned: point(26, 30),
+            was_copying: true,
+            refilled_until: Some(20),
+            ..moved
+        };
         let cases = [
+            (refilled, None),
+            (PartitionFacts { was_copying: false, ..refilled }, refill(12, 14)),
+            (PartitionFacts { refilled_until: Some(15), ..refilled }, refill(12, 14)),
+            (PartitionFacts { home_end: 12, ..refilled }, refill(12, 0)),
+            (PartitionFacts { was_copying: true, ..moved }, None),
             (moved, at(20)),
             (PartitionFacts { returned: point(5, 5), ..moved }, None),
             (PartitionFacts { may_have_unsent: true, ..moved }, None),

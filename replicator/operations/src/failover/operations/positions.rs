@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strait_client::IsolationLevel;
-use strait_failover::operation::Direction;
+use strait_failover::operation::{Direction, Side, Step};
 use strait_failover::report::Findings;
 use strait_failover::reverse_start::{PartitionFacts, Point};
 use strait_failover::way_back::WayBack;
@@ -15,6 +15,7 @@ use super::outcome::NotDone;
 use super::progress::{Offsets, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle::compacted_topics;
 use super::steps::Steps;
+use super::waiting::last_finished;
 
 impl Steps {
     /// Gives the reverse flow its first positions: where the copy ended, or where the source has to be refilled.
@@ -44,6 +45,10 @@ impl Steps {
             Vec::from_iter(remote_ends.keys().filter(|(topic, _)| back.flow.keeps_offsets(topic)).cloned());
         let has_unsent = self.context.control.role(&flow).has_unsent;
         let was_two_way = self.was_two_way()?;
+        let was_copying = self.asked.reverse_ran
+            && self.asked.kind.leaves() == Side::Target
+            && last_finished(&self.context, &self.id)
+                .is_some_and(|last| last.operation.planned_steps().contains(&Step::RunReverse));
         // Records that an earlier failover left unsent must not be passed without an entry in the ledger.
         let remote_starts = match kept.is_empty() || has_unsent {
             true => Offsets::new(),
@@ -84,6 +89,14 @@ impl Steps {
             facts.has_refilled =
                 is_new_cluster || begun.get(&remote).is_some_and(|known| known.refill().end > 0);
 
+            facts.was_copying = was_copying;
+            let earlier_refill =
+                begun.get(&remote).filter(is_valid).map(StoredPosition::refill).unwrap_or_default();
+            facts.refilled_until = damage
+                .filter(|damage| {
+                    earlier_refill.start <= damage.kept_copies_until.unwrap_or(damage.refill_from)
+                })
+                .map(|_| earlier_refill.end);
             let Some(start) = facts.start() else { continue };
             if facts.is_recreated {
                 findings.note_gap(format!(
@@ -93,7 +106,7 @@ impl Steps {
             }
             let refill = match damage.filter(|_| start.refills) {
                 Some(damage) => damage.kept_copies_until.filter(|_| !facts.is_recreated).unwrap_or(0)..*end,
-                None => begun.get(&remote).filter(is_valid).map(StoredPosition::refill).unwrap_or_default(),
+                None => earlier_refill,
             };
             // Without the map of its earlier runs, a group that has yet to read their copies would be moved past them.
             let keeps_map = facts.has_anonymous_copies
