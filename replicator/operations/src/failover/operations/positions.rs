@@ -13,6 +13,7 @@ use strait_wire::ids::Uuid;
 
 use super::outcome::NotDone;
 use super::progress::{Offsets, equal_offsets, named, places_of, position_at, starts_at};
+use super::settle;
 use super::settle::compacted_topics;
 use super::steps::Steps;
 use super::waiting::last_finished;
@@ -144,6 +145,17 @@ impl Steps {
                     .map(|(place, damage)| (place, damage.lost_from)),
             );
             self.rewind_groups_at_source(&intact_until, findings).await?;
+        }
+        if has_unsent {
+            let first_positions =
+                records.iter().filter(|(place, at)| at.refill().is_empty() && !begun.contains_key(place));
+            settle::record_passed(
+                self,
+                &back,
+                &first_positions.map(|(place, at)| (place.clone(), at.source_offset)).collect(),
+                findings,
+            )
+            .await?;
         }
         back.store_positions(records).await?;
         match repair {

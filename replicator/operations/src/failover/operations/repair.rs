@@ -18,7 +18,7 @@ use super::deleted_topics;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_source_id, position_at, read_each};
 use super::steps::Steps;
-use super::waiting::last_count;
+use super::waiting::counted;
 use crate::control::Document;
 use crate::failover::FailoverContext;
 
@@ -231,8 +231,7 @@ impl Steps {
         }
         leg.write_state(written, &removed).await?;
         // These positions pass the unsent records, also if a failover has left nobody the choice.
-        let unsent =
-            last_count(&self.context, &self.id).and_then(|report| report.findings.unsent).unwrap_or_default();
+        let unsent = counted(&self.context, &self.id);
         let mut passed = Vec::from_iter(
             unsent.into_iter().map(|one| ((one.topic, one.partition), one.first_offset, one.last_offset)),
         );

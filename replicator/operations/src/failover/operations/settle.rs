@@ -14,7 +14,7 @@ use super::outcome::{Done, NotDone, Tried, changed, unchanged};
 use super::progress::{Leg, Offsets, Place, places_of, read_each, read_from};
 use super::resumption::pass_returned;
 use super::steps::Steps;
-use super::waiting::Waiting;
+use super::waiting::{Waiting, counted};
 use crate::failover::pair::SWITCH_POINT;
 
 /// The most ranges that a replay leaves out because their keys have newer values. Each is an entry of the ledger.
@@ -109,6 +109,26 @@ pub(super) async fn record_dropped(steps: &Steps, findings: &Findings) -> Result
         _ => return Ok(()),
     };
     skip(leg, ranges).await
+}
+
+/// Enters the unsent records into the ledger that lie before a flow's first positions. With equal offsets it cannot begin earlier.
+pub(super) async fn record_passed(
+    steps: &Steps,
+    leg: &Leg,
+    first_positions: &Offsets,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    let id = leg.flow.id();
+    let mut passed = ranges_of(&counted(&steps.context, &id));
+    passed.retain(|(place, _, last)| first_positions.get(place) > Some(last));
+    if passed.is_empty() {
+        return Ok(());
+    }
+    findings.note(format!(
+        "some records from before an earlier failover stay at {} only; `strait flow losses {id}` lists them",
+        leg.flow.source
+    ));
+    skip(leg, passed).await
 }
 
 /// Whether `--unsent` may make the flow skip some of these records.

@@ -15,6 +15,8 @@ use super::outcome::NotDone;
 use super::progress::{Leg, remote_set};
 use super::steps::Steps;
 
+use super::findings;
+use crate::control::OPERATION;
 use crate::failover::FailoverContext;
 use crate::failover::reports::REPORT;
 use crate::failover::way_back::narrowed;
@@ -93,6 +95,14 @@ pub(super) async fn of_other_topics(steps: &Steps, leg: &Leg) -> Result<Vec<Unse
 /// The report of a reverse, if that was the last operation of the flow to finish.
 pub(super) fn last_count(context: &FailoverContext, flow: &str) -> Option<Report> {
     last_finished(context, flow).filter(|report| report.operation.kind == OperationKind::Reverse)
+}
+
+/// The unsent records that the last reverse of a flow has counted, even if it could not end.
+pub(super) fn counted(context: &FailoverContext, flow: &str) -> Vec<UnsentPartition> {
+    let reverse =
+        context.control.intact_document(flow, OPERATION).filter(|last| last.kind == OperationKind::Reverse);
+    let unfinished = reverse.and_then(|reverse| findings::kept(context, &reverse).unsent);
+    unfinished.or_else(|| last_count(context, flow)?.findings.unsent).unwrap_or_default()
 }
 
 pub(super) fn last_finished(context: &FailoverContext, flow: &str) -> Option<Report> {
