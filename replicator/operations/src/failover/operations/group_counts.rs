@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use strait_failover::operation::{OperationKind, OperationState, Side};
+use strait_failover::operation::{OperationKind, Side};
 use strait_failover::report::{Findings, GroupMove};
 use strait_replicator_core::group::GroupState;
 use strait_replicator_flow::partition_reader::PartitionReader;
@@ -11,7 +11,10 @@ use strait_replicator_flow::partition_reader::PartitionReader;
 use super::outcome::NotDone;
 use super::progress::{Leg, Offsets, Place, read_each, read_from};
 use super::steps::Steps;
-use crate::failover::reports::REPORT;
+use super::waiting::{counted, last_finished};
+
+/// The partitions with unsent records that one gap names.
+const MOST_LISTED: usize = 20;
 
 /// Ranges of offsets in each partition, each with the index of the count that its records are added to.
 type Ranges = BTreeMap<Place, Vec<(usize, Range<i64>)>>;
@@ -23,8 +26,7 @@ impl Steps {
         leg: &Leg,
         copied_until: Option<&Offsets>,
     ) -> Result<Vec<GroupMove>, NotDone> {
-        let mut reports = self.context.reports(&self.id, REPORT).into_iter();
-        let Some(last) = reports.find(|report| report.operation.state == OperationState::Done) else {
+        let Some(last) = last_finished(&self.context, &self.id) else {
             return Ok(Vec::new());
         };
         let mut groups = last.findings.groups;
@@ -45,8 +47,20 @@ impl Steps {
         let undecided =
             self.context.control.role(&opposite.id()).unsent_records.filter(|records| *records > 0);
         if let Some(records) = undecided.filter(|_| !findings.groups.is_empty()) {
-            findings.note_gap(format!("{} has {records} records from before the earlier failover that never reached {}, and groups that were up to date continue \
-                 after them; to read them, reset the groups to the offsets in the report of the last reverse", opposite.source, opposite.target));
+            // The report of the reverse is at the lost cluster, and may never have been written.
+            let unsent = counted(&self.context, &opposite.id());
+            let listed = unsent.iter().take(MOST_LISTED).map(|one| {
+                format!("{}-{} ({} to {})", one.topic, one.partition, one.first_offset, one.last_offset)
+            });
+            let others = (!(1..=MOST_LISTED).contains(&unsent.len()))
+                .then(|| "the offsets in the report of the last reverse".to_owned());
+            findings.note_gap(format!(
+                "{} has {records} records from before the earlier failover that never reached {}, and groups that were up to date continue \
+                 after them; to read them, reset the groups to: {}",
+                opposite.source,
+                opposite.target,
+                Vec::from_iter(listed.chain(others)).join(", ")
+            ));
         }
         Ok(())
     }
