@@ -246,6 +246,8 @@ pub(crate) struct Facts {
 
     pub(crate) status: Status,
     pub(crate) named: BTreeSet<Named>,
+    /// The offsets of which a report has said that groups continue after them. They must still be copied.
+    pub(crate) passed_by_groups: BTreeSet<Named>,
     /// The notes and gaps of all reports.
     pub(crate) notes: BTreeSet<String>,
     /// The logs from which records were deleted before Strait had had time to look at them.
@@ -315,6 +317,7 @@ impl Facts {
             acls: BTreeMap::new(),
             status: Status::default(),
             named: BTreeSet::new(),
+            passed_by_groups: BTreeSet::new(),
             notes: BTreeSet::new(),
             hastily_deleted: BTreeSet::new(),
             may_repeat_at: flows()

@@ -92,7 +92,13 @@ pub(super) fn check(facts: &Facts) -> Vec<Failure> {
 }
 
 fn skipped(facts: &Facts) -> Option<Failure> {
-    let named = facts.named_records();
+    let mut named = facts.named_records();
+    named.extend(
+        facts
+            .passed_by_groups
+            .iter()
+            .flat_map(|one| facts.ever_at(&one.log, one.first_offset..=one.last_offset)),
+    );
     let has_filter = facts.setup.flows.iter().any(|flow| flow.has_filter);
     let mut readers = facts.readers.iter().filter(|(_, reader)| !reader.may_skip);
     readers.find_map(|(&(group, topic), reader)| {

@@ -195,6 +195,9 @@ impl Observer {
         let facts = &mut *facts.borrow_mut();
         facts.notes.extend(report.findings.not_covered.iter().chain(&report.findings.gaps).cloned());
         facts.named.extend(report.findings.unsent.iter().flatten().map(|loss| named(flow, loss)));
+        facts
+            .passed_by_groups
+            .extend(report.findings.gaps.iter().flat_map(|gap| passed_by_groups(flow.reversed(), gap)));
         if let Some(last_look) = report.operation.last_look_at_groups() {
             facts.forget_unseen_offsets(last_look);
         }
@@ -249,6 +252,23 @@ fn named(flow: Pair, loss: &Loss) -> Named {
     // A range that ends before it begins has an end that Strait does not know.
     let last_offset = if loss.last_offset < 0 { i64::MAX } else { loss.last_offset };
     Named { flow, log, first_offset: loss.first_offset, last_offset, reason: loss.reason.clone() }
+}
+
+/// The offsets to which a gap tells people to reset their groups.
+fn passed_by_groups(flow: Pair, gap: &str) -> impl Iterator<Item = Named> {
+    let list = gap.split_once("reset the groups to: ").map_or("", |(_, list)| list);
+    list.split(", ").filter_map(move |entry| {
+        let (partition, offsets) = entry.strip_suffix(')')?.split_once(" (")?;
+        let ((name, partition), (first, last)) = (partition.rsplit_once('-')?, offsets.split_once(" to ")?);
+        let log = LogId { site: flow.source, name: name.to_owned(), partition: partition.parse().ok()? };
+        Some(Named {
+            flow,
+            log,
+            first_offset: first.parse().ok()?,
+            last_offset: last.parse().ok()?,
+            reason: None,
+        })
+    })
 }
 
 pub(super) async fn read_cluster(world: &World, facts: &RefCell<Facts>, site: Site) -> Result<()> {
