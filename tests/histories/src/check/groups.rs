@@ -105,7 +105,14 @@ fn skipped(facts: &Facts) -> Option<Failure> {
         // In a compacted topic, a newer value that the group has read stands for the older ones.
         let is_superseded = |id: RecordId| {
             let record = &facts.records[id];
-            let mut read = reader.read.iter().map(|other| &facts.records[*other]);
+            // So does one that Strait has named as lost, if the cleaner has removed the older one where it was written.
+            let is_cleaned = facts.has(Circumstance::Damage)
+                && facts.logs.get(&record.log).is_some_and(|log| log.records().all(|kept| kept != id));
+            let mut read = reader
+                .read
+                .iter()
+                .chain(named.iter().filter(|_| is_cleaned))
+                .map(|other| &facts.records[*other]);
             topic.is_compacted()
                 && read.any(|other| other.key == record.key && other.age_rank() > record.age_rank())
         };
