@@ -33,7 +33,9 @@ pub(super) fn routes(facts: &Facts) -> Vec<Route<'_>> {
         if !facts.moved.contains(&flow.pair) || facts.setup.is_two_way(flow.pair) {
             continue;
         }
-        for from in facts.logs.keys().filter(|log| log.site == target) {
+        let is_refused =
+            |log: &LogId| facts.refused_paths.contains(&(flow.pair.reversed(), log.name.clone()));
+        for from in facts.logs.keys().filter(|log| log.site == target && !is_refused(log)) {
             let original = Topic::named(&from.name).map(|topic| written_name(facts, source, topic));
             if let Some(name) = original.filter(|name| flow.remote_name(name).as_ref() == Some(&from.name)) {
                 routes.push(Route {
