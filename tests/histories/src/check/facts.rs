@@ -156,6 +156,8 @@ pub(crate) struct Reader {
     pub(crate) first_committed_at: Option<SystemTime>,
     /// Its own cluster has lost or reused offsets, so that it may skip records without Strait.
     pub(crate) may_skip: bool,
+    /// The records that existed when a report said that the group was not moved.
+    pub(crate) may_miss: BTreeSet<RecordId>,
 }
 
 /// Source offsets that Strait has named as lost or unsent.

@@ -121,6 +121,7 @@ fn skipped(facts: &Facts) -> Option<Failure> {
             let is_excused = record.is_optional
                 || record.is_private && has_filter
                 || named.contains(id)
+                || reader.may_miss.contains(id)
                 || !record.not_expected_at.is_empty();
             record.fate == Fate::Acknowledged
                 && !reader.read.contains(id)

@@ -19,6 +19,8 @@ pub(crate) struct BeforeMove {
     /// Both clusters are up to date, so `strait move --topics` has to work in either direction.
     should_take_topics: bool,
     is_one_way: bool,
+    /// The source partitions that the flow had stopped because their logs no longer matched the copy.
+    stopped: BTreeSet<(String, i32)>,
     /// For each group and topic, the records that it was going to read again anyway.
     rereads: BTreeMap<(Group, Topic), usize>,
     /// The records that the flow's source has accepted, and that Strait has neither copied nor named.
@@ -47,8 +49,12 @@ impl BeforeMove {
         let unsent = (0..facts.records.len())
             .filter(|id| is_unsent(id) && !copied.contains(id) && !named.contains(id))
             .collect();
+        let stopped = facts.status.partitions.iter().filter(|(flow, one)| {
+            *flow == asked.flow && ["recreated", "truncated", "diverged"].contains(&one.state.as_str())
+        });
         Self {
             asked,
+            stopped: stopped.map(|(_, one)| (one.topic.clone(), one.partition)).collect(),
             should_pass: should_pass(facts, asked),
             is_one_way: !facts.has(Circumstance::TwoWay) && !facts.has(Circumstance::Edit),
             should_take_topics: asked.names_cluster
@@ -158,11 +164,12 @@ impl BeforeMove {
             facts.records[id].destroyed_at.contains(&log.site)
                 && entries.iter().all(|entry| entry.record != Some(id))
         });
-        let is_noticed = report
-            .findings
-            .gaps
-            .iter()
-            .any(|gap| gap.contains(&format!("; {}-{} was ", log.name, log.partition)));
+        let is_noticed = self.stopped.contains(&(log.name.clone(), log.partition))
+            || report
+                .findings
+                .gaps
+                .iter()
+                .any(|gap| gap.contains(&format!("; {}-{} was ", log.name, log.partition)));
         if self.asked.operation == Operation::Failover
             && facts.has(Circumstance::Damage)
             && is_of_earlier_log

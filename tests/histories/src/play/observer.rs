@@ -204,10 +204,13 @@ impl Observer {
         // A damaged cluster may hold an outdated offset of a group that the report names as not moved.
         let is_damaged = facts.has(Circumstance::Damage);
         for ((group, topic), reader) in &mut facts.readers {
-            let is_named = |gap: &String| {
+            let is_named = report.findings.gaps.iter().any(|gap| {
                 gap.starts_with(&format!("group {group} was not moved")) && gap.contains(&format!("{topic}-"))
-            };
-            reader.may_skip |= is_done && is_damaged && report.findings.gaps.iter().any(is_named);
+            });
+            if is_done && is_damaged && is_named {
+                let logs = facts.logs.iter().filter(|(id, _)| id.is_of(*topic));
+                reader.may_miss.extend(logs.flat_map(|(_, log)| log.records()));
+            }
         }
         // A cluster that has lost its ACLs does not show which of the missing ones were revoked afterwards.
         let has_unknown_acls =
