@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use strait_replicator_core::copy::{Feed, Route};
 
-use crate::operation::{Operation, OperationState, Side, Superseded};
+use crate::operation::{Operation, OperationState, Side, Step, Superseded};
 use crate::topic_set::TopicSet;
 
 /// The record of the active side. Unknown fields are ignored, so that a later version can add some.
@@ -45,6 +45,9 @@ pub struct ActiveRecord {
     /// The moves were to close the side that clients have left. Version 0.3.0 did not store this.
     #[serde(default)]
     pub denies_writes: bool,
+    /// The start of the last move that has stopped the flow for the topics at its target. Version 0.3.0 paused the flow instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) flow_stopped_at_ms: Option<i64>,
     /// While an operation runs: the record of the opposite flow that it has replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) replaced: Option<Box<Self>>,
@@ -100,7 +103,13 @@ impl ActiveRecord {
         if term_begun_by != operation.id && operation.steps.iter().any(|begun| begun.step.is_final()) {
             (term, term_begun_by) = (term.saturating_add(1), operation.id.clone());
         }
+        let has_stopped_flow =
+            has_moved && operation.kind.leaves() == Side::Source && operation.has_finished(Step::PauseFlow);
+        let stopped_before = before
+            .filter(|before| before.source == source && before.is_away())
+            .and_then(|before| before.flow_stopped_at_ms);
         let record = Self {
+            flow_stopped_at_ms: has_stopped_flow.then_some(operation.started_at_ms).or(stopped_before),
             term,
             term_begun_by,
             cluster_ids,
@@ -291,7 +300,7 @@ impl ActiveRecord {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::operation::{Next, OperationKind, Options, Step};
+    use crate::operation::{Next, OperationKind, Options};
 
     const ENDS: (&str, &str) = ("east", "west");
 

@@ -1,12 +1,14 @@
 //! What the moves between two clusters have made of a flow.
 //!
-//! A flow runs as its configuration and its role say together. Both clusters store the role, so that it survives the loss of either one.
+//! A flow copies the topics that its configuration selects, that the [`ActiveRecord`] has at its source, and for which a move has brought its
+//! target up to date. The role says how far that last part has got. Every cluster that stores the record stores the role too.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::active_side::ActiveRecord;
 use crate::operation::OperationKind;
 use crate::report::UnsentPartition;
 use crate::topic_set::TopicSet;
@@ -73,6 +75,22 @@ impl Role {
         changed
     }
 
+    /// Leaves out the topics that the flow's `record` has at its target, even if the role of that move was lost or never stored. Only a later
+    /// decision overrules the record, such as a replay or a forced resume.
+    pub fn obey(&mut self, record: &ActiveRecord) {
+        let Some(stopped_at_ms) = record.flow_stopped_at_ms.filter(|at_ms| *at_ms > self.generation) else {
+            return;
+        };
+        let at_target = record.at_target();
+        if self.is_held || at_target.without(&self.split().unwrap_or(TopicSet::NONE)) == TopicSet::NONE {
+            return;
+        }
+        *self = self.changed(stopped_at_ms, |role| {
+            role.set_split(&at_target);
+            (role.is_held, role.has_unsent, role.unsent_records) = (at_target == TopicSet::ALL, true, None);
+        });
+    }
+
     /// Those of the `counted` records of a way back that still wait for a decision.
     pub fn waiting(&self, mut counted: Vec<UnsentPartition>) -> Vec<UnsentPartition> {
         counted.retain(|one| {
@@ -124,6 +142,7 @@ pub fn is_reason_of_operation(reason: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operation::{Next, Operation, Options, Step};
 
     #[test]
     fn each_change_has_a_higher_generation_whatever_the_clock_says() {
@@ -139,5 +158,31 @@ mod tests {
         let mut patterns = vec!["tmp.*".to_owned(), "(?:(?:a))".to_owned()];
         role.exclude_moved(&mut patterns);
         assert_eq!(patterns, ["tmp.*", r"(?:(?:a|b\.c))"]);
+    }
+
+    #[test]
+    fn the_record_stops_a_flow_whose_role_is_older_than_the_move() {
+        let record = |topics: &[&str], until: Step| {
+            let mut promote = Operation::new("east--west", OperationKind::Promote, Options::default(), 100);
+            promote.topics = topics.iter().map(ToString::to_string).collect();
+            while let Next::Do(step) = promote.next()
+                && step != until
+            {
+                promote.begin(step, 100);
+                promote.finish(String::new(), true, 100);
+            }
+            ActiveRecord::of(&promote, ("east", "west"), None)
+        };
+        for (generation, record, is_held, moved) in [
+            (0, record(&[], Step::RunReverse), true, 0),
+            (50, record(&["orders"], Step::RunReverse), false, 1),
+            (50, record(&[], Step::Compare), false, 0),
+            (150, record(&[], Step::RunReverse), false, 0),
+        ] {
+            let mut role = Role { generation, ..Role::default() };
+            role.obey(&record);
+            assert_eq!((role.is_held, role.moved_topics.len()), (is_held, moved), "{record:?}");
+            assert_eq!(role.has_unsent, is_held || moved > 0);
+        }
     }
 }

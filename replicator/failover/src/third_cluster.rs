@@ -126,6 +126,7 @@ mod tests {
     fn a_single_topic_is_found_under_its_name_at_the_source() {
         let record = ActiveRecord {
             denies_writes: true,
+            flow_stopped_at_ms: None,
             term: 1,
             term_begun_by: String::new(),
             cluster_ids: [].into(),

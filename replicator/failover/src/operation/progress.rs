@@ -283,7 +283,7 @@ impl Operation {
         !begun.is_undone && !was_closed && has_changed
     }
 
-    fn has_finished(&self, step: Step) -> bool {
+    pub(crate) fn has_finished(&self, step: Step) -> bool {
         self.steps.iter().any(|begun| begun.step == step && begun.ended_at_ms.is_some())
     }
 

@@ -45,7 +45,7 @@ impl<T> Document<T> {
 }
 
 impl<T: DeserializeOwned> Document<T> {
-    fn find<'a>(
+    pub(super) fn find<'a>(
         &self,
         owner: &str,
         settings: impl Iterator<Item = &'a Settings>,

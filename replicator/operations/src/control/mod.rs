@@ -63,7 +63,7 @@ pub use pause_end::PauseEnd;
 pub use plan::{Change, PartitionChange};
 pub use reload::{Reload, Reloaded};
 pub use remote_topics::DeletedTopic;
-pub(crate) use roles::OPERATION;
+pub(crate) use roles::{ACTIVE, OPERATION};
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
 

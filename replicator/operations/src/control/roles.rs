@@ -1,4 +1,6 @@
-//! Reads and writes the roles that moves have given to flows. Both clusters of a flow store its role.
+//! Reads and writes the roles that moves have given to flows. A role is stored wherever the record of the active side is.
+
+use std::collections::BTreeMap;
 
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::Operation;
@@ -12,6 +14,8 @@ use super::{Control, ControlError, Known};
 
 /// The newest operation of a flow.
 pub(crate) const OPERATION: &Document<Operation> = &Document::new("operation");
+/// It belongs to the pair of clusters.
+pub(crate) const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
 /// These belong to the pair of clusters, and have the ids of their flows.
 const ROLE: &Document<Role> = &Document::new(Role::DOCUMENTS);
 /// Marks a reverse flow that version 0.3.0 has derived and stored as a created flow.
@@ -27,7 +31,23 @@ impl Known {
             Vec::from_iter(self.applied_roles.clone().into_iter().filter(|(_, role)| role.generation > 0));
         roles.extend(stored.map(|(flow, role)| (flow, role.unwrap_or_else(|_| Role::unreadable()))));
         roles.sort_by_key(|(_, role)| role.generation);
-        roles.into_iter().collect()
+        let mut roles = Roles::from_iter(roles);
+        for record in self.newest_records().into_values() {
+            roles.entry(record.flow()).or_default().obey(&record);
+        }
+        roles
+    }
+
+    /// By pair. Whoever asks for the active side is told of a damaged record.
+    fn newest_records(&self) -> BTreeMap<&String, ActiveRecord> {
+        let owners = self.changes.values().flatten();
+        let mut records =
+            Vec::from_iter(owners.filter_map(|(pair, settings)| {
+                Some((pair, ACTIVE.find(pair, [settings].into_iter()).ok()??))
+            }));
+        records.extend(self.active_records.iter().map(|(pair, record)| (pair, record.clone())));
+        records.sort_by_key(|(_, record)| record.generation);
+        records.into_iter().collect()
     }
 }
 
@@ -91,7 +111,7 @@ impl Control {
         self.store_role(alias, flow, &role.changed(unix_ms(), change)).await
     }
 
-    /// Carries a flow's role to one of its clusters, if that has an older one.
+    /// Carries a flow's role to a cluster, if that has an older one.
     pub(crate) async fn spread_role(&self, alias: &str, flow: &Flow) -> Result<(), ControlError> {
         if !self.lacks_role(alias, flow, &self.role(&flow.id())) {
             return Ok(());

@@ -11,11 +11,10 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::state_topic::DamagedDocument;
 
 use super::FailoverContext;
-use crate::control::{ControlError, Document, OPERATION};
+use crate::control::{ACTIVE, ControlError, Document, OPERATION};
 
 pub(super) const SWITCH_POINT: &Document<SwitchPoint> = &Document::new("pair-switch-point");
 pub(super) const LEFTOVERS: &Document<Leftovers> = &Document::new(Leftovers::DOCUMENT);
-const ACTIVE: &Document<ActiveRecord> = &Document::new("active");
 
 impl FailoverContext {
     /// Where the clients of a flow's clusters work. `None` means that no operation has ever moved them.
@@ -114,15 +113,20 @@ impl FailoverContext {
         )
     }
 
-    /// Stores the record at a third cluster, for a daemon that reaches neither cluster of the pair.
+    /// Stores the record and both roles at a third cluster, for a daemon that reaches neither cluster of the pair.
     pub(super) async fn tell_third_cluster(
         &self,
         alias: &str,
         flow: &Flow,
         record: &ActiveRecord,
     ) -> Result<(), ControlError> {
-        match self.stored_record(flow, alias) {
-            StoredRecord::Unread => Ok(()),
+        let stored = self.stored_record(flow, alias);
+        if stored == StoredRecord::Unread {
+            return Ok(());
+        }
+        self.control.spread_role(alias, flow).await?;
+        self.control.spread_role(alias, &flow.reversed()).await?;
+        match stored {
             StoredRecord::Present(stored) if stored.generation >= record.generation => Ok(()),
             _ => self.control.write_document_at(alias, &flow.pair_id(), ACTIVE, record).await,
         }
