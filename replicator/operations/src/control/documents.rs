@@ -111,7 +111,7 @@ impl Control {
         found.into_iter().filter_map(|(id, document)| Some((id, self.unless_damaged(document)?))).collect()
     }
 
-    fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
+    pub(super) fn unless_damaged<T>(&self, read: Result<T, DamagedDocument>) -> Option<T> {
         if let Err(damaged @ DamagedDocument { owner, name, reason, .. }) = &read
             && self.known().said.insert(format!("{owner}/{name}"), reason.clone()).is_none()
         {

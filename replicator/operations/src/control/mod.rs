@@ -19,6 +19,8 @@ mod file_changes;
 mod flow_set;
 // The changes of each cluster as they were last read, in the cache.
 mod last_changes;
+// Documents that are read often.
+mod parsed;
 // Pauses with an end, and pauses that the target can't store yet.
 mod pause;
 // When a pause ends.
@@ -66,6 +68,7 @@ pub use remote_topics::DeletedTopic;
 pub(crate) use roles::{ACTIVE, OPERATION};
 pub use run_all::run_all;
 use state::{KeptSettings, SettingsError};
+use strait_failover::operation::Operation;
 
 /// Between looks at what others changed.
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(500);
@@ -134,6 +137,8 @@ struct Known {
     configuration: Configuration,
     /// What targets keep, as it was read last.
     changes: BTreeMap<String, SettingsOfFlows>,
+    operations: parsed::Parsed<Operation>,
+    stored_records: parsed::Parsed<ActiveRecord>,
     /// From the cache, for targets that have not been read since the start.
     last_changes: BTreeMap<String, SettingsOfFlows>,
     /// Pauses that are in force here although their targets have not stored them yet.
@@ -150,12 +155,22 @@ struct Known {
     said: BTreeMap<String, String>,
 }
 
+impl Known {
+    fn set_changes(&mut self, alias: &str, settings: SettingsOfFlows) {
+        self.operations.take_in(alias, &settings);
+        self.stored_records.take_in(alias, &settings);
+        self.changes.insert(alias.to_owned(), settings);
+    }
+}
+
 impl Control {
     pub fn new(configuration: Configuration, common: Common, reload: Option<Reload>) -> Self {
         let known = Known {
             last_changes: last_changes::load(common.store.as_ref(), &configuration),
             configuration,
             changes: BTreeMap::new(),
+            operations: parsed::Parsed::new(OPERATION),
+            stored_records: parsed::Parsed::new(ACTIVE),
             unstored_pauses: BTreeMap::new(),
             failed_reads: BTreeSet::new(),
             applied_roles: BTreeMap::new(),
@@ -266,7 +281,8 @@ impl Control {
         let mut known = self.known();
         if known.changes.get(alias) != Some(&settings) {
             last_changes::save(&known, alias, &settings);
-            let is_first_read = known.changes.insert(alias.to_owned(), settings).is_none();
+            let is_first_read = !known.changes.contains_key(alias);
+            known.set_changes(alias, settings);
             self.apply(&mut known);
             if is_first_read {
                 known.log_overrides(Some(alias));

@@ -191,7 +191,7 @@ impl Control {
         known.configuration = configuration;
         for (alias, found) in inspected {
             if let Ok((_, settings)) = found {
-                known.changes.insert(alias, settings);
+                known.set_changes(&alias, settings);
             }
         }
         self.forget_clusters(&known);

@@ -7,6 +7,7 @@ use strait_failover::operation::Operation;
 use strait_failover::role::{Role, is_reason_of_operation};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::state_topic::DamagedDocument;
 
 use super::desired::{EXISTENCE, Roles, Settings, is_override};
 use super::documents::Document;
@@ -33,19 +34,16 @@ impl Known {
         roles.sort_by_key(|(_, role)| role.generation);
         let mut roles = Roles::from_iter(roles);
         for record in self.newest_records().into_values() {
-            roles.entry(record.flow()).or_default().obey(&record);
+            roles.entry(record.flow()).or_default().obey(record);
         }
         roles
     }
 
     /// By pair. Whoever asks for the active side is told of a damaged record.
-    fn newest_records(&self) -> BTreeMap<&String, ActiveRecord> {
-        let owners = self.changes.values().flatten();
-        let mut records =
-            Vec::from_iter(owners.filter_map(|(pair, settings)| {
-                Some((pair, ACTIVE.find(pair, [settings].into_iter()).ok()??))
-            }));
-        records.extend(self.active_records.iter().map(|(pair, record)| (pair, record.clone())));
+    fn newest_records(&self) -> BTreeMap<&String, &ActiveRecord> {
+        let stored =
+            self.stored_records.all().filter_map(|(pair, record)| Some((pair, record.as_ref().ok()?)));
+        let mut records = Vec::from_iter(stored.chain(&self.active_records));
         records.sort_by_key(|(_, record)| record.generation);
         records.into_iter().collect()
     }
@@ -55,6 +53,30 @@ impl Control {
     /// The role that is in force for a flow.
     pub fn role(&self, id: &str) -> Role {
         self.known().applied_roles.get(id).cloned().unwrap_or_default()
+    }
+
+    /// The operation of a flow that runs, or ran last. A damaged one is logged as an error.
+    pub(crate) fn operation(&self, flow: &str) -> Option<Operation> {
+        let stored = self.known().operations.all().rfind(|(owner, _)| *owner == flow)?.1.clone();
+        self.unless_damaged(stored)
+    }
+
+    /// The same as one cluster stores it. `None` means that the cluster was never read.
+    pub(crate) fn operation_at(
+        &self,
+        alias: &str,
+        flow: &str,
+    ) -> Option<Result<Option<Operation>, DamagedDocument>> {
+        self.known().operations.at(alias, flow)
+    }
+
+    /// The record of a flow's pair as one cluster stores it. `None` means that the cluster was never read.
+    pub(crate) fn record_at(
+        &self,
+        alias: &str,
+        flow: &Flow,
+    ) -> Option<Result<Option<ActiveRecord>, DamagedDocument>> {
+        self.known().stored_records.at(alias, &flow.pair_id())
     }
 
     /// The `stored` record of a pair, unless its clusters have lost a newer one that this daemon has read.
@@ -71,9 +93,7 @@ impl Control {
 
     /// Fails while a move needs the flow. Nobody would continue that move, so both sides could stay closed.
     pub(super) fn check_not_moving(&self, flow: &Flow) -> Result<(), ControlError> {
-        let stored = [flow.id(), flow.reversed().id()]
-            .into_iter()
-            .filter_map(|id| self.intact_document(&id, OPERATION));
+        let stored = [flow.id(), flow.reversed().id()].into_iter().filter_map(|id| self.operation(&id));
         let newest = stored.max_by_key(|operation| operation.started_at_ms);
         let Some(operation) = newest.filter(|one| !one.state.has_ended() && self.flow(&one.flow).is_some())
         else {

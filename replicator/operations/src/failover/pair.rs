@@ -11,7 +11,7 @@ use strait_replicator_flow::flow::Leftovers;
 use strait_replicator_flow::state_topic::DamagedDocument;
 
 use super::FailoverContext;
-use crate::control::{ACTIVE, ControlError, Document, OPERATION};
+use crate::control::{ACTIVE, ControlError, Document};
 
 pub(super) const SWITCH_POINT: &Document<SwitchPoint> = &Document::new("pair-switch-point");
 pub(super) const LEFTOVERS: &Document<Leftovers> = &Document::new(Leftovers::DOCUMENT);
@@ -24,7 +24,7 @@ impl FailoverContext {
         let elsewhere = self
             .third_clusters(flow)
             .into_iter()
-            .filter_map(|alias| self.control.document_at(&alias, &flow.pair_id(), ACTIVE)?.ok()?);
+            .filter_map(|alias| self.control.record_at(&alias, flow)?.ok()?);
         let stored = ActiveRecord::resolve(
             (&flow.source, at_source),
             (&flow.target, at_target),
@@ -34,7 +34,7 @@ impl FailoverContext {
         // Version 0.2.0 stored only its operations.
         for (source, target) in [(&flow.source, &flow.target), (&flow.target, &flow.source)] {
             let id = format!("{source}--{target}");
-            let operation = match self.control.document_at(target, &id, OPERATION).unwrap_or(Ok(None)) {
+            let operation = match self.control.operation_at(target, &id).unwrap_or(Ok(None)) {
                 Ok(Some(operation)) => operation,
                 Ok(None) => continue,
                 Err(_) if record.is_some() => continue,
@@ -85,11 +85,8 @@ impl FailoverContext {
         record: &ActiveRecord,
     ) -> Result<(), ControlError> {
         // An operation writes to the record's target itself, unless it belongs to the opposite flow.
-        let is_of_opposite = || {
-            self.control
-                .intact_document(&flow.reversed().id(), OPERATION)
-                .is_some_and(|last| last.id == record.operation)
-        };
+        let is_of_opposite =
+            || self.control.operation(&flow.reversed().id()).is_some_and(|last| last.id == record.operation);
         let alias = match (self.stored_record(flow, &record.source), self.stored_record(flow, &record.target))
         {
             (_, StoredRecord::Present(stored))
@@ -143,7 +140,7 @@ impl FailoverContext {
     }
 
     fn stored_record(&self, flow: &Flow, alias: &str) -> StoredRecord {
-        match self.control.document_at(alias, &flow.pair_id(), ACTIVE) {
+        match self.control.record_at(alias, flow) {
             None => StoredRecord::Unread,
             Some(Ok(None)) => StoredRecord::Absent,
             Some(Ok(Some(record))) => StoredRecord::Present(Box::new(record)),

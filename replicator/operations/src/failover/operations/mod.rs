@@ -190,7 +190,7 @@ impl FailoverOperations {
 
     /// The operation that runs, or ran last.
     fn stored(&self, flow: &str) -> Option<Operation> {
-        self.context.control.intact_document(flow, OPERATION)
+        self.context.control.operation(flow)
     }
 
     /// Whether an operation of a flow or of its reverse flow has not ended.

@@ -16,7 +16,6 @@ use super::progress::{Leg, remote_set};
 use super::steps::Steps;
 
 use super::findings;
-use crate::control::OPERATION;
 use crate::failover::FailoverContext;
 use crate::failover::reports::REPORT;
 use crate::failover::way_back::narrowed;
@@ -99,8 +98,7 @@ pub(super) fn last_count(context: &FailoverContext, flow: &str) -> Option<Report
 
 /// The unsent records that the last reverse of a flow has counted, even if it could not end.
 pub(super) fn counted(context: &FailoverContext, flow: &str) -> Vec<UnsentPartition> {
-    let reverse =
-        context.control.intact_document(flow, OPERATION).filter(|last| last.kind == OperationKind::Reverse);
+    let reverse = context.control.operation(flow).filter(|last| last.kind == OperationKind::Reverse);
     let unfinished = reverse.and_then(|reverse| findings::kept(context, &reverse).unsent);
     unfinished.or_else(|| last_count(context, flow)?.findings.unsent).unwrap_or_default()
 }
