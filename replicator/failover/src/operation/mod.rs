@@ -131,53 +131,41 @@ impl Options {
     }
 }
 
+/// Makes the cluster that clients have left a copy of the active one, whatever it has lost or kept.
+const BRING_UP_TO_DATE: [Step; 4] = [Step::PauseFlow, Step::CloseSource, Step::CountUnsent, Step::RunReverse];
+/// Takes clients to a cluster that is up to date, and turns the copy round.
+const HAND_OVER: [Step; 11] = [
+    Step::CloseSource,
+    Step::AwaitQuietSource,
+    Step::Drain,
+    Step::OpenTarget,
+    Step::SyncGroups,
+    Step::AwaitGroups,
+    Step::SendClientsAway,
+    Step::Compare,
+    Step::PauseFlow,
+    Step::RunReverse,
+    Step::CompareRecords,
+];
+
 impl OperationKind {
     /// What is done, in this order.
     pub fn steps(self, options: Options) -> Vec<Step> {
         use Step::{
-            AwaitGroups, AwaitGroupsBack, AwaitQuietSource, AwaitQuietTarget, CatchUpBack, Check,
-            CloseSource, CloseTarget, CommitGroups, Compare, CompareBack, CompareRecords, CountUnsent, Drain,
-            DrainBack, OpenSource, OpenTarget, PauseFlow, PauseReverse, RunFlow, RunReverse, SendClientsAway,
-            SettleUnsent, SyncGroups, SyncGroupsBack,
+            CatchUpBack, Check, CloseSource, CommitGroups, OpenTarget, PauseFlow, PauseReverse, RunReverse,
+            SettleUnsent,
         };
         let mut steps = match self {
-            Self::Promote => vec![
-                Check,
-                PauseReverse,
-                CloseSource,
-                AwaitQuietSource,
-                Drain,
-                OpenTarget,
-                SyncGroups,
-                AwaitGroups,
-                SendClientsAway,
-                Compare,
-                PauseFlow,
-                RunReverse,
-                CompareRecords,
-            ],
+            Self::Promote => [&[Check, PauseReverse][..], &HAND_OVER].concat(),
             Self::Failover => vec![Check, CommitGroups, CloseSource, PauseFlow, OpenTarget],
-            Self::Reverse => vec![PauseFlow, CloseSource, CountUnsent, RunReverse],
-            Self::Failback => vec![
-                Check,
-                PauseFlow,
-                CloseSource,
-                CountUnsent,
-                RunReverse,
-                SettleUnsent,
-                CatchUpBack,
-                CloseTarget,
-                AwaitQuietTarget,
-                DrainBack,
-                OpenSource,
-                SyncGroupsBack,
-                AwaitGroupsBack,
-                SendClientsAway,
-                CompareBack,
-                PauseReverse,
-                RunFlow,
-                CompareRecords,
-            ],
+            Self::Reverse => BRING_UP_TO_DATE.to_vec(),
+            Self::Failback => [
+                &[Check][..],
+                &BRING_UP_TO_DATE,
+                &[SettleUnsent, CatchUpBack],
+                &HAND_OVER.map(Step::turned_back),
+            ]
+            .concat(),
         };
         if self == Self::Promote && options.unsent != Unsent::Ask {
             steps.insert(1, SettleUnsent);

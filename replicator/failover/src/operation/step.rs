@@ -139,6 +139,22 @@ impl Step {
         self.into()
     }
 
+    /// The name that a step of a planned move has on the way to the source.
+    pub(super) fn turned_back(self) -> Self {
+        match self {
+            Self::CloseSource => Self::CloseTarget,
+            Self::AwaitQuietSource => Self::AwaitQuietTarget,
+            Self::Drain => Self::DrainBack,
+            Self::OpenTarget => Self::OpenSource,
+            Self::SyncGroups => Self::SyncGroupsBack,
+            Self::AwaitGroups => Self::AwaitGroupsBack,
+            Self::Compare => Self::CompareBack,
+            Self::PauseFlow => Self::PauseReverse,
+            Self::RunReverse => Self::RunFlow,
+            other => other,
+        }
+    }
+
     /// Which side applications may write to after it, and whether they may.
     pub fn opens(self) -> Option<(Side, bool)> {
         match self {

@@ -31,8 +31,8 @@ impl Steps {
         operation: &Operation,
         findings: &mut Findings,
     ) -> Tried {
-        use Direction::{Back, Forward};
         let left = operation.kind.leaves();
+        let direction = left.outgoing();
         if step == Step::CloseSource && operation.kind != OperationKind::Failover {
             self.restore_selection().await?;
         }
@@ -42,13 +42,11 @@ impl Steps {
             Step::CloseTarget => self.close(Side::Target, operation, findings).await,
             Step::OpenSource => self.open(Side::Source, with, operation, findings).await,
             Step::OpenTarget => self.open(Side::Target, with, operation, findings).await,
-            Step::AwaitQuietSource => self.await_quiet(Forward, operation).await,
-            Step::AwaitQuietTarget => self.await_quiet(Back, operation).await,
-            Step::CatchUpBack => self.catch_up(Back).await,
-            Step::Drain => self.drain_for_clients(Forward, findings).await,
-            Step::DrainBack => {
+            Step::AwaitQuietSource | Step::AwaitQuietTarget => self.await_quiet(direction, operation).await,
+            Step::CatchUpBack => self.catch_up(direction).await,
+            Step::Drain | Step::DrainBack => {
                 let replayed = settle::replay_compacted(self, findings).await?;
-                let drained = self.drain_for_clients(Back, findings).await?;
+                let drained = self.drain_for_clients(direction, findings).await?;
                 Ok(replayed.into_iter().fold(drained, |drained, replayed| replayed.and(drained)))
             }
             Step::CommitGroups => {
@@ -59,15 +57,10 @@ impl Steps {
             Step::SyncGroups | Step::SyncGroupsBack if findings.is_closed_to_consumers => unchanged(
                 "the final offsets of the groups were committed before the cluster was opened for writes",
             ),
-            Step::SyncGroups => self.sync_groups(Forward, findings).await,
-            Step::SyncGroupsBack => self.sync_groups(Back, findings).await,
-            Step::AwaitGroups => self.await_groups(Side::Source).await,
-            Step::AwaitGroupsBack => self.await_groups(Side::Target).await,
-            Step::Compare => self.compare(Forward, findings).await,
-            Step::CompareBack => self.compare(Back, findings).await,
-            Step::CompareRecords => {
-                self.compare_records(left.outgoing(), &with.verifications, findings).await
-            }
+            Step::SyncGroups | Step::SyncGroupsBack => self.sync_groups(direction, findings).await,
+            Step::AwaitGroups | Step::AwaitGroupsBack => self.await_groups(left).await,
+            Step::Compare | Step::CompareBack => self.compare(direction, findings).await,
+            Step::CompareRecords => self.compare_records(direction, &with.verifications, findings).await,
             Step::PauseFlow => self.stop_forward().await,
             Step::PauseReverse => self.pause_reverse(operation).await,
             Step::RunFlow => self.run_flow(operation, findings).await,

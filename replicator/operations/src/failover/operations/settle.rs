@@ -89,7 +89,7 @@ pub(super) async fn replay_compacted(
     steps: &Steps,
     findings: &mut Findings,
 ) -> Result<Option<Done>, NotDone> {
-    if unsent_of(findings).is_empty() {
+    if steps.asked.options.unsent != Unsent::Replay || unsent_of(findings).is_empty() {
         return Ok(None);
     }
     let leg = &steps.leg(Direction::Forward).await?;
