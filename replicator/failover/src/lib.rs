@@ -20,6 +20,8 @@ pub mod duty;
 pub mod role;
 // The topics that move, or that have moved.
 pub mod topic_set;
+// The topics that fail over along a way back.
+pub mod returning_topics;
 // Which offsets a move commits for each group.
 pub mod group_round;
 // Where a group continues if no offset map covers its offset.

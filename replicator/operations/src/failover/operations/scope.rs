@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use strait_failover::active_side::ActiveRecord;
 use strait_failover::operation::{Operation, OperationKind, Side};
+use strait_failover::returning_topics::ReturningTopics;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::CopiedTopics;
 use strait_replicator_core::selection::TopicFilter;
 use strait_replicator_flow::configuration::Flow;
 
-use super::progress::remote_set;
 use super::{Asked, FailoverOperations, OperationError};
 use crate::failover::way_back::selection_of;
 
@@ -69,8 +69,7 @@ impl FailoverOperations {
         asked.unless_too_long(operation)
     }
 
-    /// Finds the topics of a failover from a cluster to which the `opposite` flow has moved them. It goes by the roles, which a daemon knows
-    /// even if it has never reached the lost cluster.
+    /// Finds the topics of a failover from a cluster to which the `opposite` flow has moved them.
     fn scope_return(
         &self,
         failover: &mut Operation,
@@ -85,34 +84,13 @@ impl FailoverOperations {
             .role(&flow.id())
             .split()
             .filter(|_| control.is_derived(&flow.id()) && !control.role(&flow.id()).is_held);
-        let at_target = match own_split.clone() {
-            Some(split) => split,
-            None => remote_set(opposite, &moved)
-                .map_err(|error| OperationError::Target(error.reason))?
-                .complement(),
-        };
-        let mut lost = copied.clone();
-        if !moved.is_open_ended() {
-            let policy = selection_of(opposite).map_err(OperationError::Target)?.policy;
-            lost.extend(
-                moved
-                    .names()
-                    .iter()
-                    .map(|topic| (policy.remote_topic(opposite.name_of_source(), topic), topic.clone())),
-            );
-        }
-        lost.retain(|topic, _| !at_target.contains(topic));
-        let named = asked.matching(&lost)?;
-        // Patterns that match all topics of a split flow leave nothing behind.
-        let takes_all = asked.topics.is_empty() || named.len() == lost.len() && at_target != TopicSet::NONE;
-        if !takes_all && !is_copying {
+        let policy = selection_of(opposite).map_err(OperationError::Target)?.policy;
+        let topics = ReturningTopics::new(copied, &moved, own_split, |topic| {
+            policy.remote_topic(opposite.name_of_source(), topic)
+        });
+        topics.scope(failover, asked.matching(topics.lost())?);
+        if !failover.topics.is_empty() && !is_copying {
             return Err(asked.needs_all_topics(&flow.target));
-        }
-        if !takes_all {
-            failover.topics = named;
-        }
-        if !takes_all || own_split.is_some() || !at_target.is_open_ended() {
-            failover.begin_with(&at_target, copied.keys());
         }
         Ok(())
     }
