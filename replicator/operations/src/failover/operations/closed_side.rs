@@ -130,9 +130,16 @@ impl ClosedSide<'_> {
             return Ok(());
         }
         let note = deny_others(&source, alias, &mut made, &missing).await?;
-        // Another daemon may have opened the source meanwhile.
-        let away = self.fresh_record(flow).await?.map_or(TopicSet::NONE, |record| record.at_target());
-        made.delete(|acl| missing.contains(acl) && !away.contains(&acl.topics.name)).await?;
+        // Another daemon may have opened the source meanwhile. If that is not known, the next look closes these topics again.
+        let away = self
+            .fresh_record(flow)
+            .await
+            .map(|record| record.map_or(TopicSet::NONE, |record| record.at_target()));
+        made.delete(|acl| {
+            missing.contains(acl) && !away.as_ref().is_ok_and(|away| away.contains(&acl.topics.name))
+        })
+        .await?;
+        away?;
         info!(
             flow = steps.id,
             cluster = alias,
