@@ -229,6 +229,10 @@ impl Steps {
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
         let last = last_finished(&self.context, &flow.reversed().id());
+        let role = self.context.control.role(&flow.reversed().id());
+        if !self.asked.flow_ran && role.has_unsent && (last.is_none() || opened.operation.is_empty()) {
+            findings.note(format!("Strait could not check whether the earlier failover advanced the offsets far enough, because only {} stores them", flow.source));
+        }
         if self.asked.flow_ran || last.is_none_or(|report| report.operation.kind != OperationKind::Failover) {
             return Ok(());
         }
