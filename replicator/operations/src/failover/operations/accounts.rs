@@ -8,14 +8,17 @@ use strait_failover::operation::{Direction, OperationState, Side};
 use strait_failover::report::{Findings, PartitionAccount};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
-use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::state_record::State;
 use strait_replicator_flow::state_topic::Isolation;
 
 use super::export::EXPORTED;
 use super::outcome::{NotDone, counted};
-use super::progress::{Leg, Offsets, newest_source_id, places_of, read_each, read_from, selection_of};
+use super::progress::{Leg, Offsets, named, newest_positions, places_of, read_each, read_from, selection_of};
 use super::steps::Steps;
 use crate::failover::reports::REPORT;
+use crate::failover::way_back::with_moved_topics;
+
+const MISMATCH: &str = "did not match the source before the failover";
 
 impl Steps {
     /// An account for each partition in `ends`. Without `ends`, it has those that the flow has stored a position for.
@@ -61,15 +64,10 @@ impl Steps {
         let (alias, target) = (self.alias(Side::Target)?, self.cluster(Side::Target).await?);
         let known = self.state(&alias);
         let state = known.read(&target, &alias, Isolation::OutsideTransactions).await?;
-        let source_id = newest_source_id(&state, &self.id).unwrap_or_default();
-        let truncated = Offsets::from_iter(state.iter().filter_map(|record| match record {
-            (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
-                if *flow == self.id && *source_cluster_id == source_id =>
-            {
-                Some(((topic.clone(), *partition), position.lost_at_source()?.min(position.source_offset)))
-            }
-            _ => None,
-        }));
+        let truncated =
+            Offsets::from_iter(newest_positions(&state, &self.id).filter_map(|(place, position)| {
+                Some((place, position.lost_at_source()?.min(position.source_offset)))
+            }));
         drop(state);
         self.accounts(Direction::Forward, &truncated, None).await
     }
@@ -88,7 +86,7 @@ impl Steps {
         });
         let Some(first) = stopped.first() else { return };
         findings.note_gap(format!(
-            "the copy of {} did not match the source before the failover; {}-{} was {}: {}",
+            "the copy of {} {MISMATCH}; {}-{} was {}: {}",
             counted(stopped.len(), "partition"),
             first.topic,
             first.partition,
@@ -107,6 +105,24 @@ impl Steps {
                 not_copied: Vec::new(),
             })
             .collect();
+    }
+
+    /// The same for a flow that was paused, or that ran in another process. Its positions say where it had stopped.
+    pub(super) fn note_stored_losses(&self, state: &State, findings: &mut Findings) -> Result<(), NotDone> {
+        let (moving, selection) =
+            (self.asked.moving(), selection_of(&with_moved_topics(self.configured_flow()?))?);
+        let lost = newest_positions(state, &self.id)
+            .filter_map(|(place, at)| Some((place, at.lost_at_source().or(at.lost_at_target())?)));
+        let lost = Offsets::from_iter(
+            lost.filter(|((topic, _), _)| moving.contains(topic) && selection.moves(topic)),
+        );
+        if !lost.is_empty() && !findings.gaps.iter().any(|gap| gap.contains(MISMATCH)) {
+            findings.note_gap(format!(
+                "the copy {MISMATCH}, because a cluster had lost the records from these offsets on: {}",
+                named(&lost)
+            ));
+        }
+        Ok(())
     }
 
     /// The topics at the target whose names say that they come from the source, whether or not the flow selects them.

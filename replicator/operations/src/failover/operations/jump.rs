@@ -9,7 +9,6 @@ use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::copy::{Identity, Round, RoundOutcome};
-use strait_replicator_core::state_record::{Key, Value};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::same_offsets::{leader_ends, send_round};
 use strait_replicator_flow::state_topic::Isolation;
@@ -18,7 +17,7 @@ use tokio::time::Instant;
 
 use super::outcome::{NotDone, counted};
 use super::progress::{
-    Leg, Offsets, Place, ends_at, named, newest_source_id, places_of, selection_of, starts_at,
+    Leg, Offsets, Place, ends_at, named, newest_positions, places_of, selection_of, starts_at,
 };
 use super::source_growth::SourceGrowth;
 use super::steps::Steps;
@@ -147,25 +146,13 @@ impl Steps {
         copied.retain(|topic, _| flow.keeps_offsets(topic) && !self.asked.already_moved.contains(topic));
         let known = self.state(&flow.target);
         let state = known.read(target, &flow.target, Isolation::OutsideTransactions).await?;
-        let source_id = newest_source_id(&state, &self.id);
-        let jumping = state.iter().filter_map(|record| {
-            let (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position)) =
-                record
-            else {
-                return None;
-            };
-            let is_current = *flow == self.id && source_id.as_ref().is_none_or(|id| id == source_cluster_id);
-            let remote = (copied.get(topic).filter(|_| is_current)?.clone(), *partition);
+        let jumping = newest_positions(&state, &self.id).filter_map(|(source, position)| {
+            let remote = (copied.get(&source.0)?.clone(), source.1);
             let padded = position
                 .alignment()
                 .filter(|alignment| alignment.is_padding)
                 .and_then(|alignment| alignment.padded);
-            Some(Jumping {
-                source: (topic.clone(), *partition),
-                remote,
-                position: position.source_offset,
-                padded,
-            })
+            Some(Jumping { source, remote, position: position.source_offset, padded })
         });
         Ok(jumping.collect())
     }

@@ -577,6 +577,22 @@ pub(super) fn newest_source_id(state: &State, flow: &str) -> Option<String> {
     sources.max().map(|(_, id)| id.clone())
 }
 
+/// The positions of a flow in that cluster, for a caller that cannot ask it.
+pub(super) fn newest_positions<'a>(
+    state: &'a State,
+    id: &str,
+) -> impl Iterator<Item = (Place, &'a StoredPosition)> {
+    let source_id = newest_source_id(state, id).unwrap_or_default();
+    state.iter().filter_map(move |record| match record {
+        (Key::Position { flow, source_cluster_id, topic, partition }, Value::Position(position))
+            if flow == id && *source_cluster_id == source_id =>
+        {
+            Some(((topic.clone(), *partition), position))
+        }
+        _ => None,
+    })
+}
+
 /// The sequences of a position from which a flow keeps offsets. It passes over those that both sides have, and fills those of a jump.
 pub(super) fn equal_offsets() -> Vec<(String, i32)> {
     Alignment::default().to_names().map(|name| (name, 1)).collect()

@@ -16,7 +16,7 @@ use strait_replicator_flow::state_topic::Isolation;
 use super::damage_search::Search;
 use super::deleted_topics;
 use super::outcome::NotDone;
-use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_source_id, position_at, read_each};
+use super::progress::{Leg, Offsets, Place, equal_offsets, named, newest_positions, position_at, read_each};
 use super::steps::Steps;
 use super::waiting::counted;
 use crate::control::Document;
@@ -134,8 +134,10 @@ impl Steps {
     pub(super) async fn note_unfinished_refill(&self, findings: &mut Findings) -> Result<(), NotDone> {
         let (alias, target) = (self.alias(Side::Target)?, self.cluster(Side::Target).await?);
         let known = self.state(&alias);
-        let mut missing =
-            unrefilled(&*known.read(&target, &alias, Isolation::OutsideTransactions).await?, &self.id);
+        let state = known.read(&target, &alias, Isolation::OutsideTransactions).await?;
+        self.note_stored_losses(&state, findings)?;
+        let mut missing = unrefilled(&state, &self.id);
+        drop(state);
         // Reading committed positions can wait for a transaction, which a failover does only if it must.
         if !missing.is_empty() {
             missing = unrefilled(&*known.read(&target, &alias, Isolation::Committed).await?, &self.id);
@@ -254,14 +256,7 @@ pub(super) fn is_source_rebuilt(context: &FailoverContext, flow: &str) -> Result
 
 /// The number of offsets that a flow has yet to refill in each partition.
 fn unrefilled(state: &State, flow: &str) -> Offsets {
-    let source_id = newest_source_id(state, flow).unwrap_or_default();
-    let left = state.iter().filter(|(key, _)| key.flow() == flow).filter_map(|record| match record {
-        (Key::Position { source_cluster_id, topic, partition, .. }, Value::Position(position))
-            if *source_cluster_id == source_id =>
-        {
-            Some(((topic.clone(), *partition), position.refill().end - position.source_offset))
-        }
-        _ => None,
-    });
+    let left = newest_positions(state, flow)
+        .map(|(place, position)| (place, position.refill().end - position.source_offset));
     left.filter(|(_, offsets)| *offsets > 0).collect()
 }
