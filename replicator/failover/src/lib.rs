@@ -40,6 +40,8 @@ pub mod permissions;
 pub mod report;
 // What a returning source has lost.
 pub mod repair;
+// The lost records whose keys have newer values there.
+pub mod outdated_values;
 // Which cluster has which offsets of that source.
 pub mod stretches;
 // What becomes of the records that only that source has.

@@ -157,6 +157,9 @@ impl Steps {
             )
             .await?;
         }
+        if let Some(repair) = &repair {
+            settle::skip_outdated_refill(self, repair, findings).await?;
+        }
         back.store_positions(records).await?;
         match repair {
             Some(repair) => self.note_refill_begun(repair).await,

@@ -4,6 +4,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use strait_failover::operation::{Direction, OperationKind, Unsent};
+use strait_failover::outdated_values::OutdatedValues;
+use strait_failover::repair::Repair;
 use strait_failover::report::{Findings, UnsentPartition};
 use strait_failover::settlement::{Settlement, UnsentRecords};
 use strait_replicator_core::copy::StateName;
@@ -223,6 +225,59 @@ pub(super) async fn skip_outdated_back(
              `strait flow losses {id}` lists them"));
     }
     skip(&back, ranges).await
+}
+
+/// A source that lost its tail may have accepted newer values since, which are unsent. The refill leaves out the lost records with their keys.
+pub(super) async fn skip_outdated_refill(
+    steps: &Steps,
+    repair: &Repair,
+    findings: &mut Findings,
+) -> Result<(), NotDone> {
+    let point = steps.switch_point()?;
+    let mut damaged = Vec::from_iter(
+        unsent_of(findings).iter().filter_map(|one| Some((place_of(one), repair.damage(&place_of(one))?))),
+    );
+    if damaged.is_empty() {
+        return Ok(());
+    }
+    let (leg, back) = (&steps.leg(Direction::Forward).await?, &steps.leg(Direction::Back).await?);
+    let compacted =
+        compacted_topics(leg, damaged.iter().map(|((topic, _), _)| topic.clone()).collect()).await?;
+    damaged.retain(|((topic, _), _)| compacted.contains(topic) && !steps.gets_anonymous_copies(leg));
+    let copies = &Arc::new(leg.producers_at_source().await?);
+    let ranges = read_each(damaged, |(place, damage)| {
+        let remote = (leg.remote_topic(&place.0), place.1);
+        let moved_at = point.end_of(&remote.0, remote.1).unwrap_or(0);
+        async move {
+            let mut outdated = OutdatedValues::default();
+            read_from(
+                &leg.copied_reader(&place).committed().without(copies.clone()),
+                damage.lost_from,
+                |record| {
+                    outdated.add_newer(&record);
+                    true
+                },
+            )
+            .await?;
+            read_from(&leg.target_reader(&place).committed(), damage.refill_from, |record| {
+                if record.offset < moved_at {
+                    outdated.add_older(&record);
+                }
+                record.offset < moved_at && outdated.ranges().len() <= MOST_OUTDATED_RANGES
+            })
+            .await?;
+            Ok(Vec::from_iter(outdated.ranges().iter().map(|(first, last)| (remote.clone(), *first, *last))))
+        }
+    });
+    let (ranges, source) = (ranges.await?.concat(), &leg.flow.source);
+    if ranges.len() > MOST_OUTDATED_RANGES {
+        findings.note_gap(format!("the refill puts older values behind unsent ones at {source}, because it leaves out at most {MOST_OUTDATED_RANGES} ranges"));
+        return Ok(());
+    }
+    if !ranges.is_empty() {
+        findings.note(format!("the refill leaves out records whose keys have newer values at {source}; `strait flow losses {}` lists them", back.flow.id()));
+    }
+    skip(back, ranges).await
 }
 
 async fn has_compacted(leg: &Leg, unsent: &[UnsentPartition]) -> Result<bool, NotDone> {
