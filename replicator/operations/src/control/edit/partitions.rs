@@ -1,9 +1,11 @@
 //! Positions that are reset and records that are skipped: requests to whoever copies the partitions.
 
 use strait_client::Cluster;
+use strait_failover::Offsets;
 use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::configuration::Start;
+use strait_replicator_flow::flow::RequestKind;
 use tracing::info;
 
 use super::source::{ResetTo, existing_partitions, offsets};
@@ -20,6 +22,20 @@ pub enum PartitionEdit {
 }
 
 impl Control {
+    /// Removes the resets that a flow has not carried out yet, and that lead below these offsets. Returns where they would have led.
+    pub(crate) async fn withdraw_resets(&self, id: &str, below: &Offsets) -> Result<Offsets, ControlError> {
+        let Some(desired) = self.flow(id) else { return Ok(Offsets::new()) };
+        let resets = Offsets::from_iter(desired.requests.into_iter().filter_map(|(name, request)| {
+            let RequestKind::Reset { offset } = request.kind else { return None };
+            Some(((name.topic, name.partition), offset)).filter(|(place, _)| below.get(place) > Some(&offset))
+        }));
+        if !resets.is_empty() {
+            let names = resets.keys().map(|(topic, partition)| request_name(topic, *partition));
+            self.write_parts((&desired.flow.target, id), Vec::new(), names.collect()).await?;
+        }
+        Ok(resets)
+    }
+
     /// Asks whoever copies partitions for something, and gives what it does to them.
     pub async fn edit_partitions(
         &self,

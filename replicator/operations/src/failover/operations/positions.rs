@@ -160,6 +160,14 @@ impl Steps {
         if let Some(repair) = &repair {
             settle::skip_outdated_refill(self, repair, findings).await?;
         }
+        if !forward.flow.has_producer_id() {
+            let starts = records.iter().map(|(place, at)| (place.clone(), at.source_offset)).collect();
+            let withdrawn =
+                self.context.control.withdraw_resets(&flow, &starts).await.map_err(NotDone::not_yet)?;
+            if !withdrawn.is_empty() {
+                findings.note(format!("resets of {flow} from before the move were withdrawn, because they would have copied records back to their origin: {}", named(&withdrawn)));
+            }
+        }
         back.store_positions(records).await?;
         match repair {
             Some(repair) => self.note_refill_begun(repair).await,
