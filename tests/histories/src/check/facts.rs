@@ -258,6 +258,8 @@ pub(crate) struct Facts {
     pub(crate) may_repeat_at: BTreeSet<Site>,
     /// The flows that have ever copied without a producer id.
     pub(crate) anonymous_flows: BTreeSet<Pair>,
+    /// The flows for which the operator has given up equal offsets on Strait's advice.
+    pub(crate) without_equal_offsets: BTreeSet<Pair>,
     /// For how many seconds each cluster has appended batches and then answered with an error.
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
@@ -328,6 +330,7 @@ impl Facts {
                 .collect(),
             anonymous_flows: flows().filter(|flow| flow.is_anonymous()).map(|flow| flow.pair).collect(),
             unacknowledged_seconds: BTreeMap::new(),
+            without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,

@@ -11,7 +11,12 @@ use crate::history::Topic;
 pub(super) const SHORT_JUMP: &str = "did not advance the target's offsets far enough";
 
 pub(super) fn check(facts: &Facts) -> Vec<Failure> {
-    let routes = routes(facts);
+    let mut routes = routes(facts);
+    // Nobody claims equal offsets while only such a way back runs. The flow must report the shift when it resumes.
+    routes.retain(|route| {
+        !(facts.without_equal_offsets.contains(&route.flow.pair.reversed())
+            && facts.status.of(route.flow.pair).any(|flow| flow.is_resting()))
+    });
     let mut unreported =
         routes.iter().filter(|route| route.flow.keeps_offsets() && !is_reported(facts, route));
     unreported.find_map(|route| shifted(facts, route)).into_iter().chain(reused(facts)).collect()

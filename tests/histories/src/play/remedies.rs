@@ -351,7 +351,9 @@ async fn update(stage: &mut Stage, flow: &str, settings: &[(&str, &str)]) {
     stage.tell(format_args!("$ strait flow update {flow} {}", words.join(" ")));
     let typed = |value: &str| value.parse::<u64>().map_or_else(|_| json!(value), |number| json!(number));
     let body = Value::from_iter(settings.iter().map(|(key, value)| (*key, typed(value))));
-    drop(stage.call(Method::PATCH, &format!("flows/{flow}"), body).await);
+    let is_changed = stage.call(Method::PATCH, &format!("flows/{flow}"), body).await.is_ok();
+    let gives_up_offsets = is_changed && settings.contains(&("offsets", "translated"));
+    stage.facts().without_equal_offsets.extend(Pair::parse(flow).filter(|_| gives_up_offsets));
 }
 
 pub(super) async fn follow_plan(stage: &mut Stage) -> Result<()> {
