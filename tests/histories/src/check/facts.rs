@@ -403,6 +403,25 @@ impl Facts {
         }
     }
 
+    /// Copies can arrive, or be committed, between the last look at a log and its deletion up to `start`. One offset may be a marker.
+    pub(crate) fn note_unseen_copies(&mut self, log: &LogId, start: i64) {
+        let last_seen = self
+            .seen
+            .get(log)
+            .and_then(|seen| seen.range(..(start, 0)).next_back())
+            .map_or(-1, |(offset, _)| *offset);
+        let (unseen, copied) =
+            (usize::try_from(start - last_seen - 1).ok().filter(|offsets| *offsets > 1), self.ever_copied());
+        let next = self.records.iter_mut().enumerate().filter(|(id, record)| {
+            log.is_of(record.topic)
+                && record.log.partition == log.partition
+                && record.log.site != log.site
+                && !record.is_private
+                && !copied.contains(id)
+        });
+        next.take(unseen.unwrap_or(0)).for_each(|(_, record)| record.may_vanish = true);
+    }
+
     /// A failover cannot bring the ACLs, offsets and deletions from just before it.
     pub(crate) fn forget_unsynced(&mut self, topic: Topic) {
         let calm = self.calm;

@@ -11,7 +11,7 @@ use super::applications::allow_transactions;
 use super::clients::OLD;
 use super::observer::read_cluster;
 use super::stage::Stage;
-use crate::check::{Circumstance, Facts};
+use crate::check::{Circumstance, Facts, LogId};
 use crate::history::{Disk, Fault, Process, Site, Topic};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -150,10 +150,14 @@ async fn expire(stage: &mut Stage, site: Site, topic: Topic) -> Result<()> {
         .collect();
     read_cluster(&stage.world, &stage.shared_facts, site).await?;
     stage.facts().note_deletion(site, topic);
-    admin.delete_records(&Vec::from_iter(logs.into_iter().map(|log| (log, ALL_RECORDS)))).await?;
+    let starts =
+        admin.delete_records(&Vec::from_iter(logs.into_iter().map(|log| (log, ALL_RECORDS)))).await?;
     read_cluster(&stage.world, &stage.shared_facts, site).await?;
     let facts = &mut *stage.facts();
     facts.circumstances.insert(Circumstance::Expiry);
+    for ((name, partition), start) in starts {
+        facts.note_unseen_copies(&LogId { site, name, partition }, start.unwrap_or(0));
+    }
     let may_vanish = is_unknown_to_strait(facts, topic);
     facts.each_record(Some(topic), |record| {
         record.may_vanish |= may_vanish;
