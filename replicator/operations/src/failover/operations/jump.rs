@@ -3,21 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use strait_client::{Cluster, Connection, IsolationLevel};
+use strait_client::Cluster;
 use strait_failover::jump::LEAST_JUMP;
 use strait_failover::operation::{Direction, OperationKind, Side};
 use strait_failover::report::Findings;
 use strait_failover::switch_point::SwitchPoint;
-use strait_replicator_core::copy::{Identity, Round, RoundOutcome};
 use strait_replicator_flow::configuration::Flow;
-use strait_replicator_flow::flow::same_offsets::{leader_ends, send_round};
 use strait_replicator_flow::state_topic::Isolation;
 use strait_wire::error_code::ErrorCode;
 use tokio::time::Instant;
 
+use super::markers::{Extended, extend_all};
 use super::outcome::{NotDone, counted};
 use super::progress::{
-    Leg, Offsets, Place, ends_at, named, newest_positions, places_of, selection_of, starts_at,
+    Leg, Offsets, Place, available_ends, named, newest_positions, places_of, selection_of, starts_at,
 };
 use super::source_growth::SourceGrowth;
 use super::steps::Steps;
@@ -25,10 +24,8 @@ use super::waiting::last_finished;
 use crate::control::Document;
 
 const JUMP: &Document<StoredJump> = &Document::new("operation-jump");
-/// A long jump reports its progress this often, which extends the deadline of its step.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
-/// The markers of one request, for all its partitions together.
-const MOST_MARKERS: i64 = 20_000;
+/// A partition that takes no markers keeps the others closed for this long, which lets the election of a new leader end.
+const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The id of an operation, and the offset to which each remote partition jumps in it.
 type StoredJump = (String, Vec<(Place, i64)>);
@@ -41,13 +38,6 @@ struct Jumping {
     position: i64,
     /// The offsets that the flow was still filling.
     padded: Option<(i64, i64)>,
-}
-
-/// The offsets by which partitions are short of their goals after an attempt.
-struct Extended {
-    left: Offsets,
-    /// The target refuses their markers.
-    refused: Offsets,
 }
 
 impl Steps {
@@ -75,31 +65,21 @@ impl Steps {
                 for one in &mut jumping {
                     one.position = one.position.max(opened.end_of(&one.source.0, one.source.1).unwrap_or(0));
                 }
-                self.check_earlier_jump(&opened, &jumping, findings).await?;
-                let goals = goals(&target, &flow.target, &jumping, &likely_ends, findings).await?;
+                let topics =
+                    Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
+                // The position stands in for an end that is not known.
+                let ends = available_ends(&target, &flow.target, &topics)
+                    .await?
+                    .into_iter()
+                    .map(|(place, end)| (place, end.unwrap_or(0)))
+                    .collect();
+                self.check_earlier_jump(&opened, &jumping, &ends, findings)?;
+                let goals = goals(ends, &jumping, &likely_ends, findings);
                 self.store(JUMP, &(self.asked.id.clone(), goals.clone())).await?;
                 goals
             }
         };
-        let metadata = target.metadata().await;
-        let mut by_leader: BTreeMap<i32, Offsets> = BTreeMap::new();
-        for (place, goal) in &goals {
-            let partition = metadata.topics.get(&place.0).and_then(|topic| topic.partitions.get(&place.1));
-            by_leader
-                .entry(partition.map_or(-1, |partition| partition.leader))
-                .or_default()
-                .insert(place.clone(), *goal);
-        }
-        let failed = |error: String| NotDone::at_cluster(&flow.target, &error);
-        let extended = by_leader.into_iter().map(async |(leader, goals)| {
-            let connection = target.connection_to(leader).await.map_err(|error| failed(error.to_string()))?;
-            extend(&connection, goals).await.map_err(failed)
-        });
-        let (mut left, mut refused) = (Offsets::new(), Offsets::new());
-        for one in futures_util::future::try_join_all(extended).await? {
-            left.extend(one.left);
-            refused.extend(one.refused);
-        }
+        let Extended { left, mut refused, mut failed } = extend_all(&target, &flow.target, &goals).await?;
         if !left.is_empty() {
             let progress = goals.iter().map(|(_, goal)| goal).sum::<i64>() - left.values().sum::<i64>();
             let reason = format!(
@@ -110,21 +90,33 @@ impl Steps {
         }
         let topics =
             Vec::from_iter(goals.iter().map(|((topic, _), _)| topic.clone()).collect::<BTreeSet<_>>());
-        let replicated = ends_at(&target, &flow.target, &topics, IsolationLevel::ReadUncommitted).await?;
-        let missing = goals
-            .iter()
-            .map(|(place, goal)| (place.clone(), goal - replicated.get(place).copied().unwrap_or(0)));
-        let missing: Offsets =
-            missing.filter(|(place, offsets)| *offsets > 0 && !refused.contains_key(place)).collect();
-        if !missing.is_empty() {
-            return Err(NotDone::not_yet(format!(
-                "the transaction markers that advance the target's offsets past the source's \
-                 end are not replicated to its followers yet: {}",
-                named(&missing)
-            )));
+        let ends = available_ends(&target, &flow.target, &topics).await?;
+        let replicated = Offsets::from_iter(ends.into_iter().filter_map(|(place, end)| Some((place, end?))));
+        let mut short = Offsets::from_iter(
+            goals.iter().filter(|(place, goal)| replicated.get(place) < Some(goal)).cloned(),
+        );
+        failed.retain(|place, _| short.contains_key(place));
+        refused.retain(|place, _| short.remove(place).is_some());
+        if !short.is_empty() {
+            let cause = failed.values().next().map_or("their markers are not replicated", String::as_str);
+            let reason = format!(
+                "partitions at {} have not jumped to these offsets ({cause}): {}",
+                flow.target,
+                named(&short)
+            );
+            if self.jump_stuck_since.get_or_init(Instant::now).elapsed() < PATIENCE {
+                return Err(NotDone::not_yet(reason));
+            }
+            findings.note_gap(format!(
+                "{reason}; an application whose stored offset was never copied may skip new records there"
+            ));
         }
-        let padded =
-            self.jumping(&flow, &target).await?.into_iter().filter_map(|one| Some((one.remote, one.padded?)));
+        let padded = self
+            .jumping(&flow, &target)
+            .await?
+            .into_iter()
+            .filter(|one| replicated.contains_key(&one.remote))
+            .filter_map(|one| Some((one.remote, one.padded?)));
         delete_fillers(&target, &flow.target, padded.collect(), &replicated, findings).await?;
         if !refused.is_empty() {
             findings.note_gap(format!(
@@ -136,7 +128,7 @@ impl Steps {
         }
         Ok(format!(
             "the offsets of {} jumped past the source's likely end offsets",
-            counted(goals.len() - refused.len(), "partition")
+            counted(goals.len() - refused.len() - short.len(), "partition")
         ))
     }
 
@@ -208,10 +200,11 @@ impl Steps {
     }
 
     /// The same for an earlier failover from the target, which has had no reverse. `opened` says where it made the source continue.
-    async fn check_earlier_jump(
+    fn check_earlier_jump(
         &self,
         opened: &SwitchPoint,
         jumping: &[Jumping],
+        ends: &Offsets,
         findings: &mut Findings,
     ) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;
@@ -223,14 +216,6 @@ impl Steps {
         if self.asked.flow_ran || last.is_none_or(|report| report.operation.kind != OperationKind::Failover) {
             return Ok(());
         }
-        let topics = Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
-        let ends = ends_at(
-            &self.cluster(Side::Target).await?,
-            &flow.target,
-            &topics,
-            IsolationLevel::ReadUncommitted,
-        )
-        .await?;
         let overlaps = jumping.iter().filter_map(|one| {
             let continued_at = *opened
                 .ends
@@ -253,15 +238,12 @@ fn note_short_jump(failover: &str, overlaps: &Offsets, findings: &mut Findings) 
 }
 
 /// The offset of each remote partition's next record.
-async fn goals(
-    target: &Cluster,
-    alias: &str,
+fn goals(
+    mut ends: Offsets,
     jumping: &[Jumping],
     likely_ends: &Offsets,
     findings: &mut Findings,
-) -> Result<Vec<(Place, i64)>, NotDone> {
-    let topics = Vec::from_iter(BTreeSet::from_iter(jumping.iter().map(|one| one.remote.0.clone())));
-    let mut ends = ends_at(target, alias, &topics, IsolationLevel::ReadUncommitted).await?;
+) -> Vec<(Place, i64)> {
     let mut unmeasured = Offsets::new();
     for one in jumping {
         let Some(end) = ends.get_mut(&one.remote) else { continue };
@@ -278,7 +260,7 @@ async fn goals(
             named(&unmeasured)
         ));
     }
-    Ok(ends.into_iter().map(|(place, end)| (place, end + LEAST_JUMP)).collect())
+    ends.into_iter().map(|(place, end)| (place, end + LEAST_JUMP)).collect()
 }
 
 /// Deletes the fillers of partitions that were being padded, which consumers would read as empty records.
@@ -313,51 +295,4 @@ async fn delete_fillers(
         }
     }
     Ok(())
-}
-
-/// Writes markers until each partition has reached its goal, or until it is time to show the progress.
-async fn extend(connection: &Connection, mut goals: Offsets) -> Result<Extended, String> {
-    let began = Instant::now();
-    let places: Vec<Place> = goals.keys().cloned().collect();
-    let asked = leader_ends(connection, &places).map_err(|error| error.to_string())?;
-    let mut ends = Offsets::new();
-    for (place, end) in asked.await.map_err(|error| error.to_string())? {
-        let end = end.map_err(|code| format!("{}-{}: {code}", place.0, place.1))?;
-        ends.insert(place, end);
-    }
-    let (identity, mut refused) =
-        (Identity { producer_id: 0, producer_epoch: 0 }.for_markers(), Offsets::new());
-    loop {
-        goals.retain(|place, goal| {
-            ends.get(place).is_some_and(|end| end < goal) && !refused.contains_key(place)
-        });
-        if goals.is_empty() || began.elapsed() >= PROGRESS_INTERVAL {
-            let left = goals.iter().map(|(place, goal)| (place.clone(), goal - ends[place])).collect();
-            return Ok(Extended { left, refused });
-        }
-        let each = MOST_MARKERS / goals.len() as i64;
-        let round = |(place, goal): (&Place, &i64)| {
-            (
-                place.clone(),
-                Round { batch: None, markers: (goal - ends[place]).min(each.max(1)), delete_below: None },
-            )
-        };
-        let parts: Vec<_> = goals.iter().map(round).collect();
-        let sent = send_round(connection, identity, &parts).map_err(|error| error.to_string())?;
-        for ((place, _), outcome) in parts.into_iter().zip(sent.await.map_err(|error| error.to_string())?) {
-            let missing = goals[&place] - ends[&place];
-            match outcome {
-                RoundOutcome::Ended { log_end } if log_end > ends[&place] => _ = ends.insert(place, log_end),
-                // A target that takes no markers must not keep the applications out.
-                RoundOutcome::Ended { .. } => _ = refused.insert(place, missing),
-                RoundOutcome::Refused(code) if code.is_authorization() => _ = refused.insert(place, missing),
-                outcome => {
-                    return Err(format!(
-                        "failed to write the transaction markers that advance the offsets of {}-{}: {outcome:?}",
-                        place.0, place.1
-                    ));
-                }
-            }
-        }
-    }
 }

@@ -41,6 +41,8 @@ mod guard;
 mod identity;
 // Offsets that a failover skips.
 mod jump;
+// The markers that fill those offsets.
+mod markers;
 // The state topics of both clusters.
 mod known_state;
 // Batches that arrive after a failover.

@@ -1,6 +1,7 @@
 //! How far a flow has copied, and where its source ends.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use futures_util::future::try_join3;
 use futures_util::{StreamExt, TryFutureExt, TryStreamExt, stream};
@@ -492,6 +493,21 @@ pub(super) async fn ends_at(
     isolation: IsolationLevel,
 ) -> Result<Offsets, NotDone> {
     offsets_at(cluster, alias, &places_of(cluster, topics).await, ListOffsetsAt::Latest, isolation).await
+}
+
+/// The high watermarks for a failover, in which a partition without a leader must not keep the others closed. It has `None`.
+pub(super) async fn available_ends(
+    cluster: &Cluster,
+    alias: &str,
+    topics: &[String],
+) -> Result<BTreeMap<Place, Option<i64>>, NotDone> {
+    const PATIENCE: Duration = Duration::from_secs(3);
+    let places = places_of(cluster, topics).await;
+    let listed = cluster
+        .list_offsets_within(PATIENCE, &places, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted)
+        .await;
+    let listed = listed.map_err(|error| NotDone::at_cluster(alias, &error))?;
+    Ok(listed.into_iter().map(|(place, end)| (place, end.ok().map(|end| end.offset))).collect())
 }
 
 /// Where the logs of partitions start.

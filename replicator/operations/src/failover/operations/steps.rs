@@ -1,7 +1,7 @@
 //! What the steps of an operation work with: its flows, narrowed to the topics that it moves, and its connections.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::PoisonError;
+use std::sync::{OnceLock, PoisonError};
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
@@ -12,6 +12,7 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::OwnerLiveness;
 use strait_replicator_flow::state_topic::Isolation;
 use tokio::sync::{Mutex, OnceCell};
+use tokio::time::Instant;
 
 use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
@@ -37,6 +38,8 @@ pub(super) struct Steps {
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
     /// Set once a planned move has had the ACLs synced for the last time.
     pub(super) last_acl_sync: OnceCell<()>,
+    /// When a jump first had only partitions left that take no markers.
+    pub(super) jump_stuck_since: OnceLock<Instant>,
     pub(super) liveness: OwnerLiveness,
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
@@ -53,6 +56,7 @@ impl Steps {
             identified: Default::default(),
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
+            jump_stuck_since: OnceLock::new(),
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),

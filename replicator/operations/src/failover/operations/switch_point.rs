@@ -1,6 +1,6 @@
 //! Stores where the remote partitions ended when the target was opened. The reverse flow must not begin after that point.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strait_client::{Cluster, IsolationLevel};
 use strait_failover::operation::{OperationKind, Side};
@@ -9,7 +9,7 @@ use strait_failover::switch_point::SwitchPoint;
 use strait_failover::topic_set::TopicSet;
 
 use super::outcome::NotDone;
-use super::progress::{Offsets, ends_at, remote_set};
+use super::progress::{Offsets, Place, available_ends, ends_at, remote_set};
 use super::steps::Steps;
 use crate::failover::pair::SWITCH_POINT;
 use crate::failover::way_back::with_moved_topics;
@@ -63,8 +63,20 @@ impl Steps {
                 point.begin_move(asked.started_at_ms);
             }
             match self.ends_of_moving_topics().await {
-                Ok(ends) => add_ends(&mut point, &self.cluster(Side::Target).await?, ends).await,
-                // A partition without a leader must not keep the others closed.
+                Ok(ends) => {
+                    if let Some(((topic, partition), _)) = ends.iter().find(|(_, end)| end.is_none()) {
+                        let reason = format!(
+                            "failed to record the end offsets of some remote partitions, such as {topic}-{partition}"
+                        );
+                        if asked.kind != OperationKind::Failover {
+                            return Err(NotDone::not_yet(reason));
+                        }
+                        findings.note(reason);
+                        point.is_complete = false;
+                    }
+                    let known = ends.into_iter().filter_map(|(place, end)| Some((place, end?)));
+                    add_ends(&mut point, &self.cluster(Side::Target).await?, known.collect()).await;
+                }
                 Err(error) if asked.kind == OperationKind::Failover => {
                     findings
                         .note(format!("failed to record the end offsets of the remote partitions: {error}"));
@@ -104,7 +116,7 @@ impl Steps {
         Ok(opened.into_keys().collect())
     }
 
-    async fn ends_of_moving_topics(&self) -> Result<Offsets, NotDone> {
+    async fn ends_of_moving_topics(&self) -> Result<BTreeMap<Place, Option<i64>>, NotDone> {
         let flow = self.flow()?;
         let copied = self.copied_by(&flow).await?.into_iter();
         let moving = copied.filter(|(topic, _)| !self.asked.already_moved.contains(topic));
@@ -121,7 +133,7 @@ impl Steps {
             false => moving.map(|(_, remote)| remote).collect(),
         };
         let target = self.cluster(Side::Target).await?;
-        ends_at(&target, &flow.target, &topics, IsolationLevel::ReadUncommitted).await
+        available_ends(&target, &flow.target, &topics).await
     }
 }
 
