@@ -24,8 +24,7 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     let leg = &steps.leg(Direction::Forward).await?;
     leg.check_nothing_is_hidden().await?;
     let (topics, producers) = (leg.topics().await?, Arc::new(leg.producers_at_source().await?));
-    let ends = leg.ends(&topics, IsolationLevel::ReadCommitted).await?;
-    await_transactions(leg, &topics, &ends, &producers).await?;
+    let ends = readable_ends(leg, &topics, &producers).await?;
     let record = steps.context.active_record(&leg.flow).map_err(NotDone::not_yet)?;
     // The record also changes when single topics return.
     let departure = steps
@@ -104,35 +103,34 @@ pub(super) async fn count(steps: &Steps, findings: &mut Findings) -> Tried {
     ))
 }
 
-/// An open transaction of an application hides the records after it, including committed ones.
-async fn await_transactions(
-    leg: &Leg,
-    topics: &[String],
-    readable: &Offsets,
-    flows: &BTreeSet<i64>,
-) -> Result<(), NotDone> {
-    let mut hidden = leg.ends(topics, IsolationLevel::ReadUncommitted).await?;
-    for (place, end) in &mut hidden {
-        *end -= readable.get(place).copied().unwrap_or(*end);
+/// The last stable offsets, once no transaction of an application hides records behind them.
+async fn readable_ends(leg: &Leg, topics: &[String], flows: &BTreeSet<i64>) -> Result<Offsets, NotDone> {
+    let mut needed = leg.ends(topics, IsolationLevel::ReadUncommitted).await?;
+    let readable = leg.ends(topics, IsolationLevel::ReadCommitted).await?;
+    needed.retain(|place, end| readable.get(place).is_some_and(|readable| readable < end));
+    if needed.is_empty() {
+        return Ok(readable);
     }
-    hidden.retain(|_, offsets| *offsets > 0);
-    if hidden.is_empty() {
-        return Ok(());
-    }
-    let places: Vec<Place> = hidden.keys().cloned().collect();
+    let places = Vec::from_iter(needed.keys().cloned());
     for (place, producers) in
         leg.source.describe_producers(&places).await.map_err(|error| leg.source_failed(&error))?
     {
-        let Ok(producers) = producers else { continue };
-        if producers
-            .iter()
-            .all(|one| one.transaction_start_offset.is_none() || flows.contains(&one.producer_id))
-        {
-            hidden.remove(&place);
+        let open = producers.iter().flatten().filter(|one| one.transaction_start_offset.is_some());
+        if open.clone().all(|one| flows.contains(&one.producer_id)) {
+            needed.extend(
+                open.filter_map(|one| one.transaction_start_offset).min().map(|start| (place, start)),
+            );
         }
     }
+    // Kafka stops listing a transaction at its marker, but advances the last stable offset only when that marker is replicated.
+    let readable = leg.ends(topics, IsolationLevel::ReadCommitted).await?;
+    let hidden = needed.into_iter().filter_map(|(place, end)| {
+        let offsets = end - readable.get(&place)?;
+        (offsets > 0).then_some((place, offsets))
+    });
+    let hidden = Offsets::from_iter(hidden);
     match hidden.is_empty() {
-        true => Ok(()),
+        true => Ok(readable),
         false => Err(NotDone::not_yet(format!(
             "an open transaction at {} blocks the reading of {}; wait for its timeout, or abort it with kafka-transactions.sh",
             leg.flow.source,
