@@ -46,6 +46,37 @@ pub struct ClusterAcls {
     pub of_applications: BTreeSet<ApplicationAcl>,
 }
 
+impl ClusterAcls {
+    /// Whether this ACL may be the first of a group, or of one of Strait's transactional ids. At a cluster that is open by default, it
+    /// then ends Strait's access.
+    pub fn may_lock_out(&self, new: &ApplicationAcl) -> bool {
+        let used = new.used_by_strait();
+        used.overlaps(&new.pattern)
+            && !self.of_applications.iter().any(|acl| acl.kind == new.kind && acl.pattern.covers(&used))
+    }
+}
+
+impl ApplicationAcl {
+    fn used_by_strait(&self) -> TopicPattern {
+        match self.kind {
+            ResourceKind::Group => self.pattern.clone(),
+            ResourceKind::TransactionalId => TopicPattern::prefixed(OWN_TRANSACTIONAL_IDS),
+        }
+    }
+
+    /// The ACL that keeps Strait's access beside this one.
+    pub fn own_acl(&self, principal: &str) -> Self {
+        Self {
+            kind: self.kind,
+            pattern: self.used_by_strait(),
+            principal: principal.to_owned(),
+            host: ANY_HOST.to_owned(),
+            operation: self.kind.operation(),
+            permission: Permission::Allow,
+        }
+    }
+}
+
 /// A permission that an application has at the source and lacks at the target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MissingAcl {
@@ -289,5 +320,34 @@ mod tests {
         let found = missing(&[group(TopicPattern::prefixed("it's"), "User:app")], &[]);
         let options = r"--add --allow-principal 'User:app' --operation Read --group 'it'\''s' --resource-pattern-type prefixed";
         assert_eq!(found[0].options(), options);
+    }
+
+    #[test]
+    fn strait_keeps_the_groups_and_transactional_ids_that_get_their_first_acl() {
+        let of_app = |kind: ResourceKind, name: &str| ApplicationAcl {
+            kind,
+            pattern: TopicPattern::literal(name),
+            principal: "User:app".to_owned(),
+            host: ANY_HOST.to_owned(),
+            operation: kind.operation(),
+            permission: Permission::Allow,
+        };
+        let present = ClusterAcls {
+            of_applications: [of_app(ResourceKind::Group, "guarded")].into(),
+            ..ClusterAcls::default()
+        };
+        for (kind, name, expected) in [
+            (ResourceKind::Group, "billing", Some(TopicPattern::literal("billing"))),
+            (ResourceKind::Group, "guarded", None),
+            (ResourceKind::TransactionalId, "billing", None),
+            (ResourceKind::TransactionalId, "*", Some(TopicPattern::prefixed("strait-"))),
+        ] {
+            let new = of_app(kind, name);
+            assert_eq!(
+                present.may_lock_out(&new).then(|| new.own_acl("User:strait").pattern),
+                expected,
+                "{new:?}"
+            );
+        }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use strait_client::{Cluster, Connection, ErrorCode};
 use strait_failover::operation::Side;
-use strait_failover::permissions::FirstAcls;
+use strait_failover::permissions::{ApplicationAcl, FirstAcls};
 use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::{OwnAccess, TopicAcl};
 use strait_replicator_flow::flow::{acl_as_request, test_own_access};
@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use super::created_acls::{CreatedAcls, create_acls};
 use super::outcome::NotDone;
 use super::steps::Steps;
+use crate::failover::cluster_acls;
 use crate::failover::own_permissions::{any_connection, unwritable};
 
 /// A broker learns of an ACL a moment after the controller has accepted it.
@@ -62,30 +63,38 @@ pub(super) async fn deny_others(
     )))
 }
 
-/// Gives Strait ACLs of its own where it needs them before topics get their `first` ones. Returns the topics that must get no ACL.
+/// Gives Strait ACLs of its own where it needs them before topics get their `first` ones, and groups and transactional ids theirs.
+/// Returns the topics that must get no ACL.
 pub(super) async fn keep_access(
     steps: &Steps,
     side: Side,
     present: &BTreeSet<TopicAcl>,
     first: FirstAcls,
+    of_applications: &BTreeSet<ApplicationAcl>,
     findings: &mut Findings,
 ) -> Result<FirstAcls, NotDone> {
     let (alias, cluster) = (steps.alias(side)?, steps.cluster(side).await?);
     let configuration = steps.context.control.configuration();
-    let Some((topic, login)) = first.topics.first().zip(configuration.clusters.get(&alias)) else {
+    let Some(login) = configuration
+        .clusters
+        .get(&alias)
+        .filter(|_| !first.topics.is_empty() || !of_applications.is_empty())
+    else {
         return Ok(first);
     };
     match test_own_access(&cluster, login, &format!("{}.move", steps.id), present).await {
         Ok(OwnAccess::Unaffected) => {}
         Ok(OwnAccess::NeedsAclFor(own)) => {
+            let others = of_applications.iter().map(|acl| cluster_acls::as_request(&acl.own_acl(&own)));
             create_acls(
                 &cluster,
                 &alias,
-                &Vec::from_iter(first.own_acls(&own).map(|acl| acl_as_request(&acl))),
+                &Vec::from_iter(first.own_acls(&own).map(|acl| acl_as_request(&acl)).chain(others)),
             )
             .await?
         }
         Ok(_) => {
+            let Some(topic) = first.topics.first() else { return Ok(first) };
             findings.note_gap(format!(
                 "topics at {alias} stay open to everybody ({} in all, such as {topic}), because their first ACL would lock Strait out; \
                  set clusters.{alias}.principal, and create the ACLs for Strait and the applications yourself", first.topics.len()));

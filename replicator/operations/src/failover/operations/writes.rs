@@ -2,7 +2,7 @@
 
 use strait_client::Cluster;
 use strait_failover::operation::{OperationKind, Side};
-use strait_failover::permissions::{self, FirstAcls, Reconciliation};
+use strait_failover::permissions::{self, ClusterAcls, FirstAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::Permission;
 use strait_replicator_flow::flow::acl_as_request;
@@ -83,10 +83,17 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     // The permissions for a failover may have been stored before the changes.
     write_permissions.retain(|acl| !changes.delete.contains(acl));
     let mut lasting = needs.missing_acls(&steps.without_own(alias, present.clone()).await);
-    let of_new_topics = cluster_acls::sorted(lasting.clone()).of_topics;
+    let ClusterAcls { of_topics: of_new_topics, of_applications: mut locking } =
+        cluster_acls::sorted(lasting.clone());
+    locking.retain(|acl| present.may_lock_out(acl));
     let wanted = write_permissions.iter().chain(&changes.create).chain(&of_new_topics);
     let first = FirstAcls::new(steps.topics_at(side).await?, &present.of_topics, wanted);
-    let withheld = keep_access(steps, side, &present.of_topics, first, findings).await?;
+    let withheld = keep_access(steps, side, &present.of_topics, first, &locking, findings).await?;
+    if !withheld.topics.is_empty() && !locking.is_empty() {
+        let locking = Vec::from_iter(locking.iter().map(cluster_acls::as_request));
+        lasting.retain(|acl| !locking.contains(acl));
+        findings.note_gap(format!("{} ACLs of groups and transactional ids were not created at {alias}, because they would lock Strait out", locking.len()));
+    }
     withheld.withhold(&mut write_permissions);
     withheld.withhold(&mut changes.create);
     lasting.retain(|acl| {
