@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use strait_client::{Cluster, Connection, ErrorCode};
 use strait_failover::operation::Side;
 use strait_failover::permissions::{ApplicationAcl, FirstAcls};
@@ -13,7 +14,7 @@ use strait_failover::report::Findings;
 use strait_replicator_core::acl_plan::{OwnAccess, TopicAcl};
 use strait_replicator_flow::flow::{acl_as_request, test_own_access};
 use strait_wire::message::describe_acls::DescribeAclsRequest;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::created_acls::{CreatedAcls, create_acls};
 use super::outcome::NotDone;
@@ -105,6 +106,21 @@ pub(super) async fn keep_access(
             .note_gap(format!("Strait could not test whether it keeps its access at {alias}: {error}")),
     }
     Ok(FirstAcls::default())
+}
+
+/// Waits a moment until every broker has applied this change, and so all earlier ones. Returns whether they have.
+pub(super) async fn await_everywhere(
+    cluster: &Cluster,
+    alias: &str,
+    acl: &TopicAcl,
+    is_present: bool,
+) -> bool {
+    let ids = Vec::from_iter(cluster.metadata().await.brokers.keys().copied());
+    let applied = ids.into_iter().map(|id| async move {
+        let Ok(connection) = cluster.connection_to(id).await else { return false };
+        Broker { alias, connection }.await_acl(acl, is_present).await.is_ok()
+    });
+    timeout(PROPAGATION_LIMIT, join_all(applied)).await.is_ok_and(|applied| !applied.contains(&false))
 }
 
 /// All questions go to one broker, because brokers apply a change at different times.

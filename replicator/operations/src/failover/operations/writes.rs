@@ -10,7 +10,7 @@ use strait_replicator_flow::flow::acl_as_request;
 use super::acl_changes;
 use super::created_acls::{CreatedAcls, create_acls, delete_acls};
 use super::grants::{Needs, read_acls};
-use super::lock_out::{deny_others, keep_access};
+use super::lock_out::{await_everywhere, deny_others, keep_access};
 use super::outcome::{Done, NotDone, Tried, changed};
 use super::producer_ids;
 use super::steps::Steps;
@@ -102,13 +102,24 @@ pub(super) async fn open(steps: &Steps, side: Side, moves_clients: bool, finding
     // An ACL of one group that is refused must not keep all producers out.
     let created = create_acls(&cluster, alias, &lasting).await;
     restrict(&cluster, alias, &changes).await?;
+    let last_denial = made
+        .all()
+        .iter()
+        .rfind(|acl| acl.permission == Permission::Deny && !changes.create.contains(acl))
+        .cloned();
     let removed = made.delete(|acl| acl.permission == Permission::Deny).await?;
     // A DENY of the user is gone again if it equals one with which the side was closed.
     let followed =
         create_acls(&cluster, alias, &Vec::from_iter(changes.create.iter().map(acl_as_request))).await;
     let mut opened = &(&present.of_topics - &changes.delete) | &changes.create;
     opened.extend(cluster_acls::sorted(lasting.clone()).of_topics);
-    made.create(&(&write_permissions - &opened)).await?;
+    let grants = &write_permissions - &opened;
+    made.create(&grants).await?;
+    if let Some(last) = grants.last().or(last_denial.as_ref())
+        && !await_everywhere(&cluster, alias, last, !grants.is_empty()).await
+    {
+        findings.note(format!("some brokers of {alias} have not confirmed the changed ACLs, and may refuse producers for a moment"));
+    }
     if moves_clients {
         acl_changes::note_arrival(steps, side, &opened | &write_permissions).await?;
     }
