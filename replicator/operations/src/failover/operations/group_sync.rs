@@ -57,7 +57,7 @@ impl Steps {
         self.unmapped_offsets.resolve(leg, &mut landings).await?;
         let read_until = translation.read_until(&landings).await?;
         let returning = translation.returning(&readers, &ends).await?;
-        let arrived = self.readers_at(from.other()).await?;
+        let arrived = self.arrived_at(from.other(), &readers).await?;
         let arrived: BTreeMap<&str, &Reader> =
             arrived.iter().map(|reader| (reader.id.as_str(), reader)).collect();
         let unsent = if from == Side::Source {
@@ -211,7 +211,7 @@ impl Steps {
             return Ok(());
         }
         let wanted = Vec::from_iter(late.iter().map(|reader| (reader.id.clone(), reader.offsets.clone())));
-        let (leg, arrived) = (self.leg(side.outgoing()).await?, self.readers_at(side.other()).await?);
+        let (leg, arrived) = (self.leg(side.outgoing()).await?, self.arrived_at(side.other(), &late).await?);
         for reader in &mut late {
             let Some(there) = arrived.iter().find(|there| there.id == reader.id) else { continue };
             reader.offsets.retain(|(topic, partition), _| {

@@ -14,6 +14,19 @@ use super::steps::Steps;
 impl Steps {
     /// The groups of the flow that read the operation's topics at a side. A group with members and no offsets may do so too.
     pub(super) async fn readers_at(&self, side: Side) -> Result<Vec<Reader>, NotDone> {
+        self.readers_among(side, None).await
+    }
+
+    /// The same at the side to which the `moving` groups go. A shared cluster also lists groups that Strait may not describe.
+    pub(super) async fn arrived_at(&self, side: Side, moving: &[Reader]) -> Result<Vec<Reader>, NotDone> {
+        self.readers_among(side, Some(moving.iter().map(|reader| reader.id.clone()).collect())).await
+    }
+
+    pub(super) async fn readers_among(
+        &self,
+        side: Side,
+        only: Option<BTreeSet<String>>,
+    ) -> Result<Vec<Reader>, NotDone> {
         let (flow, alias, cluster) = (self.configured_flow()?, self.alias(side)?, self.cluster(side).await?);
         let failed = |error| NotDone::at_cluster(&alias, &error);
         let selection = GroupSelection::new(&flow.groups, &flow.groups_exclude).map_err(NotDone::lasting)?;
@@ -24,6 +37,7 @@ impl Steps {
         let mut readers = BTreeMap::new();
         for group in cluster.list_groups().await.map_err(failed)? {
             let left_behind = match selection.choose(&group.group_id, group_kind(&group)) {
+                _ if only.as_ref().is_some_and(|only| !only.contains(&group.group_id)) => continue,
                 GroupChoice::Sync => None,
                 GroupChoice::List(reason) => Some(reason),
                 GroupChoice::Ignore => continue,

@@ -110,7 +110,12 @@ pub(super) async fn to_commit(steps: &Steps, known: &[GroupStatus]) -> Result<Co
         }
     }
     if !stored.is_empty() {
-        for reader in steps.readers_at(Side::Target).await?.into_iter().filter(|reader| !reader.has_members) {
+        for reader in steps
+            .readers_among(Side::Target, Some(stored.keys().cloned().collect()))
+            .await?
+            .into_iter()
+            .filter(|reader| !reader.has_members)
+        {
             for Rewind { remote, from, to } in stored.remove(&reader.id).unwrap_or_default() {
                 if reader.offsets.get(&remote) == Some(&from) {
                     add(&reader.id, remote, to);
