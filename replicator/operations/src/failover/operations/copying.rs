@@ -7,6 +7,7 @@ use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Operation};
 use strait_failover::report::Findings;
 use strait_replicator_core::topic_origin::TopicOrigins;
+use strait_replicator_flow::clock::unix_ms;
 use tokio::time::Instant;
 
 use super::outcome::{NotDone, Tried, counted, unchanged};
@@ -44,11 +45,15 @@ impl Steps {
             })
             .collect();
         if !open.is_empty() {
+            // By default Kafka aborts an abandoned transaction after 60 to 70 s, so the first quarter of the timeout counts as progress.
+            let waited_ms = operation.steps.last().map_or(0, |step| unix_ms() - step.started_at_ms);
+            let progress = waited_ms.min((operation.options.step_timeout_ms / 4).cast_signed());
             return Err(NotDone::not_yet(format!(
                 "a transaction is open at {}: {}",
                 leg.flow.source,
                 named(&open)
-            )));
+            ))
+            .at(progress));
         }
         unchanged(format!("no record was produced for {quiet:?} in {}", counted(before.len(), "partition")))
     }
