@@ -159,6 +159,14 @@ impl Steps {
             self.copied_by(&self.flow()?).await?.into_iter().flat_map(|(topic, remote)| [topic, remote]);
         let mut topics = BTreeSet::from_iter(names);
         topics.extend(self.topics_named_as_copies(back).await?);
+        // Somebody may have taken a topic out of the flow while its clients were away.
+        let (moving, selection) = (self.moving_at_target()?, selection_of(&back.flow)?);
+        topics.extend(
+            self.switch_point()?
+                .ends
+                .into_keys()
+                .filter(|topic| moving.contains(topic) && !selection.moves(topic)),
+        );
         let topics: Vec<String> = topics.difference(&returning).cloned().collect();
         let places = places_of(&back.source, &topics).await;
         if places.is_empty() {
