@@ -212,6 +212,16 @@ impl Observer {
                 reader.may_miss.extend(logs.flat_map(|(_, log)| log.records()));
             }
         }
+        // The operator has taken a topic out of the flow while its clients were away, and the report says what that has cost.
+        if is_done && facts.has(Circumstance::Edit) {
+            facts.each_record(None, |record| {
+                let stranded =
+                    format!("applications wrote to {} at {}, which", record.log.name, record.log.site);
+                record.not_expected_at.extend(
+                    report.findings.gaps.iter().any(|gap| gap.starts_with(&stranded)).then_some(flow.source),
+                );
+            });
+        }
         // A cluster that has lost its ACLs does not show which of the missing ones were revoked afterwards.
         let has_unknown_acls =
             report.findings.gaps.iter().any(|gap| gap.contains("no longer has the list of its ACLs"));
