@@ -236,11 +236,13 @@ fn should_pass(facts: &Facts, asked: Move) -> bool {
         }
         Operation::Failover => false,
     });
+    let is_just_recreated = facts.has(DeletedTopic)
+        && facts.topics.values().any(|topic| topic.changed_at.is_some_and(|at| !facts.calm.has_synced(at)));
     // After each of these, a refusal or an incomplete result can be the truth.
     let has_excuse = [Damage, Days, Expiry, Oversized, AddedPartition, Edit, Recopy, StrayWrite, Graph]
         .into_iter()
         .any(|one| facts.has(one))
-        || facts.has_missed_topic && facts.has(SameOffsets);
+        || (facts.has_missed_topic || is_just_recreated) && facts.has(SameOffsets);
     is_whole && is_due && asked.only.is_none() && !has_excuse && facts.calm.has_lasted(READY_TIME, facts.now)
 }
 
