@@ -25,7 +25,7 @@ use super::steps::Steps;
 use super::waiting::Waiting;
 use super::{deleted_topics, settle};
 use crate::control::Edit;
-use crate::failover::way_back::{Reverse, derive_for_role, narrowed, with_moved_topics};
+use crate::failover::way_back::{Reverse, derive_for_role, narrowed};
 
 /// The states of a flow that copies.
 const COPYING: [StateName; 6] = [
@@ -439,10 +439,12 @@ impl Steps {
         }
         let is_shared = !self.context.control.configuration().worker_group.is_empty();
         let is_waiting = status.state == StateName::Waiting && status.errors.is_empty();
+        // All topics that have moved may have been deleted since.
+        let topics = if writes_to == Side::Source { self.asked.all_at_target() } else { TopicSet::ALL };
         if status.state == StateName::Fenced
             || is_waiting
                 && (is_shared
-                    || self.copied_by(&with_moved_topics(self.configured_flow()?)).await?.is_empty())
+                    || self.copied_by(&narrowed(self.configured_flow()?, &topics)).await?.is_empty())
         {
             let (target, known) = (self.cluster(writes_to).await?, self.state(&status.target));
             let state = known.read(&target, &status.target, Isolation::OutsideTransactions).await?;
