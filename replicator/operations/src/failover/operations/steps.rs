@@ -18,7 +18,7 @@ use super::group_progress::GroupProgress;
 use super::known_state::KnownState;
 use super::offset_map::{OffsetMap, OffsetMaps};
 use super::outcome::NotDone;
-use super::progress::{Leg, application_topics, remote_set, selection_of};
+use super::progress::{Leg, Offsets, application_topics, remote_set, selection_of};
 use super::unmapped::UnmappedOffsets;
 use crate::control::{Author, Document, Edit, How};
 use crate::failover::FailoverContext;
@@ -40,6 +40,8 @@ pub(super) struct Steps {
     pub(super) last_acl_sync: OnceCell<()>,
     /// When a jump first had only partitions left that take no markers.
     pub(super) jump_stuck_since: OnceLock<Instant>,
+    /// Where an export continues after a failed attempt.
+    pub(super) exported_until: Mutex<Offsets>,
     pub(super) liveness: OwnerLiveness,
     pub(super) group_progress: GroupProgress,
     pub(super) offset_maps: OffsetMaps,
@@ -57,6 +59,7 @@ impl Steps {
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
             jump_stuck_since: OnceLock::new(),
+            exported_until: Mutex::default(),
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
             offset_maps: OffsetMaps::default(),
