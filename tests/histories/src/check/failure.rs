@@ -56,7 +56,7 @@ pub(crate) enum Symptom {
     HealthyMoveFailed,
     EndlessOperation,
     AdviceUndoesMove,
-    /// One partition's trouble kept the records of another topic from being copied.
+    /// One partition's trouble kept the records of another topic from being copied, or its clients from failing over.
     HeldUp,
     /// A partition stopped, although nothing had happened to its records.
     NeedlessStop,

@@ -9,7 +9,7 @@ use super::applications::Applications;
 use super::cleaner::await_cleaner;
 use super::stage::Stage;
 use crate::check::{BeforeMove, Circumstance, Failure, Symptom, third_cluster};
-use crate::history::{Authorizer, Move, Operation, Pair, Unsent};
+use crate::history::{Authorizer, Move, Operation, Pair, Process, Unsent};
 
 /// Twice the time that an operation needs if each of its steps runs into its timeout.
 const OPERATION_LIMIT: Duration = Duration::from_secs(1_800);
@@ -165,6 +165,10 @@ pub(super) async fn await_operation(stage: &mut Stage) -> Result<()> {
         let waited = stage.now() - began;
         if waited > limit && is_disturbed {
             stage.tell_result("The operation is still running.");
+            let detail = format!("the failover of {} waits for a topic that is in trouble", running.flow);
+            stage.fail(
+                has_only_troubled_topics(stage, running).then(|| Failure::new(Symptom::HeldUp, detail)),
+            )?;
             break;
         } else if waited > limit {
             stage.observer.forget_move();
@@ -178,4 +182,15 @@ pub(super) async fn await_operation(stage: &mut Stage) -> Result<()> {
     }
     stage.facts().disturb();
     stage.look().await
+}
+
+/// Whether a failover has no other obstacle than errors of single topics.
+fn has_only_troubled_topics(stage: &Stage, running: Move) -> bool {
+    let (refusals, source) = (stage.world.lines.refusals(), Process::Broker(running.flow.source));
+    running.operation == Operation::Failover
+        && !running.is_drill
+        && !stage.world.lines.are_disturbed()
+        && stage.world.stopped().iter().all(|process| *process == source)
+        && !refusals.is_empty()
+        && refusals.iter().all(|refusal| refusal.topic.is_some())
 }
