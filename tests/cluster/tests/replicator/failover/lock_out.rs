@@ -5,11 +5,11 @@ use serde_json::json;
 use strait_cluster_tests::bridge::FLOW;
 use strait_cluster_tests::kafka::{CURRENT, OURS};
 use strait_cluster_tests::strait::{Plan, Strait};
-use strait_cluster_tests::topic;
 use strait_cluster_tests::world::World;
+use strait_cluster_tests::{groups, topic};
 
 use super::moves::await_records;
-use super::site::{Authorizer, PARTITIONS, READ, Site, TOPIC, WRITE, allow};
+use super::site::{Authorizer, GROUP, PARTITIONS, READ, Site, TOPIC, WRITE, allow};
 
 const DESCRIBE_CONFIGS: i8 = 10;
 const LOGIN: &str =
@@ -67,5 +67,33 @@ fn a_grant_at_a_cluster_that_is_open_by_default_does_not_lock_strait_out() -> Re
         west.write("east.orders", "b", 4, false)?;
         await_records(&east, "orders", 14)?;
     }
+    Ok(())
+}
+
+#[test]
+fn a_group_moves_to_a_shared_cluster_at_which_it_gets_its_first_acl() -> Result<()> {
+    let world = World::enter();
+    let (east, west) =
+        (Site::start(OURS, Authorizer::AllowEveryone)?, Site::start(CURRENT, Authorizer::AllowEveryone)?);
+    topic::create(&east.kafka, "orders", PARTITIONS, &[])?;
+    east.write("orders", "a", 10, false)?;
+    groups::commit(&east.kafka, "billing", &[("orders", 0, 2)])?;
+    east.create_acls(&[
+        allow("User:accounts", TOPIC, "orders", READ),
+        allow("User:accounts", GROUP, "billing", READ),
+    ])?;
+    // West lists this group, and does not let Strait describe it.
+    topic::create(&west.kafka, "salaries", 1, &[])?;
+    groups::commit(&west.kafka, "payroll", &[("salaries", 0, 0)])?;
+    west.create_acls(&[allow("User:staff", GROUP, "payroll", READ)])?;
+    let address = west.kafka.application_address().unwrap_or_default();
+    let plan =
+        Plan::one_flow(&east.kafka.open_address(), &address, "orders").with(&LOGIN.replace("east", "west"));
+    let mut strait = Strait::start(world.folder(), &plan)?;
+    await_records(&west, "east.orders", 10)?;
+
+    let report = strait.operate(FLOW, "promote", &json!({ "force": true }))?;
+    ensure!(report["result"] == "passed", "{report:#}");
+    ensure!(groups::committed(&west.kafka, "billing", &[("east.orders", 0)])?.into_values().eq([2]));
     Ok(())
 }
