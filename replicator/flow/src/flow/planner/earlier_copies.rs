@@ -521,6 +521,15 @@ impl Planner {
         let Some(resemblance) =
             copy_end::resemblance(&source, &target, &sampled, is_shared, MOST_RECORDS).await?
         else {
+            // The source has been emptied since the copy was found, and a refill may bring the same records again.
+            let was_found =
+                has_predecessors && self.held.get(name).is_some_and(|held| held.unsettled.is_some());
+            if was_found && source.uncommitted_end().await? == 0 {
+                return Ok((
+                    found(0, "the source has lost its records".to_owned()),
+                    Finality::TargetIsAhead { source_end: 0 },
+                ));
+            }
             return match self.context.has_lost_positions {
                 true => unclear(format!("the remote partition has records up to offset {}", remote.end)),
                 false => nothing("none of the remote partition's records came from the source"),
