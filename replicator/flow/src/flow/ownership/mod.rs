@@ -301,16 +301,21 @@ impl Renewed {
         let Some(flow) = self.claims.first().map(|claim| claim.shard.flow.clone()) else { return Ok(()) };
         self.follow(state, &flow).await?;
         let (known, restored) = (&self.view.state, self.restored);
+        let mut records = known.contested(&flow);
         self.claims.retain(|claim| {
             let is_ours = claim.owner.holds(known, &claim.shard);
             if !is_ours {
                 claim.fence(known);
+                // Whoever runs the shard next must recognize the batches that this claim has written.
+                records.extend(
+                    claim.published_ids.missing_from(known).into_iter().filter(|(_, id)| is_set_apart(id)),
+                );
             }
             is_ours
         });
         let mut awake: Vec<Arc<Claim>> =
             self.claims.iter().filter(|claim| claim.is_awake(verified_at)).cloned().collect();
-        let mut records = known.contested(&flow);
+
         let keeping_ids = awake.iter().filter(|claim| !claim.lease.borrow().is_state_lost);
         records.extend(keeping_ids.flat_map(|claim| claim.published_ids.missing_from(known)));
         records.extend(awake.iter().map(|claim| claim.owner.record(&claim.shard)));
@@ -350,9 +355,11 @@ impl Renewed {
         );
         let (is_rebuilt, mut known) = (state.is_rebuilt(&self.view.state).await?, self.view.state.clone());
         if is_rebuilt {
-            // The flow may already have written to the new topics, and must recognize those batches. No cluster gives out an id that is set apart.
-            let is_set_apart = |key: &Key| matches!(self.view.state.get(key), Some(Value::Producer { producer_id, .. }) if Identity::is_set_apart(*producer_id));
-            known.retain(|key| !matches!(key, Key::Producer { .. } | Key::Feed { .. }) || is_set_apart(key));
+            // The flow may already have written to the new topics, and must recognize those batches.
+            known.retain(|key| {
+                !matches!(key, Key::Producer { .. } | Key::Feed { .. })
+                    || self.view.state.get(key).is_some_and(is_set_apart)
+            });
         }
         self.view = state.restore(&known, &parts).await?;
         self.restored += 1;
@@ -361,6 +368,11 @@ impl Renewed {
         }
         Ok(())
     }
+}
+
+/// No cluster gives out such a producer id, so it stays the flow's own even if the target was rebuilt.
+fn is_set_apart(record: &Value) -> bool {
+    matches!(record, Value::Producer { producer_id, .. } if Identity::is_set_apart(*producer_id))
 }
 
 impl Claim {
@@ -383,8 +395,8 @@ impl Claim {
     fn fence(&self, state: &State) {
         let owner = state.owner(&self.shard.to_string());
         let Owner { instance, generation } = &self.owner;
-        if owner.as_ref().is_some_and(|owner| owner.generation < *generation) {
-            // Nobody has taken over: the state topic has lost its tail, and shows an owner from before this claim.
+        if owner.as_ref().is_none_or(|owner| owner.generation < *generation) {
+            // Nobody has taken over: the state topic has lost its tail, and shows no owner or one from before this claim.
             return self.lease.send_modify(|lease| lease.is_state_lost = true);
         }
         error!(code = "fenced", flow = %self.shard, instance, generation, ?owner, "fenced: another instance took the flow over");
