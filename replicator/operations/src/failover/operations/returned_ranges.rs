@@ -19,7 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use super::outcome::NotDone;
-use super::progress::{Leg, Place, READ_AT_ONCE, places_of, read_each, starts_at};
+use super::progress::{Leg, Place, READ_AT_ONCE, places_of, read_each, selection_of, starts_at};
 use super::steps::Steps;
 use crate::control::Document;
 use crate::failover::FailoverContext;
@@ -200,10 +200,12 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
     let starts = starts_at(&leg.source, &leg.flow.source, &places).await?;
     let log_ends = &leg.ends_to_copy().await?;
     let begins = &map.begins().await?;
-    let shown =
-        steps.context.status.flow(&leg.flow.reversed().id()).into_iter().flat_map(|status| status.partitions);
-    let written =
-        &BTreeMap::from_iter(shown.filter_map(|one| Some(((one.topic, one.partition), one.target_offset?))));
+    // These are newer than the ends of the copies, so a position that has reached them covers every copy.
+    let mut to_copy = steps.leg(Direction::Back).await?.ends_to_copy().await?;
+    let running =
+        steps.context.applied_flow(&leg.flow.reversed().id()).as_ref().map(selection_of).transpose()?;
+    to_copy.retain(|(topic, _), _| running.as_ref().is_some_and(|selection| selection.moves(topic)));
+    let to_copy = &to_copy;
     let found = read_each(starts, |(place, start)| async move {
         let remote = (leg.remote_topic(&place.0), place.1);
         let Some((position, copied)) = positions.get(&place).zip(copies.get(&remote)) else {
@@ -216,9 +218,14 @@ async fn of_anonymous_copies(steps: &Steps, leg: &Leg) -> Result<BTreeMap<Place,
             return Ok(None);
         };
         let first = map.translate_one(ToTarget, &remote, original).await?.exact();
-        let is_copied = map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
+        // The end of the stored map translates too, although records of others may follow it.
+        let is_copied = original < copied.source_offset
+            && map.translate_one(ToTarget, &remote, original + 1).await?.offset() > first;
         let Some(first) = first.filter(|first| is_copied && *first >= position.source_offset) else {
-            if is_growing && written.get(&remote) > Some(&copied.target_offset) {
+            if is_growing
+                && to_copy.get(&remote) > Some(&copied.source_offset)
+                && log_ends.get(&place) > Some(&copied.target_offset)
+            {
                 return Err(NotDone::not_yet(format!(
                     "{} has yet to store where its copies begin",
                     leg.flow.reversed().id()
