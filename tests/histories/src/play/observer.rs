@@ -242,10 +242,9 @@ impl Observer {
             self.awaiting_reverse.retain(|other| ![flow, flow.reversed()].contains(other));
             self.awaiting_reverse.extend((running.asked.operation == Operation::Failover).then_some(flow));
         }
-        // A planned move to the cluster with the stray records has settled them, so the next stay begins without any.
-        let has_settled = is_done
-            && matches!(running.asked.operation, Operation::Failback | Operation::Promote)
-            && running.asked.only.is_none();
+        // A move to the cluster with the stray records makes them part of the active log, so the next stay begins without any.
+        let has_settled =
+            is_done && running.asked.operation != Operation::Reverse && running.asked.only.is_none();
         facts.strayed.retain(|strayed| {
             !has_settled || !flow.has(strayed.target) || strayed.source != running.asked.destination()
         });
