@@ -18,8 +18,8 @@ mod matching_offsets;
 mod pace;
 // One partition.
 mod partition;
-// The records that came from the target.
-mod returned;
+// Records that are looked for anywhere in the log of the target.
+mod whole_log;
 // One verification.
 mod run;
 // Both clusters.

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::log::{Log, LogError, Reading};
 use super::matching_offsets::MatchingOffsets;
-use super::returned;
+use super::whole_log;
 use super::work::{HIDDEN, Logs, Opened, Work};
 use super::{VerifyError, compacted};
 
@@ -59,7 +59,7 @@ impl Work<'_> {
         }
         let obstacle = self.compare_ranges(copied, logs, entry).await?;
         if obstacle.is_none() {
-            returned::look_for(self, copied, logs, entry).await?;
+            whole_log::look_for(self, copied, logs, entry).await?;
         }
         Ok(obstacle)
     }
@@ -85,7 +85,7 @@ impl Work<'_> {
         entry.end = Some(end);
         let (from, to) = self.bounds(logs, end.source).await?;
         let mut known = entry.next;
-        let mut at = known.map_or(from, |next| next.source);
+        let mut at = known.map_or(from, |next| next.source).max(self.ordered_from(copied));
         let (topic, partition) = (&copied.name.topic, copied.name.partition);
         while let Some(range) = self.scope.next_range(topic, partition, at, to) {
             let (source, target) = (&logs.source, &logs.target);

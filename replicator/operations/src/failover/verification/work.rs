@@ -49,6 +49,17 @@ pub(super) enum Opened {
 }
 
 impl Work<'_> {
+    /// Whether records that are not compared in their order are looked for in the whole log of the target.
+    pub(super) fn searches_whole_log(&self) -> bool {
+        !self.is_tail_only && self.scope.sample >= 1.0
+    }
+
+    /// The source offset from which on the order is compared. Replays and refills give the records of earlier moves different orders at
+    /// the two clusters, and different producers.
+    pub(super) fn ordered_from(&self, copied: &CopiedPartition) -> i64 {
+        if self.sides.have_clients_moved && self.searches_whole_log() { copied.begin.source } else { 0 }
+    }
+
     /// Both logs, or why they are not compared.
     pub(super) async fn open(
         &self,
@@ -61,9 +72,13 @@ impl Work<'_> {
         let source = Log::open(&sides.source, place, others.at_source.clone(), sides.is_committed()).await?;
         // After a move, the last value of a key may have been written at either cluster.
         let is_whole = sides.have_clients_moved && sides.settings(&name.topic).is_compacted;
-        let Some(source) =
-            source.map(|log| log.complete_at(if is_whole { 0..i64::MAX } else { copied.refill.clone() }))
-        else {
+        let Some(source) = source.map(|log| {
+            log.complete_at(if is_whole {
+                0..i64::MAX
+            } else {
+                copied.refill.start.max(self.ordered_from(copied))..copied.refill.end
+            })
+        }) else {
             return Ok(Opened::NotComparable("the source no longer has the topic"));
         };
         let (rules, record_rules) = (sides.rules(copied), sides.record_rules(&name.topic));

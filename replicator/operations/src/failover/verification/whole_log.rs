@@ -1,5 +1,5 @@
-//! Looks for the records that came from the target. The flow does not copy them, but their origin does not prove that they are still
-//! there. No position and no offset map is used.
+//! Looks for records anywhere in the target's log, whoever wrote them there: for those that came from the target, and for those of earlier
+//! moves. Their origin does not prove that they are still there. No position and no offset map says where to look.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -22,23 +22,53 @@ pub(super) async fn look_for(
     logs: &Logs,
     entry: &mut PartitionVerification,
 ) -> Result<(), LogError> {
-    if work.is_tail_only || work.scope.sample < 1.0 || work.sides.others().at_source.is_empty() {
+    let (has_returned, ordered_from) = (!work.sides.others().at_source.is_empty(), work.ordered_from(copied));
+    if !work.searches_whole_log() || !has_returned && ordered_from == 0 {
         return Ok(());
     }
-    let rules_back = work.sides.record_rules_back(&entry.remote_topic);
-    let are_rules_known = rules_back.is_some();
-    let record_rules = rules_back.unwrap_or_default();
-    let source = logs.source.clone().only_left_out().without_schema_ids(&record_rules);
-    let target = logs.target.clone().complete_at(0..i64::MAX).with_record_rules(record_rules, false);
-    let ignores_times = work.sides.settings(&copied.name.topic).has_append_times;
-    let rules = Rules { ignores_times, ..logs.rules.clone() };
-
-    let (from, to) = work.bounds(logs, source.offset(ListOffsetsAt::Latest).await?).await?;
+    let (from, to) = work.bounds(logs, logs.source.offset(ListOffsetsAt::Latest).await?).await?;
     let from = from
         .max(work.first_expected_offset(copied, logs).await?)
-        .max(source.offset(ListOffsetsAt::Earliest).await?);
-    let mut wanted = Marks::new(&source, from..to, &rules, work.pace);
-    let mut presence = Presence::new(rules.known.clone(), entry.tally.clone());
+        .max(logs.source.offset(ListOffsetsAt::Earliest).await?);
+    let rules = Rules {
+        ignores_times: work.sides.settings(&copied.name.topic).has_append_times,
+        ..logs.rules.clone()
+    };
+    let (target, mut found) = (logs.target.clone().complete_at(0..i64::MAX), entry.clone());
+    let earlier = Marks::new(&logs.source, from..to.min(ordered_from), &rules, work.pace);
+    // Copies without a producer id are among these, and the opposite flow may have edited them.
+    search(
+        earlier,
+        &target,
+        ("should have reached the target before the last move", !work.sides.has_anonymous_copies()),
+        &mut found,
+    )
+    .await?;
+    if has_returned {
+        let rules_back = work.sides.record_rules_back(&entry.remote_topic);
+        let (are_rules_known, rules_back) = (rules_back.is_some(), rules_back.unwrap_or_default());
+        let source = logs.source.clone().only_left_out().without_schema_ids(&rules_back);
+        let returned = Marks::new(&source, from..to, &rules, work.pace);
+        search(
+            returned,
+            &target.with_record_rules(rules_back, false),
+            ("came from the target", are_rules_known),
+            &mut found,
+        )
+        .await?;
+    }
+    *entry = found;
+    Ok(())
+}
+
+/// `origin` describes the wanted records for a person.
+async fn search(
+    mut wanted: Marks<'_>,
+    target: &Log,
+    (origin, are_rules_known): (&str, bool),
+    entry: &mut PartitionVerification,
+) -> Result<(), LogError> {
+    let mut presence = Presence::new(wanted.rules.known.clone(), entry.tally.clone());
     let mut left_out = Vec::new();
     wanted.fill(&mut presence).await?;
     for _ in 0..MOST_PASSES {
@@ -47,7 +77,7 @@ pub(super) async fn look_for(
         }
         let offsets =
             target.offset(ListOffsetsAt::Earliest).await?..target.offset(ListOffsetsAt::Latest).await?;
-        let mut present = Marks::new(&target, offsets.clone(), &rules, work.pace);
+        let mut present = Marks::new(target, offsets.clone(), wanted.rules, wanted.pace);
         presence.begin_pass();
         while !presence.is_idle()
             && let Some(record) = present.next().await?
@@ -63,13 +93,13 @@ pub(super) async fn look_for(
             false => (Some(Doubt::UnknownRules), "they were deleted there, or another flow has edited them"),
         };
         left_out.extend(presence.end_pass(offsets.end, doubt).map(|(first, last)| {
-            format!("records among the source offsets {first} to {last} came from the target, and were not found there: {cause}")
+            format!("records among the source offsets {first} to {last} {origin}, and were not found there: {cause}")
         }));
         wanted.fill(&mut presence).await?;
     }
     let (tally, undecided) = presence.finish();
     left_out.extend(undecided.map(|first| {
-        format!("too many records that came from the target were not found there, so the search for them ended at source offset {first}")
+        format!("too many records that {origin} were not found there, so the search for them ended at source offset {first}")
     }));
     entry.tally = tally;
     left_out.into_iter().for_each(|reason| entry.leave_out(reason));
