@@ -254,8 +254,19 @@ pub(crate) fn check_verification(facts: &Facts, flow: Pair, verification: &Verif
     }
     let records =
         |log| facts.logs.get(log).map(|log| Vec::from_iter(log.entries.iter().map(|entry| entry.record)));
+    // A replay rightly changes the order, which `records.rs` judges.
+    let has_replayed = facts.has(Circumstance::Failover)
+        && facts.named.is_empty()
+        && facts.records.iter().all(|record| !record.may_repeat);
+    let compared = |log| {
+        let mut records = records(log)?;
+        if has_replayed {
+            records.sort_unstable();
+        }
+        Some(records)
+    };
     let are_equal =
-        !routes.is_empty() && routes.iter().all(|route| records(&route.from) == records(&route.to));
+        !routes.is_empty() && routes.iter().all(|route| compared(&route.from) == compared(&route.to));
     let detail = format!(
         "the logs of {flow} are equal, and its verification finds {}: {}",
         verification.differences_by_kind, verification.differing_records
