@@ -252,8 +252,13 @@ fn summary(answer: &Value) -> String {
         0 => String::new(),
         count => format!("; the flow had not yet copied the newest {count} offsets"),
     };
+    let partitions = answer["by_partition"].as_array().into_iter().flatten();
+    let lost = match partitions.filter_map(|partition| partition["known_losses"].as_u64()).sum::<u64>() {
+        0 => String::new(),
+        count => format!("; the target lacks {count} records that `strait flow losses` lists"),
+    };
     format!(
-        "verification {} is {state}: {} records compared, {} differ; {} of {} partitions were compared completely{waiting}",
+        "verification {} is {state}: {} records compared, {} differ; {} of {} partitions were compared completely{lost}{waiting}",
         text("id"),
         number("records"),
         number("differences"),
