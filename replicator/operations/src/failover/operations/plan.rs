@@ -10,6 +10,7 @@ use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_failover::way_back::WayBack;
 use strait_replicator_core::group::GroupState;
+use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 use tokio::time::timeout;
 use utoipa::ToSchema;
@@ -90,7 +91,15 @@ impl FailoverOperations {
     pub(super) fn estimated_loss(&self, flow: &str) -> String {
         // A flow that is held has measured nothing of what its source has accepted since.
         let readiness = self.readiness.latest(flow).filter(|_| !self.context.control.role(flow).is_held);
-        readiness.map_or_else(|| "not known".to_owned(), |readiness| readiness.loss.describe())
+        let Some(loss) = readiness.map(|readiness| readiness.loss) else { return "not known".to_owned() };
+        match loss.measured_at_ms {
+            Some(at_ms) => format!(
+                "{}; the source was last measured {} s ago",
+                loss.describe(),
+                (unix_ms() - at_ms).max(0) / 1_000
+            ),
+            None => loss.describe(),
+        }
     }
 
     async fn warning_of_deleted_topics(&self, operation: &Operation) -> Option<String> {
