@@ -465,8 +465,13 @@ impl FailoverOperations {
     }
 
     async fn check_readiness(&self, flow: &str, asked: &Asked) -> Result<(), OperationError> {
-        // What failed at the last look may have passed since.
-        let readiness = match self.readiness.latest(flow).filter(|readiness| readiness.is_ready) {
+        // What failed at the last look may have passed since. Nor does a look count from before the last move or verification.
+        let verified_at_ms = self.context.status.verification(flow).and_then(|last| last.ended_at_ms);
+        let moved_at_ms =
+            self.context.active_record(&self.flow(flow)?).ok().flatten().map(|record| record.since_ms);
+        let readiness = match self.readiness.latest(flow).filter(|readiness| {
+            readiness.is_ready && Some(readiness.evaluated_at_ms) > verified_at_ms.max(moved_at_ms)
+        }) {
             Some(readiness) => readiness,
             None => {
                 self.readiness.evaluate(flow).await.map_err(|_| OperationError::NoFlow(flow.to_owned()))?
