@@ -157,7 +157,15 @@ async fn verify(stage: &mut Stage) -> Result<()> {
         .map(|(_, flow)| flow.pair())
         .collect();
     for flow in flows {
-        let topics = Vec::from_iter(Topic::VARIANTS.iter().map(|topic| format!(".*{topic}.*")));
+        // A pattern that matches nothing would make the verification incomplete, and its verdict would then not be checked.
+        let exists = |topic: &&Topic| {
+            stage.facts().logs.keys().any(|log| log.site == flow.source && log.is_of(**topic))
+        };
+        let topics =
+            Vec::from_iter(Topic::VARIANTS.iter().filter(exists).map(|topic| format!(".*{topic}.*")));
+        if topics.is_empty() {
+            continue;
+        }
         // A flow that has no topics, or whose earlier verification is still running, refuses with a reason. The story shows it.
         let Ok(started) = stage.post(&format!("flows/{flow}/verify"), json!({ "topics": topics })).await
         else {
