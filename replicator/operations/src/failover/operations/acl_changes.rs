@@ -8,7 +8,7 @@ use strait_failover::operation::{OperationKind, Side};
 use strait_failover::permissions::{AclChanges, ClusterAcls, Reconciliation};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
-use strait_replicator_core::acl_plan::TopicAcl;
+use strait_replicator_core::acl_plan::{Permission, TopicAcl};
 use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::flow::acl_as_request;
 use strait_replicator_flow::last_failure::LastFailure;
@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use super::FailoverOperations;
+use super::created_acls::created_for;
 use super::grants::read_acls;
 use super::outcome::NotDone;
 use super::progress::Leg;
@@ -160,6 +161,16 @@ async fn read_changes(control: &Control, leg: &Leg) -> Result<StoredChanges, Not
     if !control.is_derived(&leg.flow.id()) {
         // On the way out, the ACL sync and the operation's own grants add what is missing.
         found.added.clear();
+    }
+    if !found.added.is_empty() || !found.removed.is_empty() {
+        // If a move could not open a topic, its ACLs are those with which Strait has closed it.
+        let (state, id) = (leg.source_state().await?, leg.flow.id());
+        let denials = created_for(&state, &id)
+            .filter(|acl| acl.permission == Permission::Deny && now.of_topics.contains(acl));
+        let closed = BTreeSet::from_iter(denials.map(|acl| leg.remote_topic(&acl.topics.name)));
+        for acls in [&mut found.added, &mut found.removed] {
+            acls.retain(|acl| !closed.contains(&acl.topics.name));
+        }
     }
     Ok(StoredChanges {
         operation: String::new(),

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use strait_client::{Acl, Cluster};
 use strait_failover::operation::{OperationKind, Side};
 use strait_replicator_core::acl_plan::{AclOrigin, TopicAcl};
-use strait_replicator_core::state_record::{Key, Value};
+use strait_replicator_core::state_record::{Key, State, Value};
 use strait_replicator_flow::flow::acl_as_request;
 use strait_replicator_flow::state_topic::{Isolation, StateError, StateTopic, StateView};
 
@@ -43,11 +43,7 @@ impl CreatedAcls {
         let mut view = StateView::default();
         state.catch_up(&mut view, Isolation::OutsideTransactions).await.map_err(failed)?;
         let id = format!("{here}--{there}");
-        let of_operations = view.state.iter().filter_map(|(key, _)| match key {
-            Key::Acl { flow, acl, .. } if *flow == id => Some(acl.clone()),
-            _ => None,
-        });
-        let mut made: BTreeSet<TopicAcl> = of_operations.collect();
+        let mut made = BTreeSet::from_iter(created_for(&view.state, &id).cloned());
         // An abort must not open the source for the topics that had moved before.
         if steps.is_partial()
             || side == Side::Source
@@ -106,6 +102,14 @@ impl CreatedAcls {
     fn failed(&self, error: &impl std::fmt::Display) -> NotDone {
         NotDone::not_yet(format!("{}: {error}", self.alias))
     }
+}
+
+/// The ACLs that operations have created at a cluster, which the flow `id` leaves.
+pub(super) fn created_for<'a>(state: &'a State, id: &str) -> impl Iterator<Item = &'a TopicAcl> {
+    state.iter().filter_map(move |(key, _)| match key {
+        Key::Acl { flow, acl, .. } if flow == id => Some(acl),
+        _ => None,
+    })
 }
 
 pub(super) async fn create_acls(cluster: &Cluster, alias: &str, acls: &[Acl]) -> Result<(), NotDone> {
