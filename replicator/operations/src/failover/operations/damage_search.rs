@@ -68,7 +68,9 @@ impl<'a> Search<'a> {
         };
         // A source that has crashed may have written new records in the place of lost ones, so its end proves nothing.
         let may_have_crashed = self.switch_point.is_unplanned || end < position.source_offset;
-        let mut lost_from = position.source_offset.min(end);
+        // The flow may have seen the log when it was shorter than now.
+        let mut lost_from =
+            position.source_offset.min(end).min(position.lost_at_source().unwrap_or(i64::MAX));
         if may_have_crashed {
             lost_from = self.first_replaced(place, lost_from).await?;
         }
