@@ -29,6 +29,8 @@ pub(super) async fn account(
     let (sent, received) = (leg.stored().await?, steps.leg(Direction::Back).await?.newest_stored().await?);
     let (opposite, opened) = (steps.context.applied_flow(&leg.flow.reversed().id()), steps.switch_point()?);
     let is_way_back = steps.context.control.is_derived(id);
+    let back = steps.context.control.role(&leg.flow.reversed().id());
+    let was_target_lost = back.is_held && back.has_unsent;
     let arrival = steps.opposite_switch_point()?.filter(|_| is_way_back);
     let readable =
         if is_way_back && opened.is_unplanned { readable_ends(leg, ends).await? } else { Offsets::new() };
@@ -48,12 +50,14 @@ pub(super) async fn account(
         facts.is_receiving = opposite.as_ref().is_some_and(|flow| !flow.paused);
         facts.has_anonymous_copies = opposite.as_ref().is_some_and(|flow| !flow.has_producer_id());
         facts.arrived_at = arrival.as_ref().and_then(|point| point.end_of(&place.0, place.1));
-        // A configured flow can have run after its target was opened, so only a loss that it has noticed counts.
-        let opened_at = received.filter(|_| is_way_back).and_then(|at| {
-            let is_same_topic =
-                sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
-            opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
-        });
+        // A configured flow can have run after its target was opened, so only a loss that it has noticed counts, unless the
+        // target has lost its position too.
+        let opened_at =
+            received.filter(|_| is_way_back || sent.is_none() && was_target_lost).and_then(|at| {
+                let is_same_topic =
+                    sent.is_some() || opened.may_have_opened(&remote.0, &at.source_topic_id.to_string());
+                opened.end_of(&remote.0, remote.1).map(|end| if is_same_topic { end } else { 0 })
+            });
         let readable_until = opened_at.and(readable.get(&remote).copied());
         facts.remote_end =
             [sent.and_then(|at| at.lost_at_target()), opened_at, readable_until].into_iter().flatten().min();
