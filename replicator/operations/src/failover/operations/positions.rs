@@ -1,6 +1,7 @@
 //! Gives a flow the positions at which it continues after a move.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Side, Step};
@@ -12,11 +13,12 @@ use strait_replicator_flow::flow::reopened_record;
 use strait_wire::ids::Uuid;
 
 use super::outcome::NotDone;
-use super::progress::{Offsets, equal_offsets, named, places_of, position_at, starts_at};
+use super::progress::{Leg, Offsets, Place, equal_offsets, named, places_of, position_at, starts_at};
 use super::settle;
 use super::settle::compacted_topics;
 use super::steps::Steps;
 use super::waiting::last_finished;
+use crate::failover::records::first_in;
 
 impl Steps {
     /// Gives the reverse flow its first positions: where the copy ended, or where the source has to be refilled.
@@ -114,6 +116,14 @@ impl Steps {
                 && !start.refills
                 && facts.returned.is_some_and(|returned| returned.home <= facts.home_end);
             copied_twice.extend((start.repeated > 0).then(|| (place.clone(), start.repeated)));
+            // A running flow may have written behind the damage without storing a position there.
+            let behind_damage =
+                damage.map(|damage| damage.lost_from..facts.home_end).filter(|offsets| !offsets.is_empty());
+            if let Some(offsets) = behind_damage.filter(|_| start.repeated == 0 && self.asked.reverse_ran)
+                && begins_with_copy(&forward, place, offsets.clone()).await?
+            {
+                copied_twice.insert(place.clone(), offsets.end - offsets.start);
+            }
             let position = StoredPosition {
                 sequences: if facts.keeps_offsets { equal_offsets() } else { Vec::new() },
                 map: begun
@@ -301,6 +311,14 @@ impl Steps {
         });
         forward.store_positions(records.collect()).await
     }
+}
+
+/// Whether a flow has written the first record at these offsets of the source.
+async fn begins_with_copy(leg: &Leg, place: &Place, offsets: Range<i64>) -> Result<bool, NotDone> {
+    let all = leg.source_reader(place).committed();
+    let Some(first) = first_in(&all, offsets).await.map_err(NotDone::not_yet)? else { return Ok(false) };
+    let originals = all.without(leg.producers_at_source().await?.into());
+    Ok(first_in(&originals, first.offset..first.offset + 1).await.map_err(NotDone::not_yet)?.is_none())
 }
 
 /// A flow stores a position before it has found out whether it can keep the offsets of a partition.
