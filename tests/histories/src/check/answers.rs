@@ -61,6 +61,8 @@ impl FlowStatus {
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct PartitionStatus {
     pub(crate) topic: String,
+    #[serde(default)]
+    pub(crate) remote_topic: String,
     pub(crate) partition: i32,
     pub(crate) state: String,
     pub(crate) detail: String,

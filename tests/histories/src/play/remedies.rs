@@ -136,7 +136,10 @@ impl Remedies {
     async fn abort_hanging_transaction(&mut self, stage: &mut Stage) -> Result<bool> {
         let status = stage.facts().status.clone();
         let blocked = status.partitions.iter().filter(|(_, one)| one.state == "blocked_by_transaction");
-        let blocked = blocked.map(|(flow, one)| (flow.source, (one.topic.clone(), one.partition)));
+        let blocked = blocked.map(|(flow, one)| match one.detail.contains("open at target offset") {
+            true => (flow.target, (one.remote_topic.clone(), one.partition)),
+            false => (flow.source, (one.topic.clone(), one.partition)),
+        });
         let is_advised =
             |flow: &FlowStatus| flow.last_error.as_ref().is_some_and(|error| error.contains("find-hanging"));
         let of_state = status
