@@ -128,15 +128,10 @@ async fn probe(stage: &mut Stage, applications: &mut Applications) -> Result<()>
         let has_next_step =
             stage.facts().status.flows.iter().any(|(_, flow)| flow.next_operation().is_some())
                 || stage.observer.awaiting_reverse().is_some();
-        let awaits_late_request = stage
-            .facts()
-            .status
-            .partitions
-            .iter()
-            .any(|(_, one)| one.detail.contains("may still reach the target"));
-        if waited > PATIENCE
-            || waited > NOTICE && (silence.is_none() || has_next_step && !awaits_late_request)
-        {
+        let awaits_timeout = stage.facts().status.partitions.iter().any(|(_, one)| {
+            one.detail.contains("may still reach the target") || one.state == "blocked_by_transaction"
+        });
+        if waited > PATIENCE || waited > NOTICE && (silence.is_none() || has_next_step && !awaits_timeout) {
             evaluate_readiness(&stage.world, &stage.shared_facts).await?;
             let failures = {
                 let facts = stage.facts();
