@@ -463,6 +463,16 @@ impl Facts {
                 self.circumstances.insert(Circumstance::StrayWrite);
             }
         }
+        // Without an authorizer, nothing stops a producer that was already at work when the others failed over.
+        if record.offset.is_none()
+            && record.stay < self.stay
+            && self.topics[&record.topic].producers_at != record.log.site
+            && self.setup.authorizer == Authorizer::None
+            && self.circumstances.contains(&Circumstance::Failover)
+        {
+            record.is_optional = true;
+            self.circumstances.insert(Circumstance::StrayWrite);
+        }
         (record.offset, record.fate) = (Some(offset), fate);
         if fate == Fate::Acknowledged {
             self.seen.entry(record.log.clone()).or_default().insert((offset, id));
