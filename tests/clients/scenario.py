@@ -67,6 +67,7 @@ READING = [
     Call("get_active"),
     Call("evaluate_readiness", until=has_rows("is_ready")),
     Call("get_readiness"),
+    Call("get_protection", until=has_rows("topic_sets")),
     Call("list_readiness", until=has_rows("flows")),
     Call("translate_offsets", {"offsets": [{"topic": "orders", "partition": 0, "offset": 0}]}),
     Call("follow_events"),

@@ -10,6 +10,8 @@
 mod daemon;
 // The configuration types and functions of earlier versions.
 mod compat;
+// The facts from which the model of health is computed.
+mod health;
 // The log of the process, as far as REST controls it.
 mod log;
 // Resumes flows whose pauses have ended.

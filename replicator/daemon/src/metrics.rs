@@ -2,6 +2,8 @@
 
 // Flows as a whole.
 mod flow;
+// Whether the topics are protected.
+mod health;
 // Under the names of MirrorMaker 2's JMX metrics.
 mod mirror_maker;
 // Failover operations and drills.
@@ -23,6 +25,8 @@ use strait_replicator_flow::status::{DaemonStatus, Rpo};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
 
+use crate::health::HealthSource;
+
 /// A registry that shows `status` and readiness as `metrics` says.
 pub(crate) fn registry(
     status: &DaemonStatus,
@@ -30,21 +34,24 @@ pub(crate) fn registry(
     failover: &Failover,
     metrics: Metrics,
 ) -> Result<Registry, prometheus::Error> {
-    let (registry, status, failover) = (Registry::new(), status.clone(), failover.clone());
-    let control = control.clone();
+    let registry = Registry::new();
+    let source =
+        HealthSource { status: status.clone(), control: control.clone(), failover: failover.clone() };
     strait_http::register(&registry, move |families| {
-        collect_changes(&control, families);
-        collect(&status, &failover, &metrics, families);
-        for readiness in failover.readiness.all() {
+        collect_changes(&source.control, families);
+        collect(&source, &metrics, families);
+        for readiness in source.failover.readiness.all() {
             readiness::collect(&readiness, metrics.detail, families);
         }
     })?;
     Ok(registry)
 }
 
-fn collect(status: &DaemonStatus, failover: &Failover, metrics: &Metrics, families: &mut Families) {
-    let now_ms = unix_ms();
-    for flow in status.flows() {
+fn collect(source: &HealthSource, metrics: &Metrics, families: &mut Families) {
+    let HealthSource { status, failover, .. } = source;
+    let (now_ms, flows) = (unix_ms(), status.flows());
+    health::collect(&source.judge(&flows), families);
+    for flow in flows {
         let (topics, counts) = (flow.topics(), flow.traffic.counts());
         let rpo = Rpo::of(&flow, &counts, now_ms);
         flow::collect(&flow, topics.len(), families);

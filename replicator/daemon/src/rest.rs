@@ -26,6 +26,8 @@ mod flow_changes;
 mod flows;
 // Groups, and syncing them on demand.
 mod groups;
+// Whether the topics are protected.
+mod health;
 // The log and its filter.
 mod log;
 // Offsets of one side as offsets of the other.
@@ -79,6 +81,7 @@ use strait_replicator_operations::worker::WorkerRegistry;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::console;
+use crate::health::HealthSource;
 
 pub(crate) use connect::{Connect, connect_by};
 pub(crate) use events::Events;
@@ -126,6 +129,16 @@ parts! {
     audit: AuditLog,
     log: Log,
     failover: Failover,
+}
+
+impl FromRef<Sources> for HealthSource {
+    fn from_ref(sources: &Sources) -> Self {
+        Self {
+            status: sources.status.clone(),
+            control: sources.control.clone(),
+            failover: sources.failover.clone(),
+        }
+    }
 }
 
 /// All routes of the daemon.
@@ -179,6 +192,7 @@ fn resources() -> Vec<OpenApiRouter<Sources>> {
         clusters::routes(),
         events::routes(),
         operations::routes(),
+        health::routes(),
         readiness::routes(),
         failover::routes(),
         verification::routes(),

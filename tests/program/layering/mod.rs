@@ -24,7 +24,8 @@ const ARROWS: &[(&str, &[&str])] = &[
     ("strait-replicator-core", &["strait-wire"]),
     ("strait-failover", &["strait-replicator-core", "strait-wire"]),
     ("strait-schemas", &["strait-replicator-core"]),
-    ("strait-console", &[]),
+    ("strait-health", &[]),
+    ("strait-console", &["strait-health"]),
     (
         "strait-replicator-flow",
         &[
@@ -51,6 +52,7 @@ const ARROWS: &[(&str, &[&str])] = &[
     (
         "strait-replicator",
         &[
+            "strait-health",
             "strait-console",
             "strait-replicator-operations",
             "strait-replicator-flow",
@@ -102,6 +104,7 @@ const PURE_CRATES: &[&str] = &[
     "strait-replicator-core",
     "strait-failover",
     "strait-schemas",
+    "strait-health",
     "strait-console",
     "strait-sim",
 ];

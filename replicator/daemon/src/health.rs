@@ -1,0 +1,204 @@
+//! Gathers the facts for the model of health from what the daemon already knows. `strait-health` has the rules.
+
+use std::collections::BTreeMap;
+
+use strait_failover::operation::{Operation, OperationKind, OperationState};
+use strait_health::facts::{Clients, Facts, Finding, FlowFacts, RECENT_LOSS_MS, TopicFacts};
+use strait_health::{Health, RunningOperation};
+use strait_replicator_core::copy::StateName;
+use strait_replicator_core::rename::is_canary_topic;
+use strait_replicator_flow::clock::unix_ms;
+use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::status::{DaemonStatus, FlowStatus, Rpo, Subject};
+use strait_replicator_operations::control::Control;
+use strait_replicator_operations::failover::Failover;
+
+/// Answers for REST, the metrics and the console.
+#[derive(Clone)]
+pub(crate) struct HealthSource {
+    pub(crate) status: DaemonStatus,
+    pub(crate) control: Control,
+    pub(crate) failover: Failover,
+}
+
+impl HealthSource {
+    /// `flows` is the status of all flows, which most callers have already.
+    pub(crate) fn judge(&self, flows: &[FlowStatus]) -> Health {
+        let (mut facts, applied) = (Facts::default(), self.control.monitored().borrow().clone());
+        facts.now_ms = unix_ms();
+        facts.outages = self
+            .status
+            .cluster_statuses()
+            .into_iter()
+            .filter_map(|cluster| Some((cluster.alias, cluster.error?)))
+            .collect();
+        let of_file = self.control.configuration().flows;
+        let is_paused_in_file = |id: &str| of_file.iter().any(|flow| flow.paused && flow.id() == id);
+        for status in flows {
+            let Some(flow) = applied.flows.iter().find(|flow| flow.id() == status.id) else { continue };
+            let (mut found, opposite) = (self.of_flow(flow, status, facts.now_ms), flow.reversed().id());
+            let is_reserve = is_paused_in_file(&status.id)
+                && !is_paused_in_file(&opposite)
+                && of_file.iter().any(|flow| flow.id() == opposite);
+            found.is_way_back = is_reserve || self.control.role(&status.id).derived.is_some();
+            facts.flows.push(found);
+        }
+        Health::of(&facts)
+    }
+
+    fn of_flow(&self, flow: &Flow, status: &FlowStatus, now_ms: i64) -> FlowFacts {
+        let (mut facts, rpo) = (FlowFacts::default(), Rpo::of(status, &status.traffic.counts(), now_ms));
+        (facts.id, facts.source, facts.target) = (flow.id(), flow.source.clone(), flow.target.clone());
+        // The status follows a pause and its end only after a moment.
+        facts.state = match status.state {
+            _ if flow.paused => StateName::Paused,
+            StateName::Paused if status.partitions.is_empty() => StateName::Waiting,
+            state => state,
+        }
+        .to_string();
+        (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.is_synced_elsewhere);
+        (facts.rpo_target_seconds, facts.rpo_seconds) = (flow.rpo_target_ms as f64 / 1_000.0, rpo.of_flow());
+        facts.topics = topics(flow, status, &rpo);
+        // A standby names the flow's owner in place of an error.
+        let mut errors = status
+            .errors
+            .iter()
+            .filter(|one| (one.subject, status.state) != (Subject::Owner, StateName::Standby));
+        let names_partitions = facts.topics.values().any(|topic| !topic.troubled_partitions.is_empty());
+        facts.error = errors
+            .find(|one| one.subject != Subject::Partition || !names_partitions)
+            .map(|one| one.error.clone());
+        let uncopied = status.not_copied.iter().filter(|one| one.state.is_problem());
+        facts.uncopied_topics = uncopied
+            .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))
+            .collect();
+        facts.failed_syncs = failed_syncs(status);
+        facts.recent_losses = recent_losses(status, now_ms);
+        facts.clients = self.clients(flow, status);
+        let operations = &self.failover.operations;
+        facts.operation =
+            operations.current(&status.id).filter(|one| !one.state.has_ended()).map(|one| running(flow, one));
+        let moved_at_ms = [flow.id(), flow.reversed().id()]
+            .iter()
+            .filter_map(|id| operations.latest(id)?.ended_at_ms)
+            .max();
+        let readiness = self
+            .failover
+            .readiness
+            .latest(&status.id)
+            .filter(|latest| Some(latest.evaluated_at_ms) > moved_at_ms);
+        facts.failed_checks = readiness.map(|latest| {
+            latest.failures().map(|one| Finding::new(one.check.as_str(), &one.found, &one.fix)).collect()
+        });
+        facts
+    }
+
+    fn clients(&self, flow: &Flow, status: &FlowStatus) -> Clients {
+        let mut clients = Clients::default();
+        let active = match self.failover.operations.active(&status.id, None) {
+            Ok(active) => active,
+            Err(error) => {
+                clients.unknown_because = Some(error.to_string());
+                return clients;
+            }
+        };
+        let has_moved_them = active.moved_by.as_ref() == Some(&status.id);
+        clients.producers_at = active.cluster;
+        clients.consumers_at =
+            if active.groups_side == "source" { &flow.source } else { &flow.target }.clone();
+        clients.single_topics = active.moved_topics;
+        clients.moved_at_ms = Some(active.since_ms).filter(|at_ms| *at_ms > 0);
+        clients.lacks_copy = status.moved_topics_problem.is_some()
+            || status.inactive.as_ref().is_some_and(|inactive| inactive.lacks_copy);
+        clients.split_brain_at_ms = active.split_brain_at_ms.filter(|_| has_moved_them);
+        clients.unsent_records = active.unsent_records;
+        if let Some(last) = self.failover.operations.latest(&status.id) {
+            clients.copies_back_automatically =
+                last.is_move && last.kind == OperationKind::Failover && last.options.reverse;
+            clients.failed_reverse = last.aborted_because.filter(|_| last.kind == OperationKind::Reverse);
+        }
+        clients
+    }
+}
+
+fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, TopicFacts> {
+    let policy = flow.policy().ok();
+    let is_own = |topic: &str| {
+        is_canary_topic(topic) || policy.as_ref().is_some_and(|policy| policy.is_heartbeats_topic(topic))
+    };
+    let mut topics = BTreeMap::new();
+    for one in status.partitions.iter().filter(|one| !is_own(&one.topic)) {
+        let topic = topics.entry(one.topic.as_str()).or_insert_with(|| {
+            let mut topic = TopicFacts::default();
+            (topic.remote_topic, topic.uncopied_records, topic.rpo_seconds) =
+                (one.remote_topic.clone(), Some(0), rpo.of_topic(&one.topic));
+            topic
+        });
+        let hidden = one.behind_transaction.map_or(0, |open| open.hidden_records);
+        let uncopied =
+            one.source_end.zip(one.position).map(|(end, position)| (end - position).max(0) + hidden);
+        topic.uncopied_records =
+            topic.uncopied_records.zip(uncopied).map(|(sum, records)| sum.saturating_add(records));
+        let is_shifted = one.same_offsets.as_ref().is_some_and(|offsets| !offsets.shifted.is_empty());
+        let state = match one.state {
+            StateName::Running if is_shifted => StateName::Shifted,
+            StateName::Running
+            | StateName::Waiting
+            | StateName::Throttled
+            | StateName::Padding
+            | StateName::Standby
+            | StateName::BlockedByTransaction => continue,
+            state => state,
+        };
+        topic.troubled_partitions.push((one.partition, state.to_string(), one.detail.clone()));
+    }
+    topics.into_iter().map(|(name, topic)| (name.to_owned(), topic)).collect()
+}
+
+fn failed_syncs(status: &FlowStatus) -> BTreeMap<String, String> {
+    let failure =
+        |state: &str, reason: &str| ["failed", "unauthorized"].contains(&state).then(|| reason.to_owned());
+    let errors = [
+        ("groups", status.groups_error().map(str::to_owned)),
+        ("acls", failure(status.acls.state.as_str(), &status.acls.reason)),
+        ("client_quotas", failure(status.client_quotas.state.as_str(), &status.client_quotas.reason)),
+        ("scram_users", failure(status.scram_users.state.as_str(), &status.scram_users.reason)),
+        ("schemas", status.schemas.error.clone()),
+    ];
+    errors
+        .into_iter()
+        .filter(|_| !status.is_synced_elsewhere)
+        .filter_map(|(kind, error)| Some((kind.to_owned(), error?)))
+        .collect()
+}
+
+/// The ledger also lists the records that an operator has chosen to leave out. The status does not count those of `--unsent`.
+fn recent_losses(status: &FlowStatus, now_ms: i64) -> BTreeMap<String, usize> {
+    let counted = status
+        .losses
+        .counts
+        .iter()
+        .filter(|count| count.ranges > 0 && count.reason != StateName::Skipped.as_str());
+    let recent = |reason: &str| {
+        status
+            .ledger()
+            .iter()
+            .filter(|one| one.reason == reason && now_ms - one.at_ms < RECENT_LOSS_MS)
+            .count()
+    };
+    counted
+        .map(|count| (count.reason.to_owned(), recent(count.reason)))
+        .filter(|(_, ranges)| *ranges > 0)
+        .collect()
+}
+
+fn running(flow: &Flow, operation: Operation) -> RunningOperation {
+    let ends_at_its_target = operation.kind == OperationKind::Reverse
+        || (operation.kind == OperationKind::Failback) == (operation.state == OperationState::Aborting);
+    let mut running = RunningOperation::default();
+    running.to =
+        if ends_at_its_target == (operation.flow == flow.id()) { &flow.target } else { &flow.source }.clone();
+    (running.kind, running.state) = (operation.kind.as_str().to_owned(), operation.state.as_str().to_owned());
+    (running.flow, running.waits_for) = (operation.flow, operation.waits_for);
+    running
+}

@@ -1,0 +1,38 @@
+//! The model of health, on which the alerts rest.
+
+use std::collections::BTreeMap;
+
+use strait_health::Health;
+use strait_http::{Families, Kind};
+
+pub(super) fn collect(health: &Health, families: &mut Families) {
+    for problem in health.problems() {
+        let labels = [
+            ("flow", problem.flow.as_str()),
+            ("code", problem.code.into()),
+            ("subject", problem.subject.as_str()),
+        ];
+        families.add(
+            "strait_problem",
+            "1 for each problem that `strait status` lists.",
+            Kind::Gauge,
+            &labels,
+            1.0,
+        );
+    }
+    let mut verdicts = BTreeMap::new();
+    for set in &health.topic_sets {
+        let worst = verdicts.entry(set.flow.as_str()).or_insert(set.verdict);
+        *worst = set.verdict.max(*worst);
+    }
+    for (flow, verdict) in verdicts {
+        let help = "1 for the verdict on the flow's least protected topics.";
+        families.add(
+            "strait_protection",
+            help,
+            Kind::Gauge,
+            &[("flow", flow), ("verdict", verdict.into())],
+            1.0,
+        );
+    }
+}

@@ -1,0 +1,124 @@
+//! What a daemon knows about its clusters and flows. It asks no cluster for any of this.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::operation::RunningOperation;
+
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Facts {
+    pub now_ms: i64,
+    /// The clusters that do not answer or refuse the login, with their errors.
+    pub outages: BTreeMap<String, String>,
+    pub flows: Vec<FlowFacts>,
+}
+
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FlowFacts {
+    pub id: String,
+    pub source: String,
+    pub target: String,
+    /// It runs only while the clients of the opposite flow are away.
+    pub is_way_back: bool,
+    /// Its state in REST.
+    pub state: String,
+    pub paused_until_ms: Option<i64>,
+    /// Other daemons run some or all of its shards.
+    pub runs_elsewhere: bool,
+    pub rpo_target_seconds: f64,
+    /// The applications' topics that it copies, by their names at the source.
+    pub topics: BTreeMap<String, TopicFacts>,
+    /// The age of its oldest uncopied record. An earlier process may have stored this, so it can be known without any topics.
+    pub rpo_seconds: Option<f64>,
+    /// The most important error that is not about a single partition or an outage.
+    pub error: Option<String>,
+    /// Selected topics that have no remote topic, each with its state and the reason.
+    pub uncopied_topics: Vec<(String, String, String)>,
+    /// The patterns that match no topic.
+    pub idle_patterns: Vec<Finding>,
+    /// The checks of readiness that fail. `None` until they have run since the last move.
+    pub failed_checks: Option<Vec<Finding>>,
+    /// The errors by what is synced, such as `groups` or `acls`.
+    pub failed_syncs: BTreeMap<String, String>,
+    /// The number of ranges that it has lost within [`RECENT_LOSS_MS`], by reason.
+    pub recent_losses: BTreeMap<String, usize>,
+    pub clients: Clients,
+    /// The unfinished operation of either flow of its pair.
+    pub operation: Option<RunningOperation>,
+}
+
+/// A loss is a problem for this long. The ledger keeps it for good.
+pub const RECENT_LOSS_MS: i64 = 15 * 60 * 1_000;
+
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct TopicFacts {
+    pub remote_topic: String,
+    /// Up to the last known end of each partition. `None` if a position or an end is not known.
+    pub uncopied_records: Option<i64>,
+    pub rpo_seconds: Option<f64>,
+    /// The partitions that are neither running nor about to, each with its state and the reason.
+    pub troubled_partitions: Vec<(i32, String, String)>,
+    /// Another flow from the same source, along which the clients of this topic have left.
+    pub left_by: Option<String>,
+}
+
+/// Something that a check has found.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Finding {
+    pub subject: String,
+    pub found: String,
+    pub fix: String,
+}
+
+impl Finding {
+    pub fn new(subject: impl Into<String>, found: impl Into<String>, fix: impl Into<String>) -> Self {
+        Self { subject: subject.into(), found: found.into(), fix: fix.into() }
+    }
+}
+
+/// What the record of the flow's pair says.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Clients {
+    /// Why nothing else here is known.
+    pub unknown_because: Option<String>,
+    /// `None` while neither cluster accepts writes.
+    pub producers_at: Option<String>,
+    pub consumers_at: String,
+    /// The topics whose clients work at the other cluster, by their names at the flow's source.
+    pub single_topics: BTreeSet<String>,
+    pub moved_at_ms: Option<i64>,
+    /// Topics have moved to the flow's target, and the opposite flow does not copy them all back.
+    pub lacks_copy: bool,
+    /// Strait begins that copy itself when the source answers.
+    pub copies_back_automatically: bool,
+    /// Why the last attempt at that was aborted.
+    pub failed_reverse: Option<String>,
+    /// When an application last wrote at the flow's source, although its clients had left.
+    pub split_brain_at_ms: Option<i64>,
+    /// The records that only the flow's source has, and that wait for a decision.
+    pub unsent_records: Option<u64>,
+}
+
+impl Facts {
+    pub(crate) fn flow(&self, source: &str, target: &str) -> Option<&FlowFacts> {
+        self.flows.iter().find(|flow| flow.source == source && flow.target == target)
+    }
+
+    pub(crate) fn is_down(&self, cluster: &str) -> bool {
+        self.outages.contains_key(cluster)
+    }
+}
+
+impl FlowFacts {
+    pub(crate) fn is_paused(&self) -> bool {
+        self.state == "paused"
+    }
+
+    pub(crate) fn other_cluster(&self, cluster: &str) -> &str {
+        if cluster == self.source { &self.target } else { &self.source }
+    }
+}

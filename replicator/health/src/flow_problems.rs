@@ -1,0 +1,188 @@
+//! The problems of a flow that should be copying.
+
+use std::collections::BTreeMap;
+
+use crate::copy::{Loss, STOPPED};
+use crate::facts::{Facts, Finding, FlowFacts};
+use crate::operation::RunningOperation;
+use crate::placement::Hop;
+use crate::problem::{Code, Problem};
+use crate::step::{NextStep, Section};
+use crate::text::{counted, duration, sentence};
+
+/// What merely follows from an outage, a pause or a move is left out.
+pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
+    let mut problems = Vec::from_iter([hop.flow, hop.opposite].into_iter().flatten().flat_map(losses));
+    let Some(flow) = hop.flow.filter(|_| !hop.is_missing()) else { return problems };
+    let is_moving = flow.operation.as_ref().is_some_and(RunningOperation::moves_clients);
+    if flow.is_paused() && (is_moving || flow.paused_until_ms.is_some()) {
+        return problems;
+    }
+    problems.extend(lag(facts, flow, hop));
+    if facts.is_down(hop.from) || facts.is_down(hop.to) {
+        return problems;
+    }
+    if flow.is_paused() {
+        let message = format!(
+            "{} is paused indefinitely, so new records at {} have no copy at {}.",
+            flow.id, hop.from, hop.to
+        );
+        problems.push(Problem::new(Code::FlowPaused, &flow.id, "", message, NextStep::resume(&flow.id)));
+        return problems;
+    }
+    problems.extend(partitions(flow, hop).chain(topics(flow)).chain(error(flow)).chain(syncs(flow)));
+    if flow.operation.is_none() && !is_copied_by_another(flow) {
+        problems.extend(flow.failed_checks.iter().flatten().map(|check| failed_check(flow, check)));
+    }
+    problems
+}
+
+/// Such a daemon measures the flow only by its stored positions.
+fn is_copied_by_another(flow: &FlowFacts) -> bool {
+    ["standby", "fenced"].contains(&flow.state.as_str())
+}
+
+fn lag(facts: &Facts, flow: &FlowFacts, hop: &Hop<'_>) -> Option<Problem> {
+    let seconds = Loss::of(facts, hop)
+        .seconds
+        .filter(|seconds| *seconds > flow.rpo_target_seconds && !is_copied_by_another(flow))?;
+    let message = format!(
+        "{} is up to {} behind, and rpo_target_ms allows {} s.",
+        flow.id,
+        duration(seconds),
+        flow.rpo_target_seconds
+    );
+    Some(Problem::new(
+        Code::RpoBreached,
+        &flow.id,
+        "",
+        message,
+        NextStep::show("Find the partitions that are behind.", &flow.id, Section::Partitions),
+    ))
+}
+
+fn losses(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
+    flow.recent_losses.iter().map(|(reason, ranges)| {
+        let message =
+            format!("{} has recently lost {} of offsets ({reason}).", flow.id, counted(ranges, "range"));
+        Problem::new(
+            Code::RecordsLost,
+            &flow.id,
+            reason,
+            message,
+            NextStep::show("Find out which records are lost.", &flow.id, Section::Losses),
+        )
+    })
+}
+
+fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> {
+    let all = hop.topics.iter().flat_map(|(name, topic)| {
+        topic
+            .troubled_partitions
+            .iter()
+            .map(move |(partition, state, detail)| (state.as_str(), (name, partition, detail)))
+    });
+    by_state(all).filter_map(|(state, (count, (topic, partition, detail)))| {
+        let code = match state {
+            "shifted" => Code::OffsetsShifted,
+            "paused" => Code::FlowPaused,
+            "unreachable" => Code::FlowError,
+            _ if STOPPED.contains(&state) => Code::PartitionStopped,
+            _ => return None,
+        };
+        let reason = if detail.is_empty() || detail == state { String::new() } else { format!(": {detail}") };
+        let message = format!(
+            "{} has {} in the state {state}, such as {topic}-{partition}{reason}.",
+            flow.id,
+            counted(count, "partition")
+        );
+        Some(Problem::new(
+            code,
+            &flow.id,
+            state,
+            message,
+            NextStep::show("Look at these partitions.", &flow.id, Section::Partitions),
+        ))
+    })
+}
+
+fn topics(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
+    let all = flow.uncopied_topics.iter().map(|(topic, state, reason)| (state.as_str(), (topic, reason)));
+    let uncopied = by_state(all).map(|(state, (count, (topic, reason)))| {
+        let message =
+            format!("{} cannot copy {}, such as {topic}: {reason}.", flow.id, counted(count, "topic"));
+        Problem::new(
+            Code::TopicNotCopied,
+            &flow.id,
+            state,
+            message,
+            NextStep::show("Look at these topics.", &flow.id, Section::Topics),
+        )
+    });
+    // Nobody has typed the patterns of a way back.
+    uncopied.chain(flow.idle_patterns.iter().filter(|_| !flow.is_way_back).map(
+        |Finding { subject, found, fix }| {
+            let step = NextStep::show(sentence(fix), &flow.id, Section::Topics);
+            Problem::new(
+                Code::IdlePattern,
+                &flow.id,
+                subject,
+                format!("In {}, {found}; {fix}.", flow.id),
+                step,
+            )
+        },
+    ))
+}
+
+/// For each state, the number of items and the first of them.
+fn by_state<'a, T>(items: impl Iterator<Item = (&'a str, T)>) -> impl Iterator<Item = (&'a str, (usize, T))> {
+    let mut states = BTreeMap::new();
+    for (state, item) in items {
+        states.entry(state).or_insert((0, item)).0 += 1;
+    }
+    states.into_iter()
+}
+
+fn error(flow: &FlowFacts) -> Option<Problem> {
+    let (code, reason, advice) = match flow.state.as_str() {
+        "fenced" => (
+            Code::FlowFenced,
+            "another daemon has taken the flow over",
+            "Restart this daemon to make it a standby.",
+        ),
+        _ => (Code::FlowError, flow.error.as_deref()?, "Look at the flow's errors."),
+    };
+    let message = format!("{} is {}: {reason}.", flow.id, flow.state);
+    Some(Problem::new(code, &flow.id, "", message, NextStep::show(advice, &flow.id, Section::Summary)))
+}
+
+fn syncs(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
+    flow.failed_syncs.iter().map(|(kind, error)| {
+        let (what, section) = match kind.as_str() {
+            "groups" => ("the offsets of groups", Section::Groups),
+            "acls" => ("ACLs", Section::Readiness),
+            "client_quotas" => ("client quotas", Section::Readiness),
+            "scram_users" => ("SCRAM users", Section::Readiness),
+            other => (other, Section::Readiness),
+        };
+        let step = NextStep::show(format!("Find out what {} lacks.", flow.target), &flow.id, section);
+        Problem::new(
+            Code::SyncFailed,
+            &flow.id,
+            kind,
+            format!("{} does not copy {what}: {error}.", flow.id),
+            step,
+        )
+    })
+}
+
+fn failed_check(flow: &FlowFacts, Finding { subject, found, fix }: &Finding) -> Problem {
+    let message = format!("{} can't fail over, because the check {subject} fails: {found}.", flow.id);
+    Problem::new(
+        Code::NotReady,
+        &flow.id,
+        subject,
+        message,
+        NextStep::show(sentence(fix), &flow.id, Section::Readiness),
+    )
+}

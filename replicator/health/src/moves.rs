@@ -1,0 +1,128 @@
+//! The problems that call for a move, and those that a move leaves behind.
+
+use crate::facts::{Facts, FlowFacts};
+use crate::placement::{Hop, Placement};
+use crate::problem::{Code, Problem};
+use crate::step::{NextStep, Section};
+
+/// A split brain is a problem for this long after the last stray write.
+const SPLIT_BRAIN_MS: i64 = 5 * 60 * 1_000;
+
+pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem> {
+    let (flow, mut problems) = (placement.flow, Vec::from_iter(lost_active_cluster(facts, placement)));
+    for hop in placement.path() {
+        problems.extend(
+            [lost_standby(facts, hop), no_copy(facts, hop), split_brain(facts, hop)].into_iter().flatten(),
+        );
+    }
+    if let Some(operation) = flow.operation.as_ref().filter(|operation| operation.awaits_approval()) {
+        let message = format!("A {} of {} waits for an approval.", operation.kind, operation.flow);
+        problems.push(Problem::new(
+            Code::AwaitingApproval,
+            &flow.id,
+            "",
+            message,
+            NextStep::approve(&operation.flow),
+        ));
+    }
+    if let Some(reason) = &flow.clients.unknown_because {
+        let step = NextStep::show(
+            "Let this daemon read the state topics of both clusters.",
+            &flow.id,
+            Section::Summary,
+        );
+        problems.push(Problem::new(Code::ActiveSideUnknown, &flow.id, "", format!("{reason}."), step));
+    }
+    problems
+}
+
+fn outage(facts: &Facts, hop: &Hop<'_>, cluster: &str, step: NextStep) -> Option<Problem> {
+    let message = format!("Cluster {cluster} is down: {}", facts.outages.get(cluster)?);
+    Some(Problem::new(Code::ClusterDown, hop.configured_id(), cluster, message, step))
+}
+
+fn lost_active_cluster(facts: &Facts, placement: &Placement<'_>) -> Option<Problem> {
+    let hop = placement.first_hop();
+    let (Hop { from, to, .. }, id) = (hop, hop.configured_id());
+    let running = hop.flow.or(hop.opposite).and_then(|flow| flow.operation.as_ref());
+    let step = if running.is_some_and(|operation| operation.kind == "failover" && operation.to == *to) {
+        NextStep::show("Wait for the failover to end.", id, Section::Operation)
+    } else if facts.is_down(to) || placement.flow.clients.unknown_because.is_some() {
+        NextStep::show(format!("Restore {from}, or this daemon's access to it."), id, Section::Summary)
+    } else {
+        let cost = if hop.is_missing() {
+            format!(", which has none of the records that they have written at {from}")
+        } else {
+            String::new()
+        };
+        NextStep::move_to(
+            format!(
+                "If applications cannot reach {from} either, and cannot wait for it, move them to {to}{cost}."
+            ),
+            id,
+            to,
+        )
+        .accepting_loss()
+    };
+    outage(facts, hop, from, step)
+}
+
+fn lost_standby(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
+    let afterwards = match hop.opposite.filter(|_| hop.is_missing()) {
+        None => "The copy then continues.",
+        Some(left) if left.clients.copies_back_automatically => "Strait then brings it up to date.",
+        Some(_) => "The status then shows how to bring it up to date.",
+    };
+    let text = format!("Restore {}, or this daemon's access to it. {afterwards}", hop.to);
+    outage(facts, hop, hop.to, NextStep::show(text, hop.configured_id(), Section::Summary))
+}
+
+fn no_copy(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
+    let left = hop.opposite.filter(|_| hop.is_missing())?;
+    // Every planned move has a moment in which the copy is turned round.
+    if left.operation.as_ref().is_some_and(|operation| {
+        operation.kind == "promote" && operation.moves_clients() && !facts.is_down(hop.to)
+    }) {
+        return None;
+    }
+    let failure = left
+        .clients
+        .failed_reverse
+        .as_ref()
+        .map_or(String::new(), |reason| format!(" The last attempt was aborted: {reason}."));
+    let message = format!(
+        "New records at {} have no copy, because nothing copies them back to {}.{failure}",
+        hop.from, hop.to
+    );
+    Some(Problem::new(Code::NoCopy, hop.configured_id(), hop.from, message, copy_back(hop, left)))
+}
+
+fn copy_back(hop: &Hop<'_>, left: &FlowFacts) -> NextStep {
+    let text = format!("Bring {} up to date. Clients stay at {}.", hop.to, hop.from);
+    match &left.operation {
+        Some(operation) => NextStep::show(
+            format!("Wait for the {} to end.", operation.kind),
+            &operation.flow,
+            Section::Operation,
+        ),
+        None if left.clients.single_topics.is_empty() => {
+            NextStep::move_to(text, hop.configured_id(), hop.from)
+        }
+        None => NextStep::reverse(text, &left.id),
+    }
+}
+
+fn split_brain(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
+    let left = hop.opposite?;
+    left.clients.split_brain_at_ms.filter(|at_ms| facts.now_ms - at_ms < SPLIT_BRAIN_MS)?;
+    let message =
+        format!("Split brain: applications have written at {} since {} failed over.", hop.to, left.id);
+    let text = format!("Stop the producers that still write to {}, and point them at {}.", hop.to, hop.from);
+    Some(Problem::new(
+        Code::SplitBrain,
+        &left.id,
+        hop.to,
+        message,
+        NextStep::show(text, &left.id, Section::Summary),
+    ))
+}
