@@ -105,7 +105,7 @@ impl CopyTask {
         } else if has_new_settings && self.retry_refused_partition(index) {
             info!(flow = %self.context.flow.id(), "the configs of a remote topic changed, so the records that the target had refused are retried");
         } else if has_new_epoch {
-            self.read_end_if_idle(index);
+            self.read_end_unless_writing(index);
         } else {
             self.touch(index);
         }

@@ -27,6 +27,7 @@ pub(in crate::flow) struct Broker {
     is_retired: bool,
     /// A connection is being opened.
     connecting: bool,
+    was_connected: bool,
     /// No attempt before this time.
     retry_at_ms: u64,
     failures: u32,
@@ -54,7 +55,7 @@ impl Broker {
             let since_ms = self.refused.as_ref().map_or(now_ms, |(since_ms, ..)| *since_ms);
             self.refused = Some((since_ms, state, error.to_string()));
         })?;
-        self.refused = None;
+        (self.refused, self.was_connected) = (None, true);
         self.connection = Some(connection);
         self.round_trip_ms = round_trip_ms;
         self.failures = 0;
@@ -80,9 +81,9 @@ impl Broker {
         self.round_trip_ms = self.round_trip_ms.min(elapsed_ms);
     }
 
-    /// Whether the last attempt to connect has failed.
-    pub(super) fn is_away(&self) -> bool {
-        self.refused.is_some()
+    /// Whether there was an earlier connection, since which the broker may have restarted.
+    pub(super) fn was_connected(&self) -> bool {
+        self.was_connected
     }
 
     pub(super) fn is_far(&self) -> bool {

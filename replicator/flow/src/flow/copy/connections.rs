@@ -78,7 +78,7 @@ impl CopyTask {
     pub(super) fn on_connected(&mut self, side: Side, id: i32, result: Result<Connected, ClientError>) {
         let now_ms = self.now_ms();
         self.on_request_limit(id, result.as_ref().ok().and_then(|connected| connected.request_limit));
-        if result.is_ok() && side == Side::Target && self.broker(side, id).is_away() {
+        if result.is_ok() && side == Side::Target && self.broker(side, id).was_connected() {
             self.on_target_returned(id);
         }
         match (self.broker(side, id).on_result(result, now_ms), side) {

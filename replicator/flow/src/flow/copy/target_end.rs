@@ -81,11 +81,15 @@ impl CopyTask {
         }
     }
 
-    /// A leader that was away may have lost records. A busy partition notices that at its next write, but an idle one has to look.
-    pub(super) fn read_end_if_idle(&mut self, index: usize) {
+    /// A leader that was away may have lost records. The next write would not show that if it is part of a transaction, and a marker has
+    /// taken the offset of a lost copy. A partition that was writing has had an error, after which it reads the end anyway.
+    pub(super) fn read_end_unless_writing(&mut self, index: usize) {
         let now_ms = self.now_ms();
         self.with_partition(index, |CopiedPartition { replicator, .. }| {
-            if *replicator.state() == PartitionState::Running && replicator.is_idle() {
+            if *replicator.state() == PartitionState::Running
+                && !replicator.has_in_flight()
+                && !replicator.is_in_transaction()
+            {
                 replicator.resume(now_ms);
             }
         });
@@ -95,7 +99,7 @@ impl CopyTask {
     pub(super) fn on_target_returned(&mut self, id: i32) {
         for index in 0..self.copied.len() {
             if self.copied[index].as_ref().is_some_and(|copied| copied.assignment.target.leader == id) {
-                self.read_end_if_idle(index);
+                self.read_end_unless_writing(index);
             }
         }
     }
