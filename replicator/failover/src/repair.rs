@@ -83,6 +83,40 @@ impl Damage {
     }
 }
 
+/// What is known of a returning source as a whole.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct SourceSurvey {
+    /// The flow has no position under the cluster id that it has now.
+    pub is_unknown_cluster: bool,
+    /// It has a moved topic under the id that the flow knows.
+    pub keeps_moved_topic: bool,
+    /// The same for any topic of the flow.
+    pub keeps_any_topic: bool,
+    /// Applications had deleted all moved topics before the move.
+    pub were_moved_topics_deleted: bool,
+    /// It has no records left after a failover.
+    pub is_emptied: bool,
+}
+
+impl SourceSurvey {
+    pub fn is_rebuilt(self) -> bool {
+        let has_kept_topics =
+            self.keeps_moved_topic || self.were_moved_topics_deleted && self.keeps_any_topic;
+        self.is_unknown_cluster || self.is_emptied || !has_kept_topics
+    }
+}
+
+/// The offsets of the target that a refill passes although the source lacks them. `skipped` lies between the opposite flow's position and
+/// the refill, `first_unsent` is the target's first own record there, and `next_copy` the first copy after that record.
+pub fn passed_by_refill(
+    skipped: Range<i64>,
+    first_unsent: i64,
+    next_copy: Option<i64>,
+) -> Option<Range<i64>> {
+    next_copy.filter(|at| (first_unsent + 1..skipped.end).contains(at)).map(|at| first_unsent..at)
+}
+
 /// What the metadata says about a partition from which the flow has copied.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
@@ -412,6 +446,30 @@ mod tests {
             (None, false, false, Witness::OppositeMap),
         ] {
             assert_eq!(Witness::of(5, next_copied, is_left_out, has_anonymous_copies), expected);
+        }
+    }
+
+    #[test]
+    fn a_deleted_topic_is_no_sign_of_a_rebuilt_source_that_has_kept_others() {
+        let nothing = SourceSurvey::default();
+        let intact = SourceSurvey { keeps_moved_topic: true, keeps_any_topic: true, ..nothing };
+        for (survey, is_rebuilt) in [
+            (intact, false),
+            (nothing, true),
+            (SourceSurvey { is_unknown_cluster: true, ..intact }, true),
+            (SourceSurvey { is_emptied: true, ..intact }, true),
+            (SourceSurvey { keeps_any_topic: true, ..nothing }, true),
+            (SourceSurvey { were_moved_topics_deleted: true, ..nothing }, true),
+            (SourceSurvey { were_moved_topics_deleted: true, keeps_any_topic: true, ..nothing }, false),
+        ] {
+            assert_eq!(survey.is_rebuilt(), is_rebuilt, "{survey:?}");
+        }
+    }
+
+    #[test]
+    fn a_refill_passes_only_the_unsent_records_before_a_kept_copy() {
+        for (next_copy, passed) in [(Some(7), Some(4..7)), (Some(4), None), (Some(10), None), (None, None)] {
+            assert_eq!(passed_by_refill(2..10, 4, next_copy), passed, "{next_copy:?}");
         }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use strait_client::{IsolationLevel, ListOffsetsAt};
 use strait_failover::operation::Direction;
 use strait_failover::repair::{
-    Bisection, Damage, Expected, Found, Need, PROBED_OFFSETS, Probe, RefillClues, Witness,
+    Bisection, Damage, Expected, Found, Need, PROBED_OFFSETS, Probe, RefillClues, Witness, passed_by_refill,
 };
 use strait_failover::switch_point::SwitchPoint;
 use strait_replicator_core::matching::{Likeness, Timestamps};
@@ -131,7 +131,7 @@ impl<'a> Search<'a> {
             Some(kept) => self.next_copied(place, kept).await?.map(|(_, at)| at),
             None => self.map_begins.get(place).copied(),
         };
-        Ok(next_copy.filter(|at| (unsent.offset + 1..offsets.end).contains(at)).map(|at| unsent.offset..at))
+        Ok(passed_by_refill(offsets, unsent.offset, next_copy))
     }
 
     /// Whether a difference is the target's doing: after a loss of its own, it has accepted later records in the place of earlier copies.

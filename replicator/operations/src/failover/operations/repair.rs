@@ -5,7 +5,7 @@
 
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Side};
-use strait_failover::repair::{Need, Repair, Survey};
+use strait_failover::repair::{Need, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::StateName;
@@ -63,11 +63,17 @@ impl Steps {
         let is_intact = |(topic, _): &Place, position: &StoredPosition| {
             metadata.topics.get(topic).is_some_and(|topic| topic.id == position.source_topic_id)
         };
-        let is_rebuilt = leg.stored().await?.is_empty()
-            || !positions.iter().any(|(place, at)| is_intact(place, at))
-            || ends.values().all(|end| *end == 0)
-                && self.switch_point()?.is_unplanned
-                && leg.is_source_emptied().await?;
+        let (mut source, leftovers) =
+            (SourceSurvey::default(), self.context.leftovers(&leg.flow.reversed())?);
+        source.is_unknown_cluster = leg.stored().await?.is_empty();
+        source.keeps_moved_topic = positions.iter().any(|(place, at)| is_intact(place, at));
+        source.keeps_any_topic = newest_positions(&*leg.target_state().await?, &self.id)
+            .any(|(place, at)| leg.selection().is_of_applications(&place.0) && is_intact(&place, at));
+        source.were_moved_topics_deleted = copied.values().all(|remote| leftovers.contains(remote));
+        source.is_emptied = ends.values().max() == Some(&0)
+            && self.switch_point()?.is_unplanned
+            && leg.is_source_emptied().await?;
+        let is_rebuilt = source.is_rebuilt();
         let (recreated, search, ends) =
             (&self.recreated_topics().await?, &Search::open(self, leg, &ends).await?, &ends);
         let found = read_each(positions, |(place, position)| async move {
