@@ -243,19 +243,24 @@ impl Steps {
         for name in topics.into_iter().filter(|topic| forward.flow.keeps_offsets(topic)) {
             let Some(topic) = metadata.topics.get(&name) else { continue };
             let remote = forward.remote_topic(&name);
-            for &partition in topic.partitions.keys().filter(|index| {
-                begun
-                    .get(&(name.clone(), **index))
-                    .is_none_or(|known| !has_begun(known, known.source_topic_id))
-            }) {
+            for &partition in topic.partitions.keys() {
+                let earlier = begun.get(&(name.clone(), partition));
                 let copied =
                     returned.get(&(remote.clone(), partition)).filter(|copied| copied.alignment().is_some());
                 let Some(copied) = copied else { continue };
+                // The reverse flow has created a deleted topic again if applications have used its copy.
+                let is_level = copied.source_offset == copied.target_offset;
+                if earlier.is_some_and(|known| {
+                    has_begun(known, if is_level { topic.id } else { known.source_topic_id })
+                }) {
+                    continue;
+                }
                 // After a shift, the flow passes the returned records between the two ends and fills their offsets.
                 let offset = copied.source_offset.min(copied.target_offset);
                 records.push((
                     (name.clone(), partition),
-                    StoredPosition { sequences: equal_offsets(), ..position_at(topic.id, offset, offset) },
+                    StoredPosition { sequences: equal_offsets(), ..position_at(topic.id, offset, offset) }
+                        .replacing(earlier),
                 ));
             }
         }
