@@ -171,6 +171,7 @@ impl Steps {
                 findings.note(format!("the copy back may create deleted topics again: {error}"));
             }
             self.mark_switch_point(false, findings).await?;
+            self.hold_copy_to_lost_cluster().await?;
         }
         if side == Side::Source && moves_clients {
             self.mark_opposite_switch_point().await?;

@@ -83,6 +83,24 @@ impl Steps {
         Ok(Done { found, has_changed: self.asked.flow_ran })
     }
 
+    /// In a two-way pair, the opposite flow would write to the lost cluster before anybody has looked for its damage, and the refill would
+    /// bring those records again. After `strait move`, the automatic reverse ends this hold.
+    pub(super) async fn hold_copy_to_lost_cluster(&self) -> Result<(), NotDone> {
+        let (asked, flow) = (&self.asked, self.configured_flow()?);
+        let reverse_follows = asked.is_emergency() && asked.is_move && asked.options.reverse;
+        if !reverse_follows
+            || !self.was_two_way()?
+            || self.reverse_for(&flow).await?.way_back != WayBack::Inverse
+        {
+            return Ok(());
+        }
+        self.context
+            .control
+            .change_role(&flow.target, &flow.reversed(), |role| role.is_held = true)
+            .await
+            .map_err(NotDone::not_yet)
+    }
+
     /// Takes back what a user has changed in the selection of a derived flow. Its operations move all topics, so they must see them all.
     pub(super) async fn restore_selection(&self) -> Result<(), NotDone> {
         let flow = self.configured_flow()?;

@@ -250,7 +250,9 @@ impl Steps {
     pub(super) fn was_two_way(&self) -> Result<bool, NotDone> {
         let (control, reverse) = (&self.context.control, self.configured_flow()?.reversed());
         let is_wanted = control.flow(&reverse.id()).is_some_and(|desired| !desired.is_paused_by_user);
-        Ok(self.asked.reverse_ran && is_wanted && !control.has_derived_flow(&reverse))
+        // An unplanned move holds that flow until its reverse.
+        let has_run = self.asked.reverse_ran || self.asked.kind.leaves() == Side::Target;
+        Ok(has_run && is_wanted && !control.has_derived_flow(&reverse))
     }
 
     pub(super) async fn edit(&self, id: &str, edit: Edit) -> Result<(), NotDone> {
