@@ -81,6 +81,7 @@ impl Steps {
         };
         let Extended { left, mut refused, mut failed } = extend_all(&target, &flow.target, &goals).await?;
         if !left.is_empty() {
+            self.jump_stuck_since.lock().await.take();
             let progress = goals.iter().map(|(_, goal)| goal).sum::<i64>() - left.values().sum::<i64>();
             let reason = format!(
                 "the target's offsets are jumping past the source's likely end; offsets left: {}",
@@ -104,7 +105,7 @@ impl Steps {
                 flow.target,
                 named(&short)
             );
-            if self.jump_stuck_since.get_or_init(Instant::now).elapsed() < PATIENCE {
+            if self.jump_stuck_since.lock().await.get_or_insert_with(Instant::now).elapsed() < PATIENCE {
                 return Err(NotDone::not_yet(reason));
             }
             findings.note_gap(format!(

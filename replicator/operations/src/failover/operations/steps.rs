@@ -1,7 +1,7 @@
 //! What the steps of an operation work with: its flows, narrowed to the topics that it moves, and its connections.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{OnceLock, PoisonError};
+use std::sync::PoisonError;
 
 use strait_client::Cluster;
 use strait_failover::operation::{Direction, Operation, OperationKind, Options, Side};
@@ -38,8 +38,8 @@ pub(super) struct Steps {
     states: std::sync::Mutex<BTreeMap<String, KnownState>>,
     /// Set once a planned move has had the ACLs synced for the last time.
     pub(super) last_acl_sync: OnceCell<()>,
-    /// When a jump first had only partitions left that take no markers.
-    pub(super) jump_stuck_since: OnceLock<Instant>,
+    /// Since when a jump has had only partitions left that take no markers.
+    pub(super) jump_stuck_since: Mutex<Option<Instant>>,
     /// Where an export continues after a failed attempt.
     pub(super) exported_until: Mutex<Offsets>,
     pub(super) liveness: OwnerLiveness,
@@ -58,7 +58,7 @@ impl Steps {
             identified: Default::default(),
             states: std::sync::Mutex::default(),
             last_acl_sync: OnceCell::new(),
-            jump_stuck_since: OnceLock::new(),
+            jump_stuck_since: Mutex::default(),
             exported_until: Mutex::default(),
             liveness: OwnerLiveness::default(),
             group_progress: GroupProgress::default(),
