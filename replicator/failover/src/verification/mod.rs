@@ -34,7 +34,7 @@ pub use buckets::{Bucket, Buckets};
 pub use comparison::{Comparison, End, Need, Rules};
 pub use difference::{Difference, DifferenceKind, Differences};
 pub use last_values::{Compacted, KeySlice, LastValues};
-pub use presence::{Doubt, Presence};
+pub use presence::{Doubt, Presence, UsedRecords};
 pub use progress::{OffsetPair, PartitionProgress, PartitionVerification, Verification, VerificationState};
 pub use scope::{Scope, ScopeError};
 pub use search::{Mark, Search, marks};

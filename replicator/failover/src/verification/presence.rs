@@ -7,6 +7,8 @@ use super::{Difference, DifferenceKind, Known, Mark, Tally};
 
 /// Records that are looked for at once: about 10 MB.
 const MOST_WANTED: usize = 100_000;
+/// Runs of used target records that are remembered. A log in the order of its source has few.
+const MOST_USED_RUNS: usize = 100_000;
 
 /// Looks for source records in passes over the target's log. The caller adds records whenever there is room, so a single pass finds
 /// any number of them if they are roughly in order. A record is missing only if a whole pass has not found it.
@@ -20,13 +22,36 @@ pub struct Presence {
     passes: u32,
     /// The source offset of the oldest record that was found.
     first_found: Option<i64>,
+    used: UsedRecords,
     tally: Tally,
+}
+
+/// The records of the target that already stand for a record of the source, in any pass of any search.
+#[derive(Debug, Default)]
+pub struct UsedRecords {
+    /// The first and last offset of each run.
+    runs: BTreeMap<i64, i64>,
+    /// The first offset of the run that ends with the previous record of this pass.
+    open_run: Option<i64>,
 }
 
 impl Presence {
     /// Continues a tally.
     pub fn new(known: Known, tally: Tally) -> Self {
-        Self { known, wanted: BTreeMap::new(), by_mark: BTreeSet::new(), passes: 0, first_found: None, tally }
+        Self {
+            known,
+            wanted: BTreeMap::new(),
+            by_mark: BTreeSet::new(),
+            passes: 0,
+            first_found: None,
+            used: UsedRecords::default(),
+            tally,
+        }
+    }
+
+    /// Exchanges the used records with those of another search in the same log.
+    pub fn swap_used(&mut self, used: &mut UsedRecords) {
+        std::mem::swap(&mut self.used, used);
     }
 
     pub fn has_room(&self) -> bool {
@@ -46,16 +71,26 @@ impl Presence {
 
     pub fn begin_pass(&mut self) {
         self.passes += 1;
+        self.used.open_run = None;
     }
 
     /// Takes in the target's next record. It stands for at most one record of the source.
     pub fn on_target_record(&mut self, record: Mark) {
+        let run = self.used.open_run.take().unwrap_or(record.offset);
+        if self.used.runs.range(..=record.offset).next_back().is_some_and(|(_, last)| *last >= record.offset)
+        {
+            return;
+        }
         let same_offset =
             self.by_mark.get(&(record.mark, record.offset)).filter(|_| self.known.keeps_offsets);
         let oldest = || self.by_mark.range((record.mark, i64::MIN)..=(record.mark, i64::MAX)).next();
         let Some(&(mark, source_offset)) = same_offset.or_else(oldest) else { return };
         self.by_mark.remove(&(mark, source_offset));
         self.wanted.remove(&source_offset);
+        if self.used.runs.len() < MOST_USED_RUNS {
+            self.used.runs.insert(run, record.offset);
+            self.used.open_run = Some(run);
+        }
         self.first_found = Some(self.first_found.map_or(source_offset, |first| first.min(source_offset)));
         self.tally.add(At::Both, record.time_ms, 1, mark);
         if self.known.keeps_offsets && source_offset != record.offset {
@@ -169,5 +204,18 @@ mod tests {
     fn equal_offsets_are_compared() {
         let presence = after_pass(Known { keeps_offsets: true, ..Known::default() }, "aab", "xaxb");
         assert_eq!(differing_offsets(presence, DifferenceKind::Shifted), [2]);
+    }
+
+    #[test]
+    fn a_record_of_the_target_is_used_by_only_one_search() {
+        let (mut used, mut second) =
+            (UsedRecords::default(), Presence::new(Known::default(), Tally::default()));
+        after_pass(Known::default(), "abd", "abcd").swap_used(&mut used);
+        second.swap_used(&mut used);
+        log("bcd").for_each(|record| second.want(record));
+        second.begin_pass();
+        log("abcd").for_each(|record| second.on_target_record(record));
+        second.end_pass(4, None);
+        assert_eq!(differing_offsets(second, DifferenceKind::Lost), [0, 2]);
     }
 }

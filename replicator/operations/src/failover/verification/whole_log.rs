@@ -5,7 +5,9 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use strait_client::ListOffsetsAt;
-use strait_failover::verification::{Doubt, Mark, PartitionVerification, Presence, Rules, marks};
+use strait_failover::verification::{
+    Doubt, Mark, PartitionVerification, Presence, Rules, UsedRecords, marks,
+};
 use strait_replicator_flow::flow::CopiedPartition;
 
 use super::log::{Log, LogError, Reading};
@@ -35,12 +37,14 @@ pub(super) async fn look_for(
         ..logs.rules.clone()
     };
     let (target, mut found) = (logs.target.clone().complete_at(0..i64::MAX), entry.clone());
+    let mut used = UsedRecords::default();
     let earlier = Marks::new(&logs.source, from..to.min(ordered_from), &rules, work.pace);
     // Copies without a producer id are among these, and the opposite flow may have edited them.
     search(
         earlier,
         &target,
         ("should have reached the target before the last move", !work.sides.has_anonymous_copies()),
+        &mut used,
         &mut found,
     )
     .await?;
@@ -53,6 +57,7 @@ pub(super) async fn look_for(
             returned,
             &target.with_record_rules(rules_back, false),
             ("came from the target", are_rules_known),
+            &mut used,
             &mut found,
         )
         .await?;
@@ -66,9 +71,11 @@ async fn search(
     mut wanted: Marks<'_>,
     target: &Log,
     (origin, are_rules_known): (&str, bool),
+    used: &mut UsedRecords,
     entry: &mut PartitionVerification,
 ) -> Result<(), LogError> {
     let mut presence = Presence::new(wanted.rules.known.clone(), entry.tally.clone());
+    presence.swap_used(used);
     let mut left_out = Vec::new();
     wanted.fill(&mut presence).await?;
     for _ in 0..MOST_PASSES {
@@ -97,6 +104,7 @@ async fn search(
         }));
         wanted.fill(&mut presence).await?;
     }
+    presence.swap_used(used);
     let (tally, undecided) = presence.finish();
     left_out.extend(undecided.map(|first| {
         format!("too many records that {origin} were not found there, so the search for them ended at source offset {first}")
