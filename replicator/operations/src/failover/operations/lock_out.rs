@@ -95,7 +95,10 @@ pub(super) async fn keep_access(
             .await?
         }
         Ok(_) => {
-            let Some(topic) = first.topics.first() else { return Ok(first) };
+            let Some(topic) = first.topics.first() else {
+                findings.note(format!("the first ACLs of groups and transactional ids at {alias} may lock Strait out of them; set clusters.{alias}.principal"));
+                return Ok(first);
+            };
             findings.note_gap(format!(
                 "topics at {alias} stay open to everybody ({} in all, such as {topic}), because their first ACL would lock Strait out; \
                  set clusters.{alias}.principal, and create the ACLs for Strait and the applications yourself", first.topics.len()));

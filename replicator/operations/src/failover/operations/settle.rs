@@ -13,7 +13,7 @@ use strait_replicator_core::copy::StateName;
 use super::export::export;
 use super::late_batches::rule_out_late_batches;
 use super::outcome::{Done, NotDone, Tried, changed, unchanged};
-use super::progress::{Leg, Offsets, Place, places_of, read_each, read_from};
+use super::progress::{Leg, Offsets, Place, named, places_of, read_each, read_from};
 use super::resumption::pass_returned;
 use super::steps::Steps;
 use super::waiting::{Waiting, counted};
@@ -122,6 +122,12 @@ pub(super) async fn record_passed(
 ) -> Result<(), NotDone> {
     let id = leg.flow.id();
     let mut passed = ranges_of(&counted(&steps.context, &id));
+    if passed.is_empty()
+        && !first_positions.is_empty()
+        && steps.context.control.role(&id).unsent_records > Some(0)
+    {
+        findings.note(format!("the ledger of {id} may lack records that stay at {} only, because the report that counted them is missing or damaged", leg.flow.source));
+    }
     passed.retain(|(place, _, last)| first_positions.get(place) > Some(last));
     if passed.is_empty() {
         return Ok(());
@@ -243,11 +249,22 @@ pub(super) async fn skip_outdated_refill(
     let (leg, back) = (&steps.leg(Direction::Forward).await?, &steps.leg(Direction::Back).await?);
     let compacted =
         compacted_topics(leg, damaged.iter().map(|((topic, _), _)| topic.clone()).collect()).await?;
-    damaged.retain(|((topic, _), _)| compacted.contains(topic) && !steps.gets_anonymous_copies(leg));
+    damaged.retain(|((topic, _), _)| compacted.contains(topic));
+    let (mut comparable, mut unknown) = (Vec::new(), Offsets::new());
+    for (place, damage) in damaged {
+        match point.end_of(&leg.remote_topic(&place.0), place.1).filter(|_| !steps.gets_anonymous_copies(leg))
+        {
+            Some(moved_at) => comparable.push((place, damage, moved_at)),
+            None => _ = unknown.insert(place, damage.lost_from),
+        }
+    }
+    if !unknown.is_empty() {
+        findings.note_gap(format!("the refill may put older values behind unsent ones at {}, because Strait cannot tell which are newer from these offsets on: {}", leg.flow.source, named(&unknown)));
+    }
     let copies = &Arc::new(leg.producers_at_source().await?);
-    let ranges = read_each(damaged, |(place, damage)| {
+    let ranges = read_each(comparable, |(place, damage, moved_at)| {
         let remote = (leg.remote_topic(&place.0), place.1);
-        let moved_at = point.end_of(&remote.0, remote.1).unwrap_or(0);
+
         async move {
             let mut outdated = OutdatedValues::default();
             read_from(
