@@ -12,7 +12,7 @@ use strait_replicator_core::topic_partition::TopicPartition;
 use strait_replicator_flow::configuration::{Configuration, Flow, Problem};
 use strait_replicator_flow::flow::{FlowSettings, Request, RequestKind, Requests};
 
-use super::told;
+use super::{inherited, told};
 
 /// Begins the names of the records that hold documents.
 pub(super) const DOCUMENT: &str = "document/";
@@ -97,13 +97,17 @@ pub(super) fn desired(
         }
     }
     for (id, role) in roles {
-        if let Some(derived) = &role.derived {
+        let role = &mut role.clone();
+        if let Some(derived) = &mut role.derived {
             let are_known = [&derived.source, &derived.target]
                 .iter()
                 .all(|alias| configuration.clusters.contains_key(*alias));
             // A flow that a user has put in the place of the derived one does not inherit its role.
             if !are_known || flows.contains_key(id) {
                 continue;
+            }
+            if let Some(configured) = flows.get(&format!("{}--{}", derived.target, derived.source)) {
+                inherited::follow(derived, &configured.flow);
             }
             let settings = changes.get(&derived.target).and_then(|of_target| of_target.get(id));
             let found = desired_flow(&derived_flow(derived), false, settings.unwrap_or(&Settings::new()));
@@ -336,5 +340,18 @@ mod tests {
         let place = TopicPartition { topic: "a/b".to_owned(), partition: 3 };
         let expected = Request { setting: name, kind: RequestKind::Reset { offset: 17 } };
         assert_eq!(flows["a--b"].requests.get(&place), Some(&expected));
+    }
+
+    #[test]
+    fn a_way_back_follows_the_groups_of_its_flow_and_keeps_the_topics_of_its_move() {
+        let stored = Map::from_iter(["groups", "topics"].map(|key| (key.to_owned(), Value::from(["old"]))));
+        let role = Role::default()
+            .changed(1, |role| role.derived = Some(DerivedFlow::new("b".to_owned(), "a".to_owned(), stored)));
+        let mut configuration = configuration();
+        (configuration.flows[0].groups, configuration.flows[0].topics) =
+            (vec!["new".to_owned()], vec!["new".to_owned()]);
+        let flows = desired(&configuration, &BTreeMap::new(), &Roles::from([("b--a".to_owned(), role)]));
+        assert_eq!(flows["b--a"].flow.groups, ["new"]);
+        assert_eq!(flows["b--a"].flow.topics, ["old"]);
     }
 }

@@ -13,6 +13,8 @@ mod drift;
 mod edit;
 // Which stored changes are in force.
 mod effective;
+// What a way back takes from its flow.
+pub(crate) mod inherited;
 // Differences of two configurations outside their flows.
 mod file_changes;
 // Flows with their shards, by target.

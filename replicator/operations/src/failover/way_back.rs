@@ -10,6 +10,7 @@ use strait_replicator_core::selection::FlowSelection;
 use strait_replicator_flow::configuration::{Delivery, Flow, Offsets, Rename, TopicPatterns, TopicSettings};
 
 use super::FailoverContext;
+use crate::control::inherited::{differences, inheriting};
 
 /// The keys that decide which topics return, under which names and with which schemas, and who may move them. Each operation updates them.
 const UPDATED_KEYS: [&str; 14] = [
@@ -71,49 +72,21 @@ pub(super) fn derive_for_role(flow: &Flow, copied: &CopiedTopics) -> Result<Deri
     Ok(DerivedFlow::new(flow.target.clone(), flow.source.clone(), settings))
 }
 
-/// The values of `flow` that differ from those of `baseline`.
-fn differences(baseline: &Flow, flow: &Flow) -> Map<String, Value> {
-    let changed = baseline.changed_keys(flow);
-    let values =
-        flow.values().into_iter().filter(|(key, _)| changed.iter().any(|one| one.name() == key.name()));
-    values.map(|(key, value)| (key.name().to_owned(), value)).collect()
-}
-
 /// A reverse flow with the inverse names and the same groups and policies. Limits, initial offsets and secrets are not taken
 /// over, because they were chosen for one direction. Neither is `retention_gap_padding`, whose fillers would delete original records.
 pub(crate) fn derive(flow: &Flow, copied: &CopiedTopics) -> Result<Flow, String> {
-    let mut reverse = flow.reversed();
+    let mut reverse = inheriting(flow.reversed(), flow);
     reverse.source_alias = flow.target_alias.clone();
     reverse.target_alias = flow.source_alias.clone();
     reverse.separator = flow.separator.clone();
     reverse.internal_topic_separator_enabled = flow.internal_topic_separator_enabled;
     reverse.replication_factor = flow.replication_factor;
-    reverse.sync_topic_configs = flow.sync_topic_configs;
-    reverse.topic_configs_exclude = flow.topic_configs_exclude.clone();
-    reverse.topic_defaults_from = flow.topic_defaults_from;
-    reverse.sync_topic_acls = flow.sync_topic_acls;
-    reverse.acl_interval_ms = flow.acl_interval_ms;
-    reverse.groups = flow.groups.clone();
-    reverse.groups_exclude = flow.groups_exclude.clone();
-    reverse.sync_groups = flow.sync_groups;
-    reverse.group_interval_ms = flow.group_interval_ms;
-    reverse.checkpoints = flow.checkpoints;
-    reverse.heartbeat_interval_ms = flow.heartbeat_interval_ms;
     reverse.copy_heartbeats = flow.copy_heartbeats;
     // Without a producer id, the flow could not tell the returned records from new ones.
     reverse.delivery =
         if flow.delivery == Delivery::AtLeastOnce { Delivery::ExactlyOnce } else { flow.delivery };
-    reverse.failover_jump_ms = flow.failover_jump_ms;
     reverse.isolation = flow.isolation;
     reverse.timestamps = flow.timestamps;
-    reverse.on_retention_gap = flow.on_retention_gap;
-    reverse.on_recreated = flow.on_recreated;
-    reverse.on_truncated = flow.on_truncated;
-    reverse.on_diverged = flow.on_diverged;
-    reverse.on_refused = flow.on_refused;
-    reverse.refresh_interval_ms = flow.refresh_interval_ms;
-    reverse.position_interval_ms = flow.position_interval_ms;
-    reverse.rpo_target_ms = flow.rpo_target_ms;
     with_inverse_names(reverse, flow, copied)
 }
 
