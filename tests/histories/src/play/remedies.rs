@@ -150,9 +150,11 @@ impl Remedies {
         let of_reverse = status.flows.iter().filter_map(|(_, flow)| {
             let advice =
                 flow.inactive.as_ref().map(|inactive| &inactive.next_step).or(flow.last_error.as_ref())?;
-            let (topic, partition) =
-                advice.split_once("blocks the reading of ")?.1.split(' ').next()?.rsplit_once('-')?;
-            Some((flow.source, (topic.to_owned(), partition.parse().ok()?)))
+            let listed = advice.split_once("blocks the reading of ")?.1.split(';').next()?.split(", ");
+            Some(listed.filter_map(|entry| {
+                let (topic, partition) = entry.split(' ').next()?.rsplit_once('-')?;
+                Some((flow.source, (topic.to_owned(), partition.parse().ok()?)))
+            }))
         });
         let summary = stage.observer.last_report().map(|report| report.summary()).unwrap_or_default();
         let is_named =
@@ -160,7 +162,7 @@ impl Remedies {
         let sites = stage.facts().setup.sites();
         let of_report =
             sites.into_iter().filter(is_named).map(|site| (site, ("__strait_state".to_owned(), 0)));
-        for (site, place) in blocked.chain(of_state).chain(of_reverse).chain(of_report) {
+        for (site, place) in blocked.chain(of_state).chain(of_reverse.flatten()).chain(of_report) {
             let Some(admin) =
                 stage.world.admin(site).cloned().filter(|_| stage.facts().has(Circumstance::Damage))
             else {
