@@ -41,6 +41,15 @@ impl HealthSource {
                 && !is_paused_in_file(&opposite)
                 && of_file.iter().any(|flow| flow.id() == opposite);
             found.is_way_back = is_reserve || self.control.role(&status.id).derived.is_some();
+            for other in applied
+                .flows
+                .iter()
+                .filter(|other| other.source == flow.source && other.target != flow.target)
+            {
+                for name in self.failover.readiness.moved_along(other, &Vec::from_iter(found.topics.keys())) {
+                    found.topics.entry(name).and_modify(|topic| topic.left_by = Some(other.id()));
+                }
+            }
             facts.flows.push(found);
         }
         Health::of(&facts)
@@ -56,7 +65,7 @@ impl HealthSource {
             state => state,
         }
         .to_string();
-        (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.is_synced_elsewhere);
+        (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.runs_elsewhere);
         (facts.rpo_target_seconds, facts.rpo_seconds) = (flow.rpo_target_ms as f64 / 1_000.0, rpo.of_flow());
         facts.topics = topics(flow, status, &rpo);
         // A standby names the flow's owner in place of an error.
@@ -72,6 +81,9 @@ impl HealthSource {
         facts.uncopied_topics = uncopied
             .map(|one| (one.topic.clone(), one.state.as_str().to_owned(), one.reason.clone()))
             .collect();
+        let idle = self.failover.readiness.idle_patterns(flow);
+        facts.idle_patterns =
+            idle.iter().map(|one| Finding::new(&one.pattern, one.problem(&flow.source), one.fix())).collect();
         facts.failed_syncs = failed_syncs(status);
         facts.recent_losses = recent_losses(status, now_ms);
         facts.clients = self.clients(flow, status);

@@ -160,6 +160,9 @@ pub struct FlowStatus {
     /// Another instance runs the first shard, which syncs groups, ACLs, quotas and users. What this instance knows of them is stale.
     #[serde(skip)]
     pub is_synced_elsewhere: bool,
+    /// Other instances run some or all of its shards.
+    #[serde(skip)]
+    pub runs_elsewhere: bool,
     /// Why groups could not be looked at the last time.
     pub groups_error: Option<String>,
     /// Why checkpoints could not be published the last time.
@@ -259,6 +262,7 @@ impl DaemonStatus {
             losses: LossStatus::default(),
             groups: Arc::default(),
             is_synced_elsewhere: false,
+            runs_elsewhere: false,
             groups_error: None,
             checkpoints_error: None,
             acls: AclsStatus::default(),

@@ -12,7 +12,12 @@ use crate::text::{counted, duration, sentence};
 
 /// What merely follows from an outage, a pause or a move is left out.
 pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
-    let mut problems = Vec::from_iter([hop.flow, hop.opposite].into_iter().flatten().flat_map(losses));
+    let mut problems = Vec::from_iter(
+        [hop.flow, hop.opposite]
+            .into_iter()
+            .flatten()
+            .flat_map(|flow| losses(flow).chain(idle_patterns(flow))),
+    );
     let Some(flow) = hop.flow.filter(|_| !hop.is_missing()) else { return problems };
     let is_moving = flow.operation.as_ref().is_some_and(RunningOperation::moves_clients);
     if flow.is_paused() && (is_moving || flow.paused_until_ms.is_some()) {
@@ -108,7 +113,7 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
 
 fn topics(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
     let all = flow.uncopied_topics.iter().map(|(topic, state, reason)| (state.as_str(), (topic, reason)));
-    let uncopied = by_state(all).map(|(state, (count, (topic, reason)))| {
+    by_state(all).map(|(state, (count, (topic, reason)))| {
         let message =
             format!("{} cannot copy {}, such as {topic}: {reason}.", flow.id, counted(count, "topic"));
         Problem::new(
@@ -118,20 +123,15 @@ fn topics(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
             message,
             NextStep::show("Look at these topics.", &flow.id, Section::Topics),
         )
-    });
-    // Nobody has typed the patterns of a way back.
-    uncopied.chain(flow.idle_patterns.iter().filter(|_| !flow.is_way_back).map(
-        |Finding { subject, found, fix }| {
-            let step = NextStep::show(sentence(fix), &flow.id, Section::Topics);
-            Problem::new(
-                Code::IdlePattern,
-                &flow.id,
-                subject,
-                format!("In {}, {found}; {fix}.", flow.id),
-                step,
-            )
-        },
-    ))
+    })
+}
+
+/// Nobody has typed the patterns of a way back.
+fn idle_patterns(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
+    flow.idle_patterns.iter().filter(|_| !flow.is_way_back).map(|Finding { subject, found, fix }| {
+        let step = NextStep::show(sentence(fix), &flow.id, Section::Topics);
+        Problem::new(Code::IdlePattern, &flow.id, subject, format!("In {}, {found}; {fix}.", flow.id), step)
+    })
 }
 
 /// For each state, the number of items and the first of them.

@@ -21,6 +21,9 @@ mod problem;
 mod step;
 // Numbers and sentences.
 mod text;
+// Situations with their answers.
+#[cfg(test)]
+mod tests;
 
 pub use copy::{CopyState, Loss, TopicCopy};
 pub use health::{Health, Protection, Verdict};

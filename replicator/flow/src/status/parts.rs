@@ -200,6 +200,13 @@ impl FlowStatus {
             Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
             None => !parts.running.is_empty() || merged.state == StateName::Standby,
         };
+        let own = parts
+            .running
+            .values()
+            .filter(|shard| ![StateName::Standby, StateName::Fenced].contains(&shard.state))
+            .count();
+        merged.runs_elsewhere = merged.is_synced_elsewhere
+            || parts.running.keys().filter_map(|shard| shard.share).any(|share| usize::from(share.of) > own);
         if merged.state == StateName::Standby && parts.running.is_empty() && self.inactive.is_some() {
             // This worker has no shard that would show the hold.
             merged.state = StateName::Paused;

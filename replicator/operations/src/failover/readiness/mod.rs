@@ -31,10 +31,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use strait_failover::readiness::{Readiness, RpoSample};
+use strait_replicator_core::selection::IdlePattern;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Flow;
 
 use super::FailoverContext;
+use super::way_back::with_moved_topics;
 pub(super) use clusters::Clusters;
 use credentials::CheckedCredentials;
 use history::KeptHistory;
@@ -63,6 +65,9 @@ pub struct Evaluations {
 struct Evaluated {
     latest: Mutex<Option<Readiness>>,
     history: Mutex<KeptHistory>,
+    /// As of the last look at which the source answered.
+    idle_patterns: Mutex<Vec<IdlePattern>>,
+    selection: Mutex<selection::CompiledSelection>,
     /// Who looks at the flow; one at a time.
     looker: tokio::sync::Mutex<Looker>,
 }
@@ -94,6 +99,30 @@ impl Evaluations {
     pub fn all(&self) -> Vec<Readiness> {
         let known: Vec<Arc<Evaluated>> = lock(&self.flows).values().cloned().collect();
         known.iter().filter_map(|flow| lock(&flow.latest).clone()).collect()
+    }
+
+    /// The patterns of a flow that matched no topic at the last look.
+    pub fn idle_patterns(&self, flow: &Flow) -> Vec<IdlePattern> {
+        let known = lock(&self.flows).get(&flow.id()).cloned();
+        let found = known.into_iter().flat_map(|known| lock(&known.idle_patterns).clone());
+        found.filter(|idle| flow.topics.iter().any(|pattern| pattern.contains(&idle.pattern))).collect()
+    }
+
+    /// Those of the source's `topics` whose clients have moved to the flow's target.
+    pub fn moved_along(&self, flow: &Flow, topics: &[&String]) -> Vec<String> {
+        let role = self.context.control.role(&flow.id());
+        let known = lock(&self.flows).get(&flow.id()).cloned();
+        let Some(known) =
+            known.filter(|_| role.derived.is_none() && (role.is_held || role.split().is_some()))
+        else {
+            return Vec::new();
+        };
+        let (mut compiled, split) = (lock(&known.selection), role.split());
+        let Ok(selection) = compiled.of(&with_moved_topics(flow.clone())) else { return Vec::new() };
+        let moved = topics.iter().filter(|topic| {
+            selection.moves(topic) && split.as_ref().is_none_or(|moved| moved.contains(topic))
+        });
+        moved.copied().cloned().collect()
     }
 
     /// Looks again. Clusters that do not answer are waited for some seconds, and then are not known.
@@ -172,7 +201,11 @@ impl Evaluations {
 
     async fn look(&self, id: &str, known: &Evaluated) -> Option<Readiness> {
         let mut looker = known.looker.lock().await;
-        let readiness = Readiness::of(&Box::pin(looker.look(self, id, &known.history)).await?);
+        let facts = Box::pin(looker.look(self, id, &known.history)).await?;
+        if let Ok(selection) = &facts.selection {
+            lock(&known.idle_patterns).clone_from(&selection.idle_patterns);
+        }
+        let readiness = Readiness::of(&facts);
         lock(&known.history).add(&readiness);
         Some(readiness)
     }

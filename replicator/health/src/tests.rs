@@ -1,0 +1,229 @@
+//! Each test changes the facts of a healthy pair, and expects the whole answer.
+
+use super::facts::{Clients, Facts, Finding, FlowFacts, TopicFacts};
+use super::*;
+
+type Change = fn(&mut Facts);
+
+fn clients_at(cluster: &str) -> Clients {
+    Clients { producers_at: Some(cluster.into()), consumers_at: cluster.into(), ..Clients::default() }
+}
+
+fn flow(source: &str, target: &str, (topic, remote): (&str, &str)) -> FlowFacts {
+    let level = TopicFacts {
+        remote_topic: remote.into(),
+        uncopied_records: Some(0),
+        rpo_seconds: Some(0.0),
+        ..TopicFacts::default()
+    };
+    FlowFacts {
+        id: format!("{source}--{target}"),
+        source: source.into(),
+        target: target.into(),
+        state: "running".into(),
+        rpo_target_seconds: 60.0,
+        topics: [(topic.into(), level)].into(),
+        failed_checks: Some(Vec::new()),
+        clients: clients_at(source),
+        ..FlowFacts::default()
+    }
+}
+
+fn after(changes: &[Change]) -> Vec<Protection> {
+    let mut facts = Facts {
+        now_ms: 600_000,
+        flows: vec![flow("east", "west", ("orders", "east.orders"))],
+        ..Facts::default()
+    };
+    changes.iter().for_each(|change| change(&mut facts));
+    Health::of(&facts).topic_sets
+}
+
+fn orders(facts: &mut Facts) -> &mut TopicFacts {
+    facts.flows[0].topics.get_mut("orders").expect("the topic")
+}
+
+fn lose_east(facts: &mut Facts) {
+    facts.outages.insert("east".into(), "connection refused".into());
+}
+
+fn pause(facts: &mut Facts) {
+    facts.flows[0].state = "paused".into();
+}
+
+fn fall_behind(facts: &mut Facts) {
+    (orders(facts).uncopied_records, orders(facts).rpo_seconds) = (Some(7), Some(90.0));
+}
+
+fn fail_over(facts: &mut Facts) {
+    pause(facts);
+    facts.flows[0].clients = Clients { lacks_copy: true, moved_at_ms: Some(300_000), ..clients_at("west") };
+}
+
+fn copy_back(facts: &mut Facts) {
+    facts.flows[0].clients.lacks_copy = false;
+    facts.flows.push(FlowFacts { is_way_back: true, ..flow("west", "east", ("east.orders", "orders")) });
+}
+
+fn promote(facts: &mut Facts) {
+    let (flow, kind, state) = ("east--west".into(), "promote".into(), "running".into());
+    facts.flows[0].operation =
+        Some(RunningOperation { flow, kind, state, to: "west".into(), ..RunningOperation::default() });
+}
+
+fn fan_out(facts: &mut Facts) {
+    let mut north = flow("east", "north", ("orders", "east.orders"));
+    let left_by = facts.flows[0].is_paused().then(|| facts.flows[0].id.clone());
+    north.topics.values_mut().for_each(|topic| topic.left_by.clone_from(&left_by));
+    facts.flows.push(north);
+}
+
+fn copies(set: &Protection) -> Vec<(&str, CopyState)> {
+    set.copies.iter().map(|copy| (copy.cluster.as_str(), copy.state)).collect()
+}
+
+#[test]
+fn each_situation_has_its_verdict_its_problems_and_one_step() {
+    use Code::*;
+    use Verdict::*;
+    let cases: &[(&[Change], Verdict, &[Code], &str)] = &[
+        (&[], Protected, &[], ""),
+        (&[fail_over, copy_back], Protected, &[], ""),
+        (
+            &[fail_over, copy_back, |facts| facts.flows[0].clients.unsent_records = Some(3)],
+            Protected,
+            &[],
+            "",
+        ),
+        (&[|facts| facts.flows[0].failed_checks = None], Unknown, &[], ""),
+        (&[|facts| orders(facts).uncopied_records = None], Unknown, &[], ""),
+        (&[|facts| facts.flows[0].topics.clear()], Unknown, &[], ""),
+        (
+            &[|facts| (facts.flows[0].state, facts.flows[0].runs_elsewhere) = ("standby".into(), true)],
+            Unknown,
+            &[],
+            "",
+        ),
+        (&[pause, fall_behind, |facts| facts.flows[0].paused_until_ms = Some(900_000)], Paused, &[], ""),
+        (&[promote, fail_over], Moving, &[], "strait status east--west operation"),
+        (&[pause, fall_behind], Unprotected, &[FlowPaused, RpoBreached], "strait flow resume east--west"),
+        (&[fall_behind], Unprotected, &[RpoBreached], "strait status east--west partitions"),
+        (
+            &[|facts| orders(facts).troubled_partitions.push((0, "refused".into(), String::new()))],
+            Unprotected,
+            &[PartitionStopped],
+            "strait status east--west partitions",
+        ),
+        (
+            &[|facts| facts.flows[0].idle_patterns.push(Finding::new("payment*", "", ""))],
+            AtRisk,
+            &[IdlePattern],
+            "strait status east--west topics",
+        ),
+        (
+            &[|facts| _ = facts.flows[0].failed_syncs.insert("schemas".into(), String::new())],
+            AtRisk,
+            &[SyncFailed],
+            "strait status east--west readiness",
+        ),
+        (&[lose_east], Unprotected, &[ClusterDown], "strait move east--west --to west --accept-loss"),
+        (
+            &[promote, lose_east],
+            Unprotected,
+            &[ClusterDown],
+            "strait move east--west --to west --accept-loss",
+        ),
+        (&[lose_east, fail_over], Unprotected, &[ClusterDown, NoCopy], "strait status east--west summary"),
+        (&[fail_over], Unprotected, &[NoCopy], "strait move east--west --to west"),
+        (
+            &[fail_over, copy_back, |facts| _ = facts.outages.insert("west".into(), String::new())],
+            Unprotected,
+            &[ClusterDown],
+            "strait move east--west --to east --accept-loss",
+        ),
+        (
+            &[fail_over, copy_back, |facts| facts.flows[0].clients.split_brain_at_ms = Some(599_000)],
+            AtRisk,
+            &[SplitBrain],
+            "strait status east--west summary",
+        ),
+    ];
+    for (number, (changes, verdict, codes, command)) in cases.iter().enumerate() {
+        let [set] = &after(changes)[..] else { panic!("case {number} should have one set of topics") };
+        let found = Vec::from_iter(set.problems.iter().map(|problem| problem.code));
+        let step = set.next_step.as_ref().map_or("", |step| &step.command);
+        assert_eq!((set.verdict, &found[..], step), (*verdict, *codes, *command), "case {number}");
+    }
+}
+
+#[test]
+fn a_loss_is_nothing_only_if_that_was_measured() {
+    let cases: &[(&[Change], &str)] = &[
+        (&[], "nothing"),
+        (&[fall_behind], "7 records of the last 90 s"),
+        (&[fall_behind, lose_east], "at least 7 records of the last 90 s"),
+        (&[|facts| orders(facts).rpo_seconds = Some(20.0)], "any records of the last 20 s"),
+        (&[|facts| facts.flows[0].runs_elsewhere = true], "nothing that this daemon has seen"),
+        (&[|facts| facts.flows[0].topics.clear()], "an unknown number of records"),
+        (&[fail_over], "any records of the last 5 min"),
+    ];
+    for (changes, expected) in cases {
+        assert_eq!(after(changes)[0].loss.describe(), *expected);
+    }
+}
+
+#[test]
+fn an_unknown_side_is_not_shown_as_the_source() {
+    let sets =
+        after(&[|facts| facts.flows[0].clients.unknown_because = Some("west has not answered".into())]);
+    assert_eq!(
+        (sets[0].describe_clients().as_str(), sets[0].problems[0].code),
+        ("unknown", Code::ActiveSideUnknown)
+    );
+}
+
+#[test]
+fn topics_that_have_moved_alone_are_judged_alone() {
+    let sets = after(&[|facts| {
+        (facts.flows[0].clients.single_topics, facts.flows[0].clients.lacks_copy) =
+            (["prices".into()].into(), true)
+    }]);
+    let found =
+        Vec::from_iter(sets.iter().map(|set| (set.topics.clone(), set.describe_clients(), set.verdict)));
+    assert_eq!(
+        found,
+        [
+            (None, "east".into(), Verdict::Protected),
+            (Some(["prices".into()].into()), "west".into(), Verdict::Unprotected)
+        ]
+    );
+    assert_eq!(sets[1].problems[0].step.command, "strait failover reverse east--west");
+}
+
+#[test]
+fn a_third_cluster_is_current_only_if_records_reach_it_from_the_active_one() {
+    use CopyState::*;
+    assert_eq!(copies(&after(&[fan_out])[1]), [("north", Current), ("west", Current)]);
+    let sets = after(&[fail_over, fan_out]);
+    assert_eq!(
+        (sets[1].describe_clients().as_str(), copies(&sets[1])),
+        ("west", vec![("north", Missing), ("east", Missing)])
+    );
+    assert_eq!(Health { topic_sets: sets, ..Health::default() }.problems().len(), 1);
+    assert_eq!(copies(&after(&[fail_over, copy_back, fan_out])[1]), [("north", Current), ("east", Current)]);
+    let chain = after(&[fall_behind, |facts| {
+        facts.flows.push(flow("west", "north", ("east.orders", "west.east.orders")))
+    }]);
+    assert_eq!(
+        (chain[1].loss.records, copies(&chain[1])),
+        (Some(7), vec![("north", Behind), ("west", Behind)])
+    );
+}
+
+#[test]
+fn a_two_way_pair_has_a_set_for_each_cluster_with_clients() {
+    let two_way: Change = |facts| facts.flows.push(flow("west", "east", ("orders", "west.orders")));
+    let sides = |changes: &[Change]| Vec::from_iter(after(changes).iter().map(Protection::describe_clients));
+    assert_eq!(sides(&[two_way]), ["east", "west"]);
+    assert_eq!(sides(&[two_way, fail_over]), ["west"]);
+}
