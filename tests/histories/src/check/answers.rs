@@ -198,3 +198,26 @@ pub(crate) struct Verification {
     #[serde(default)]
     pub(crate) differing_records: serde_json::Value,
 }
+
+/// The health of a set of topics.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Protection {
+    pub(crate) source: Site,
+    pub(crate) target: Site,
+    pub(crate) topics: Option<Vec<String>>,
+    pub(crate) verdict: String,
+    pub(crate) producers_at: Option<Site>,
+    pub(crate) problems: Vec<Problem>,
+}
+
+impl Protection {
+    pub(crate) fn pair(&self) -> Pair {
+        Pair { source: self.source, target: self.target }
+    }
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Problem {
+    pub(crate) code: String,
+    pub(crate) message: String,
+}

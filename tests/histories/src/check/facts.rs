@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use strait_client::Acl;
 
+use super::answers::Protection;
 use super::{ActiveSide, Circumstance, FlowStatus, PartitionStatus, Readiness};
 use crate::history::{Authorizer, Delivery, Group, Pair, Setup, Site, Topic, User};
 
@@ -180,6 +181,8 @@ pub(crate) struct Status {
     pub(crate) active: BTreeMap<Pair, ActiveSide>,
     /// Only at the end of a history.
     pub(crate) readiness: Vec<(usize, Pair, Readiness)>,
+    /// The sets of topics of each daemon, likewise.
+    pub(crate) health: Vec<Vec<Protection>>,
 }
 
 impl Status {

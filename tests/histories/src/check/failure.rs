@@ -67,6 +67,8 @@ pub(crate) enum Symptom {
     IdlePatternUnnoticed,
     /// Everything is copied, and the status needs attention or readiness fails.
     FalseAlarm,
+    /// The model of health leaves topics out, names the wrong active cluster, or does not call a healthy copy protected.
+    WrongHealth,
     VerificationMissed,
     VerificationFalseAlarm,
     /// A verification between healthy clusters did not come to its end.

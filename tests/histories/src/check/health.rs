@@ -13,7 +13,15 @@ use crate::history::{MISTYPED_PATTERN, Naming, Pair, Site};
 /// A record of a healthy partition arrives within this time, even after a wait for late requests.
 const COPY_TIME: Duration = Duration::from_secs(60);
 
-/// What `strait status` lists under "Needs attention", by the rules of its manual.
+/// What `strait status` lists under "Needs attention". The checks of readiness are judged below, and a mistyped pattern rightly stays.
+fn listed_problem(facts: &Facts) -> Option<String> {
+    let mut problems = facts.status.health.iter().flatten().flat_map(|set| &set.problems);
+    problems
+        .find(|one| !["not_ready", "idle_pattern"].contains(&one.code.as_str()))
+        .map(|one| one.message.clone())
+}
+
+/// What the flows and their readiness show as wrong.
 fn attention(facts: &Facts) -> Option<String> {
     const WITHOUT_PROBLEM: [&str; 7] =
         ["running", "padding", "throttled", "waiting", "standby", "paused", "blocked_by_transaction"];
@@ -129,6 +137,7 @@ pub(super) fn check_status(facts: &Facts, is_everything_copied: bool) -> Option<
         || has_idle_flow
         || facts.setup.flows.iter().any(|flow| is_held_back(facts, flow.pair));
     attention(facts)
+        .or_else(|| listed_problem(facts))
         .filter(|_| is_everything_copied && !has_cause)
         .map(|text| Failure::new(Symptom::FalseAlarm, text))
 }
@@ -148,7 +157,9 @@ pub(crate) fn check_protection(facts: &Facts, first: RecordId) -> Result<(), Opt
         "new records of {} do not reach {}, and nothing needs attention ({states})",
         route.from, route.to.site
     );
-    Err(attention(facts).is_none().then(|| Failure::new(Symptom::UnprotectedInSilence, detail)))
+    let is_quiet = facts.status.health.iter().flatten().all(|set| set.problems.is_empty())
+        && !facts.status.health.is_empty();
+    Err((attention(facts).is_none() || is_quiet).then(|| Failure::new(Symptom::UnprotectedInSilence, detail)))
 }
 
 /// Whether the partition says that another flow brings the same records, and the flows do have two paths to its remote topic.

@@ -10,12 +10,15 @@ mod known;
 mod moves;
 mod offsets;
 mod permissions;
+mod protection;
 mod records;
 mod routes;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use answers::{ActiveSide, FlowStatus, Loss, PartitionStatus, Readiness, Report, Verification};
+pub(crate) use answers::{
+    ActiveSide, FlowStatus, Loss, PartitionStatus, Protection, Readiness, Report, Verification,
+};
 pub(crate) use facts::{Entry, Facts, Fate, Log, LogId, Named, RecordId, Written};
 pub(crate) use failure::{Circumstance, Failure, Symptom};
 pub(crate) use groups::check_start_of_read;
@@ -41,5 +44,6 @@ pub(crate) fn check_copies(facts: &Facts) -> Vec<Failure> {
     ]
     .concat();
     failures.extend(health::check_status(facts, failures.is_empty()));
+    failures.extend(protection::check(facts, failures.is_empty()));
     failures
 }

@@ -338,3 +338,32 @@ fn a_lost_offset_is_excused_only_by_a_late_commit_of_the_same_group() {
         assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{group}");
     }
 }
+
+#[test]
+fn the_model_of_health_agrees_with_the_clients_and_the_logs() {
+    let shown = |verdict, producers_at, problems| {
+        let set = json!({ "source": "east", "target": "west", "verdict": verdict, "producers_at": producers_at, "problems": problems });
+        vec![vec![serde_json::from_value(set).expect("a set of topics")]]
+    };
+    for (health, expected) in [
+        (shown("protected", "east", json!([])), None),
+        (shown("protected", "west", json!([])), Some(Symptom::WrongHealth)),
+        (shown("unknown", "east", json!([])), Some(Symptom::WrongHealth)),
+        (vec![Vec::new()], Some(Symptom::WrongHealth)),
+        (
+            shown("unprotected", "east", json!([{ "code": "no_copy", "message": "" }])),
+            Some(Symptom::FalseAlarm),
+        ),
+    ] {
+        let mut facts = healthy(Topic::Orders);
+        facts.status.health = health;
+        assert_eq!(symptoms(&facts), Vec::from_iter(expected), "{:?}", facts.status.health);
+    }
+    let mut facts = copied(Topic::Orders, &[0, 1]);
+    show_flow(&mut facts, "unreachable", None);
+    facts.status.health = shown("protected", "east", json!([]));
+    assert_eq!(
+        check_protection(&facts, 2).err().flatten().map(|failure| failure.symptom),
+        Some(Symptom::UnprotectedInSilence)
+    );
+}

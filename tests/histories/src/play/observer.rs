@@ -11,8 +11,8 @@ use strum::VariantArray;
 use super::logs::read_logs;
 use super::rest::Rest;
 use crate::check::{
-    ActiveSide, Circumstance, Facts, Failure, FlowStatus, LogId, Loss, Named, PartitionStatus, Readiness,
-    Report, Symptom, carries, third_cluster, written_name,
+    ActiveSide, Circumstance, Facts, Failure, FlowStatus, LogId, Loss, Named, PartitionStatus, Protection,
+    Readiness, Report, Symptom, carries, third_cluster, written_name,
 };
 use crate::history::{
     Authorizer, Delivery, Group, Move, Naming, Offsets, Operation, Pair, Setup, Site, Topic,
@@ -394,7 +394,7 @@ async fn follow_active_side(rest: &Rest, facts: &RefCell<Facts>, asked: Move) ->
     Ok(true)
 }
 
-/// Adds fresh readiness to the status of the last look.
+/// Adds fresh readiness and health to the status of the last look.
 pub(super) async fn evaluate_readiness(world: &World, facts: &RefCell<Facts>) -> Result<()> {
     for rest in Rest::of_running_daemons(world) {
         let flows = facts.borrow().status.flows.clone();
@@ -409,6 +409,8 @@ pub(super) async fn evaluate_readiness(world: &World, facts: &RefCell<Facts>) ->
                 facts.borrow_mut().status.readiness.push((rest.daemon, flow.pair(), readiness));
             }
         }
+        let health: Option<Vec<Protection>> = rest.get("health", "/topic_sets").await?;
+        facts.borrow_mut().status.health.extend(health);
     }
     Ok(())
 }
