@@ -23,6 +23,8 @@ use crate::failover::reports::REPORT;
 
 /// How long a move waits for a reverse that Strait has begun automatically.
 const REVERSE_LIMIT: Duration = Duration::from_secs(10);
+/// How long a returned cluster is searched for damage outside an operation.
+const COMPARISON_LIMIT: Duration = Duration::from_secs(15);
 
 /// A move that somebody asks for.
 #[derive(Clone, Debug, Default)]
@@ -207,7 +209,10 @@ impl FailoverOperations {
     /// Begins a reverse if an unplanned move has left the flow's source behind. Both clusters must be up.
     pub(super) async fn copy_back(&self, flow: &Flow) -> Result<(), NotDone> {
         let id = flow.id();
-        let Some(last) = self.stored(&id).filter(|last| self.is_reverse_due(flow, last)) else {
+        let Some(last) = self
+            .stored(&id)
+            .filter(|last| self.is_reverse_due(flow, last) || self.holds_opposite_flow(flow, last))
+        else {
             return Ok(());
         };
         let steps = Steps::new(self.context.clone(), &last);
@@ -216,6 +221,16 @@ impl FailoverOperations {
                 "{} has returned with the new cluster id {cluster_id}; to fill it, run `strait move {id} --to {}`",
                 flow.source, flow.target
             )));
+        }
+        // Nobody has asked for a reverse, so it runs only if the source may need a refill.
+        if !self.is_reverse_due(flow, &last)
+            && matches!(timeout(COMPARISON_LIMIT, Box::pin(steps.is_source_intact())).await, Ok(Ok(true)))
+        {
+            let _storing = self.lock_stored(&id).await;
+            self.context.control.read_documents(&id).await.map_err(NotDone::not_yet)?;
+            return steps
+                .change_role(&flow.reversed(), |role| role.is_held &= !self.holds_opposite_flow(flow, &last))
+                .await;
         }
         let author = Author { name: "strait".to_owned(), reason: format!("{} has returned", flow.source) };
         let options = Options { force: false, ..last.options };
@@ -241,6 +256,17 @@ impl FailoverOperations {
             );
         }
         Ok(())
+    }
+
+    /// Whether the `last` operation is a failover that has held the running opposite flow of a two-way pair.
+    fn holds_opposite_flow(&self, flow: &Flow, last: &Operation) -> bool {
+        let control = &self.context.control;
+        last.is_emergency()
+            && last.reverse_ran
+            && control.role(&flow.reversed().id()).is_held
+            && !control.has_derived_flow(flow)
+            && !self.runs(flow)
+            && !self.is_overtaken(flow, last)
     }
 
     fn is_reverse_due(&self, flow: &Flow, last: &Operation) -> bool {

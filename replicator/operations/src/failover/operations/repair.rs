@@ -5,7 +5,7 @@
 
 use strait_client::IsolationLevel;
 use strait_failover::operation::{Direction, Side};
-use strait_failover::repair::{Need, Repair, SourceSurvey, Survey};
+use strait_failover::repair::{Damage, Need, Repair, SourceSurvey, Survey};
 use strait_failover::report::Findings;
 use strait_failover::topic_set::TopicSet;
 use strait_replicator_core::copy::StateName;
@@ -23,6 +23,14 @@ use crate::control::Document;
 use crate::failover::FailoverContext;
 
 const REPAIR: &Document<Repair> = &Document::new("pair-repair");
+
+/// How a source differs from what was copied from it.
+struct Comparison {
+    is_rebuilt: bool,
+    damages: Vec<(Place, Damage)>,
+    /// The first and last offset of the records whose copies the target had lost instead.
+    lost_at_target: Vec<(Place, i64, i64)>,
+}
 
 impl Steps {
     /// The repair that has begun and not ended.
@@ -57,6 +65,39 @@ impl Steps {
         {
             return Ok(Some(repair));
         }
+        let search = &Search::open(self, leg, &ends).await?;
+        let Comparison { is_rebuilt, damages, lost_at_target } =
+            self.compare_source(leg, search, &ends).await?;
+        if let Some(lost) = leg.report_losses(&self.context, StateName::Truncated, lost_at_target).await? {
+            findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
+        }
+        let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, damages.into_iter()) else {
+            return Ok(None);
+        };
+        if !is_rebuilt && self.context.control.has_derived_flow(&leg.flow) {
+            self.report_passed(search, leg, &repair, findings).await?;
+        }
+        if is_rebuilt && self.switch_point()?.is_unplanned {
+            // The topics of a cluster that has lost its data looked deleted.
+            deleted_topics::store(self, &leg.flow.reversed(), &Leftovers::default()).await?;
+        }
+        self.store(REPAIR, &repair).await?;
+        Ok(Some(repair))
+    }
+
+    /// Whether the source still has everything that was copied from it. This stores nothing.
+    pub(super) async fn is_source_intact(&self) -> Result<bool, NotDone> {
+        let leg = &self.leg(Direction::Forward).await?;
+        let ends = &leg.ends(&leg.topics().await?, IsolationLevel::ReadUncommitted).await?;
+        Ok(self.compare_source(leg, &Search::open(self, leg, ends).await?, ends).await?.damages.is_empty())
+    }
+
+    async fn compare_source(
+        &self,
+        leg: &Leg,
+        search: &Search<'_>,
+        ends: &Offsets,
+    ) -> Result<Comparison, NotDone> {
         let (metadata, copied) = (leg.source.metadata().await, self.copied_by(&leg.flow).await?);
         let mut positions = leg.newest_stored().await?;
         positions.retain(|(topic, _), _| copied.contains_key(topic));
@@ -74,8 +115,7 @@ impl Steps {
             && self.switch_point()?.is_unplanned
             && leg.is_source_emptied().await?;
         let is_rebuilt = source.is_rebuilt();
-        let (recreated, search, ends) =
-            (&self.recreated_topics().await?, &Search::open(self, leg, &ends).await?, &ends);
+        let recreated = &self.recreated_topics().await?;
         let found = read_each(positions, |(place, position)| async move {
             let mut survey = Survey::default();
             (survey.is_same_topic, survey.end) = (is_intact(&place, &position), ends.get(&place).copied());
@@ -94,21 +134,7 @@ impl Steps {
                 None => damages.push((place, damage)),
             }
         }
-        if let Some(lost) = leg.report_losses(&self.context, StateName::Truncated, lost_at_target).await? {
-            findings.note_gap(format!("{} had lost copies before clients failed over to it, so it lacks up to this many offsets: {lost}", leg.flow.target));
-        }
-        let Some(repair) = Repair::of(source_cluster_id, is_rebuilt, damages.into_iter()) else {
-            return Ok(None);
-        };
-        if !is_rebuilt && self.context.control.has_derived_flow(&leg.flow) {
-            self.report_passed(search, leg, &repair, findings).await?;
-        }
-        if is_rebuilt && self.switch_point()?.is_unplanned {
-            // The topics of a cluster that has lost its data looked deleted.
-            deleted_topics::store(self, &leg.flow.reversed(), &Leftovers::default()).await?;
-        }
-        self.store(REPAIR, &repair).await?;
-        Ok(Some(repair))
+        Ok(Comparison { is_rebuilt, damages, lost_at_target })
     }
 
     /// Enters the records into the ledger of the opposite flow that its refill will pass.

@@ -84,11 +84,10 @@ impl Steps {
     }
 
     /// In a two-way pair, the opposite flow would write to the lost cluster before anybody has looked for its damage, and the refill would
-    /// bring those records again. After `strait move`, the automatic reverse ends this hold.
+    /// bring those records again. `copy_back` ends this hold when the cluster returns.
     pub(super) async fn hold_copy_to_lost_cluster(&self) -> Result<(), NotDone> {
         let (asked, flow) = (&self.asked, self.configured_flow()?);
-        let reverse_follows = asked.is_emergency() && asked.is_move && asked.options.reverse;
-        if !reverse_follows
+        if !asked.is_emergency()
             || !self.was_two_way()?
             || self.reverse_for(&flow).await?.way_back != WayBack::Inverse
         {
