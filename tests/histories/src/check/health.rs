@@ -50,7 +50,11 @@ fn attention(facts: &Facts) -> Option<String> {
         // These two tell of the last drill and the last verification, which may have met a fault that has ended since.
         let is_of_past = |check: &CheckResult| ["drill", "verification"].contains(&check.check.as_str());
         let is_true = |check: &CheckResult| {
+            let is_removed = |(flow, topic): &(Pair, String)| {
+                *flow == pair.reversed() && check.found.contains(&format!("it does not copy {topic} back"))
+            };
             check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
+                || facts.refused_paths.iter().any(is_removed)
         };
         let failed = readiness
             .checks
