@@ -1,5 +1,26 @@
-# Configuration in TOML, as `strait config template` prints it: --set-file config=strait.toml
+# The configuration, as `strait config template` prints it: --set-file config=strait.toml
 config: ""
+# The format of `config`: toml, yaml, or mm2 for a properties file of MirrorMaker 2.
+configFormat: toml
+# Further arguments of `strait replicate`, such as --file-wins. They are passed unchanged, so $(NAME) is not replaced.
+extraArgs: []
+
+# A failover operation calls each hook when it blocks or allows writes, and when it moves consumer groups.
+hooks:
+  # Scripts by name. Each must begin with #!, and runs in Strait's container: --set-file hooks.scripts.dns=switch-dns.sh
+  scripts: {}
+  # URLs that receive each event in a POST request.
+  urls: []
+  # Keys of Secrets that each hold a confidential URL:
+  # - { name: chat, key: url }
+  urlSecrets: []
+
+serviceAccount:
+  create: false
+  # If this is empty, a created account is named like the StatefulSet. Without `create`, the pods then use the default account.
+  name: ""
+  # The annotations of a created account, such as eks.amazonaws.com/role-arn or azure.workload.identity/client-id.
+  annotations: {}
 
 image:
   repository: strait
@@ -15,8 +36,14 @@ replicas: 1
 #   password_file = "/etc/strait/secrets/west/password"
 # Changed ones are read at the next connection to a cluster.
 secretFiles: []
-# HTTPS for the probes, if the configuration has `http.tls`.
+# Further volumes and their mounts, as in a pod. Use them for /etc/krb5.conf or for a projected token.
+extraVolumes: []
+extraVolumeMounts: []
+# Set this if the configuration has `http.tls`, so that the probes and the PodMonitor use HTTPS.
 https: false
+# Set this if `http.tls.client_auth` is "required", because Kubernetes' probes cannot present a certificate.
+# The probes then check only that the port is open.
+tcpProbes: false
 # Variables for references such as "${env:WEST_PASSWORD}", as in a container:
 # - name: WEST_PASSWORD
 #   valueFrom: { secretKeyRef: { name: west, key: password } }
@@ -39,6 +66,12 @@ podMonitor:
   enabled: false
   labels: {}
   interval: 15s
+  # http or https. If this is empty, the value `https` decides.
+  scheme: ""
+  # The key of a Secret that holds a token with the role `viewer`, such as { name: strait-scrape, key: token }.
+  tokenSecret: {}
+  # As in a PodMonitor. Prometheus connects to the pod's IP address, so set `serverName` to a name in the certificate.
+  tlsConfig: {}
 prometheusRule:
   enabled: false
   labels: {}

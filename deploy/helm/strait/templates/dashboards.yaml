@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "strait.fullname" $ }}-{{ base $path | trimSuffix ".json" }}
+  name: {{ printf "%s-%s" (include "strait.fullname" $) (base $path | trimSuffix ".json") | quote }}
   labels:
     {{- include "strait.labels" $ | nindent 4 }}
     {{- with $.Values.dashboards.labels }}{{ toYaml . | nindent 4 }}{{ end }}

@@ -2,7 +2,7 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "strait.fullname" . }}
+  name: {{ include "strait.fullname" . | quote }}
   labels: {{- include "strait.labels" . | nindent 4 }}
 spec:
   podSelector:

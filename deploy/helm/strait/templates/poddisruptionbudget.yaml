@@ -2,7 +2,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "strait.fullname" . }}
+  name: {{ include "strait.fullname" . | quote }}
   labels: {{- include "strait.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1

@@ -2,7 +2,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ include "strait.fullname" . }}
+  name: {{ include "strait.fullname" . | quote }}
   labels:
     {{- include "strait.labels" . | nindent 4 }}
     {{- with .Values.podMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
@@ -12,6 +12,14 @@ spec:
   podMetricsEndpoints:
     - port: http
       interval: {{ .Values.podMonitor.interval }}
+      scheme: {{ .Values.podMonitor.scheme | default (.Values.https | ternary "https" "http") }}
+      {{- with .Values.podMonitor.tokenSecret }}
+      authorization:
+        credentials: {{- toYaml . | nindent 10 }}
+      {{- end }}
+      {{- with .Values.podMonitor.tlsConfig }}
+      tlsConfig: {{- toYaml . | nindent 8 }}
+      {{- end }}
       relabelings:
         # The rules expect this name.
         - { targetLabel: job, replacement: strait }

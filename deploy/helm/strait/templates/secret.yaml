@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "strait.fullname" . }}
+  name: {{ include "strait.fullname" . | quote }}
   labels: {{- include "strait.labels" . | nindent 4 }}
 stringData:
-  strait.toml: {{ required "config is missing: --set-file config=strait.toml" .Values.config | quote }}
+  {{ include "strait.configFile" . }}: {{ required "config is missing: --set-file config=strait.toml" .Values.config | quote }}

@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "strait.fullname" . }}
+  name: {{ include "strait.fullname" . | quote }}
   labels: {{- include "strait.labels" . | nindent 4 }}
 spec:
   clusterIP: None
