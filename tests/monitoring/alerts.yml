@@ -3,6 +3,7 @@ rule_files:
   - ../../deploy/prometheus/rules/strait.yml
   - ../../deploy/prometheus/rules/strait-broker.yml
 evaluation_interval: 1m
+group_eval_order: [strait-recording, strait-alerts]
 
 tests:
   - name: StraitDown
@@ -95,20 +96,27 @@ tests:
     interval: 1m
     input_series:
       - series: 'strait_cluster_up{instance="a:8080", job="strait", cluster="east"}'
-        values: 1x9 0x20
+        values: 1x9 0x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="cluster_down", subject="east"}'
+        values: _x10 1x30
       - series: 'strait_cluster_up{instance="a:8080", job="strait", cluster="west"}'
-        values: 1x30
+        values: 1x40
+      - series: 'strait_cluster_up{instance="a:8080", job="strait", cluster="unused"}'
+        values: 1x9 0x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitClusterDown", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterDown", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterDown", alertstate="firing"})'
+        eval_time: 11m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitClusterDown", alertstate="firing"}) or vector(0)'
-        eval_time: 20m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{cluster="east"}'
             value: 1
+          - labels: '{cluster="unused"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterUnreachable", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
   - name: StraitRpoBreached
     interval: 1m
     input_series:
@@ -120,6 +128,8 @@ tests:
         values: 900x30
       - series: 'strait_flow_state{instance="b:8080", job="strait", flow="east--west", state="standby"}'
         values: 1x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="rpo_breached"}'
+        values: _x10 1x30
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="StraitRpoBreached", alertstate="firing"}) or vector(0)'
         eval_time: 9m
@@ -131,6 +141,16 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+    alert_rule_test:
+      - alertname: StraitRpoBreached
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {flow: east--west, severity: critical}
+            exp_annotations:
+              summary: east--west is further behind than allowed
+              description: If the source failed now, more records would be lost than rpo_target_ms allows. The flow is 1m 30s behind.
+              runbook_url: docs/runbooks/alerts.md#straitrpobreached
+              dashboard_url: /d/strait
   - name: a timed pause is quiet until it is overdue
     interval: 1m
     input_series:
@@ -148,6 +168,8 @@ tests:
         values: 1x120
       - series: 'strait_flow_pause_end_timestamp_seconds{instance="a:8080", job="strait", flow="timed"}'
         values: 3600x120
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="open-ended", code="rpo_breached"}'
+        values: _x2 1x118
     promql_expr_test:
       - expr: 'count by (flow) (ALERTS{flow!=""})'
         eval_time: 69m
@@ -194,42 +216,34 @@ tests:
   - name: StraitFailoverNotReady
     interval: 1m
     input_series:
-      - series: 'strait_failover_ready{instance="a:8080", job="strait", flow="east--west", check="groups"}'
-        values: 1x9 0x20
-      - series: 'strait_failover_ready{instance="a:8080", job="strait", flow="east--west", check="lag"}'
-        values: 1x30
-      - series: 'strait_failover_ready{instance="b:8080", job="strait", flow="east--west", check="lag"}'
-        values: 0x30
-      - series: 'strait_flow_state{instance="b:8080", job="strait", flow="east--west", state="standby"}'
-        values: 1x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="not_ready", subject="groups"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="not_ready", subject="groups"}'
+        values: _x10 1x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitFailoverNotReady", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFailoverNotReady", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFailoverNotReady", alertstate="firing"})'
+        eval_time: 15m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitFailoverNotReady", alertstate="firing"}) or vector(0)'
-        eval_time: 20m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", check="groups"}'
             value: 1
   - name: StraitSplitBrain
     interval: 1m
     input_series:
-      - series: 'strait_failover_split_brain{instance="a:8080", job="strait", flow="east--west"}'
-        values: 0x9 1x20
-      - series: 'strait_failover_split_brain{instance="b:8080", job="strait", flow="east--west"}'
-        values: 0x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="split_brain", subject="east"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="split_brain", subject="east"}'
+        values: _x10 1x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitSplitBrain", alertstate="firing"}) or vector(0)'
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitSplitBrain", alertstate="firing"})'
         eval_time: 9m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitSplitBrain", alertstate="firing"})'
+        eval_time: 10m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitSplitBrain", alertstate="firing"}) or vector(0)'
-        eval_time: 11m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west"}'
             value: 1
   - name: StraitReplicationStalled
     interval: 1m
@@ -268,72 +282,68 @@ tests:
   - name: StraitRecordsLost
     interval: 1m
     input_series:
-      - series: 'strait_flow_lost_ranges_total{instance="a:8080", job="strait", flow="east--west", reason="truncated"}'
-        values: 0x9 1x20
-      - series: 'strait_flow_lost_ranges_total{instance="a:8080", job="strait", flow="east--west", reason="refused"}'
-        values: 0x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="records_lost", subject="truncated"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="records_lost", subject="truncated"}'
+        values: _x10 1x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitRecordsLost", alertstate="firing"}) or vector(0)'
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitRecordsLost", alertstate="firing"})'
         eval_time: 9m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitRecordsLost", alertstate="firing"})'
+        eval_time: 10m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitRecordsLost", alertstate="firing"}) or vector(0)'
-        eval_time: 20m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", reason="truncated"}'
             value: 1
   - name: StraitOffsetsShifted
     interval: 1m
     input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="offsets_shifted", subject="shifted"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="offsets_shifted", subject="shifted"}'
+        values: _x10 1x30
       - series: 'strait_shifted_first_offset{instance="a:8080", job="strait", flow="east--west", topic="orders", partition="0"}'
-        values: _x9 0x30
+        values: _x10 0x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitOffsetsShifted", alertstate="firing"}) or vector(0)'
-        eval_time: 8m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitOffsetsShifted", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitOffsetsShifted", alertstate="firing"})'
+        eval_time: 10m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitOffsetsShifted", alertstate="firing"}) or vector(0)'
-        eval_time: 11m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", topic="orders", partition="0"}'
             value: 1
   - name: StraitPartitionStopped
     interval: 1m
     input_series:
-      - series: 'strait_partitions{instance="a:8080", job="strait", flow="east--west", state="running"}'
-        values: 5x40
-      - series: 'strait_partitions{instance="a:8080", job="strait", flow="east--west", state="refused"}'
-        values: _x9 1x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="partition_stopped", subject="refused"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="partition_stopped", subject="refused"}'
+        values: _x10 1x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitPartitionStopped", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitPartitionStopped", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitPartitionStopped", alertstate="firing"})'
+        eval_time: 15m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitPartitionStopped", alertstate="firing"}) or vector(0)'
-        eval_time: 20m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", state="refused"}'
             value: 1
   - name: StraitTopicNotCopied
     interval: 1m
     input_series:
-      - series: 'strait_topics{instance="a:8080", job="strait", flow="east--west", state="conflict"}'
-        values: 0x9 1x40
-      - series: 'strait_topics{instance="a:8080", job="strait", flow="east--west", state="excluded"}'
-        values: 7x50
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="topic_not_copied", subject="conflict"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="topic_not_copied", subject="conflict"}'
+        values: _x10 1x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitTopicNotCopied", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitTopicNotCopied", alertstate="firing"})'
+        eval_time: 19m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitTopicNotCopied", alertstate="firing"})'
+        eval_time: 20m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitTopicNotCopied", alertstate="firing"}) or vector(0)'
-        eval_time: 25m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", state="conflict"}'
             value: 1
   - name: StraitBacklogGrowing
     interval: 1m
@@ -354,56 +364,52 @@ tests:
   - name: StraitGroupsNotSynced
     interval: 1m
     input_series:
-      - series: 'strait_groups_failed{instance="a:8080", job="strait", flow="east--west"}'
-        values: 0x9 1x40
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="sync_failed", subject="groups"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="sync_failed", subject="groups"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="sync_failed", subject="acls"}'
+        values: 1x40
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitGroupsNotSynced", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitGroupsNotSynced", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitGroupsNotSynced", alertstate="firing"})'
+        eval_time: 15m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitGroupsNotSynced", alertstate="firing"}) or vector(0)'
-        eval_time: 20m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west"}'
             value: 1
   - name: StraitSyncFailed
     interval: 1m
     input_series:
-      - series: 'strait_acls_state{instance="a:8080", job="strait", flow="east--west", state="synced"}'
-        values: 1x9 _x40
-      - series: 'strait_acls_state{instance="a:8080", job="strait", flow="east--west", state="unauthorized"}'
-        values: _x9 1x40
-      - series: 'strait_scram_users_state{instance="a:8080", job="strait", flow="east--west", state="off"}'
-        values: 1x50
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="sync_failed", subject="acls"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="sync_failed", subject="acls"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="sync_failed", subject="groups"}'
+        values: 1x40
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitSyncFailed", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitSyncFailed", alertstate="firing"})'
+        eval_time: 19m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitSyncFailed", alertstate="firing"})'
+        eval_time: 20m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitSyncFailed", alertstate="firing"}) or vector(0)'
-        eval_time: 25m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", kind="acls"}'
             value: 1
   - name: StraitFlowFenced
     interval: 1m
     input_series:
-      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="east--west", state="running"}'
-        values: 1x9 _x40
-      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="east--west", state="fenced"}'
-        values: _x9 1x40
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="flow_fenced"}'
+        values: _x10 1x30
     promql_expr_test:
-      - expr: 'count(ALERTS{alertname="StraitFlowFenced", alertstate="firing"}) or vector(0)'
-        eval_time: 9m
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFlowFenced", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFlowFenced", alertstate="firing"})'
+        eval_time: 15m
         exp_samples:
-          - labels: '{}'
-            value: 0
-      - expr: 'count(ALERTS{alertname="StraitFlowFenced", alertstate="firing"}) or vector(0)'
-        eval_time: 20m
-        exp_samples:
-          - labels: '{}'
+          - labels: '{flow="east--west", instance="a:8080"}'
             value: 1
   - name: StraitWorkersRebalancing
     interval: 1m
@@ -421,6 +427,293 @@ tests:
         exp_samples:
           - labels: '{}'
             value: 1
+  - name: StraitAwaitingApproval
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="awaiting_approval"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="awaiting_approval"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitAwaitingApproval", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitAwaitingApproval", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitActiveSideUnknown
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="active_side_unknown"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitActiveSideUnknown", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitActiveSideUnknown", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{flow="east--west", instance="a:8080"}'
+            value: 1
+  - name: StraitFlowPaused
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="flow_paused"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="flow_paused"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFlowPaused", alertstate="firing"})'
+        eval_time: 24m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFlowPaused", alertstate="firing"})'
+        eval_time: 25m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitFlowError
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="flow_error"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFlowError", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitFlowError", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{flow="east--west", instance="a:8080"}'
+            value: 1
+  - name: StraitIdlePattern
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="idle_pattern", subject="payment*"}'
+        values: _x10 1x30
+      - series: 'strait_problem{instance="b:8080", job="strait", flow="east--west", code="idle_pattern", subject="payment*"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitIdlePattern", alertstate="firing"})'
+        eval_time: 19m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitIdlePattern", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - labels: '{flow="east--west", pattern="payment*"}'
+            value: 1
+  - name: a flow may catch up after a timed pause
+    interval: 1m
+    input_series:
+      - series: 'strait_flow_pause_end_timestamp_seconds{instance="a:8080", job="strait", flow="east--west"}'
+        values: 600x9 stale
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="rpo_breached"}'
+        values: _x10 1x30
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitRpoBreached", alertstate="firing"})'
+        eval_time: 19m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitRpoBreached", alertstate="firing"})'
+        eval_time: 22m
+        exp_samples:
+          - labels: '{flow="east--west"}'
+            value: 1
+  - name: StraitClusterUnreachable
+    interval: 1m
+    input_series:
+      - series: 'strait_cluster_up{instance="a:8080", job="strait", cluster="east"}'
+        values: 1x9 0x30
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="cluster_down", subject="east"}'
+        values: _x10 1x30
+      - series: 'strait_cluster_up{instance="b:8080", job="strait", cluster="east"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterUnreachable", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterUnreachable", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{cluster="east", instance="a:8080"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterDown", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
+  - name: a daemon that alone cannot reach a cluster pages only if it has records to copy
+    interval: 1m
+    input_series:
+      - series: 'strait_cluster_up{instance="standby:8080", job="strait", cluster="east"}'
+        values: 0x10
+      - series: 'strait_flow_state{instance="standby:8080", job="strait", flow="cut-off-standby", state="unreachable"}'
+        values: 1x10
+      - series: 'strait_problem{instance="standby:8080", job="strait", flow="cut-off-standby", code="rpo_breached"}'
+        values: 1x10
+      - series: 'strait_flow_state{instance="other:8080", job="strait", flow="cut-off-standby", state="running"}'
+        values: 1x10
+      - series: 'strait_cluster_up{instance="owner:8080", job="strait", cluster="east"}'
+        values: 0x10
+      - series: 'strait_flow_state{instance="owner:8080", job="strait", flow="cut-off-owner", state="unreachable"}'
+        values: 1x10
+      - series: 'strait_problem{instance="owner:8080", job="strait", flow="cut-off-owner", code="rpo_breached"}'
+        values: 1x10
+      - series: 'strait_flow_state{instance="other:8080", job="strait", flow="cut-off-owner", state="standby"}'
+        values: 1x10
+      - series: 'strait_cluster_up{instance="worker:8080", job="strait", cluster="east"}'
+        values: 0x10
+      - series: 'strait_flow_state{instance="worker:8080", job="strait", flow="cut-off-worker", state="unreachable"}'
+        values: 1x10
+      - series: 'strait_problem{instance="worker:8080", job="strait", flow="cut-off-worker", code="rpo_breached"}'
+        values: 1x10
+      - series: 'strait_flow_state{instance="other:8080", job="strait", flow="cut-off-worker", state="running"}'
+        values: 1x10
+      - series: 'strait_worker_shares{instance="worker:8080", job="strait", target="west", group="strait"}'
+        values: 1x10
+      - series: 'strait_cluster_up{instance="other:8080", job="strait", cluster="east"}'
+        values: 1x10
+      - series: 'up{instance="other:8080", job="strait"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: 'count by (flow) (ALERTS{severity="critical", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - labels: '{flow="cut-off-owner"}'
+            value: 1
+          - labels: '{flow="cut-off-worker"}'
+            value: 1
+  - name: StraitNoCopy
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="no_copy", subject="west"}'
+        values: _x10 1x9 stale
+      - series: 'strait_protection{instance="a:8080", job="strait", flow="east--west", verdict="unprotected"}'
+        values: 1x40
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="momentary", code="no_copy", subject="west"}'
+        values: _x10 1 stale
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 19m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 20m
+        exp_samples: []
+  - name: a missing copy takes over the page from an outage
+    interval: 1m
+    input_series:
+      - series: 'strait_cluster_up{instance="a:8080", job="strait", cluster="east"}'
+        values: 1x9 0x4 1x20
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="cluster_down", subject="east"}'
+        values: _x10 1x4 stale
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="no_copy", subject="west"}'
+        values: _x15 1x20
+      - series: 'strait_protection{instance="a:8080", job="strait", flow="east--west", verdict="unprotected"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitClusterDown", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples:
+          - labels: '{cluster="east"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+  - name: a missing copy pages through a restart, but not long after the flow is deleted
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="no_copy", subject="west"}'
+        values: 1x9 stale _ _ 1x6 stale
+      - series: 'strait_protection{instance="a:8080", job="strait", flow="east--west", verdict="unprotected"}'
+        values: 1x9 stale _ 1x7 stale
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="active_side_unknown"}'
+        values: _x12 1 stale
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 12m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 13m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 25m
+        exp_samples: []
+  - name: a restart does not revive a page that has ended
+    interval: 1m
+    input_series:
+      - series: 'strait_problem{instance="a:8080", job="strait", flow="east--west", code="no_copy", subject="west"}'
+        values: 1x9 stale
+      - series: 'strait_protection{instance="a:8080", job="strait", flow="east--west", verdict="unprotected"}'
+        values: 1x10 stale
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{flow="east--west", cluster="west"}'
+            value: 1
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitNoCopy", alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+  - name: StraitHealthMissing
+    interval: 1m
+    input_series:
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="east--west", state="running"}'
+        values: 1x40
+      - series: 'strait_protection{instance="a:8080", job="strait", flow="east--west", verdict="protected"}'
+        values: 1x9 stale
+    promql_expr_test:
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitHealthMissing", alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: []
+      - expr: 'count without (alertname, alertstate, severity) (ALERTS{alertname="StraitHealthMissing", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - labels: '{instance="a:8080"}'
+            value: 1
+  - name: a standby and a finished move that dropped unsent records are quiet
+    interval: 1m
+    input_series:
+      - series: 'up{instance="a:8080", job="strait"}'
+        values: 1x40
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="east--west", state="running"}'
+        values: 1x40
+      - series: 'strait_flow_state{instance="a:8080", job="strait", flow="west--east", state="paused"}'
+        values: 1x40
+      - series: 'strait_flow_state{instance="b:8080", job="strait", flow="east--west", state="standby"}'
+        values: 1x40
+      - series: 'strait_protection{instance="a:8080", job="strait", flow="east--west", verdict="protected"}'
+        values: 1x40
+      - series: 'strait_protection{instance="b:8080", job="strait", flow="east--west", verdict="unknown"}'
+        values: 1x40
+      - series: 'strait_flow_lag_records{instance="b:8080", job="strait", flow="east--west"}'
+        values: 0+100x40
+      - series: 'strait_failover_ready{instance="b:8080", job="strait", flow="east--west", check="lag"}'
+        values: 0x40
+      - series: 'strait_flow_lost_ranges_total{instance="a:8080", job="strait", flow="east--west", reason="refused"}'
+        values: 0x9 1x30
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS[40m])'
+        eval_time: 40m
+        exp_samples: []
   - name: StraitBrokerDown
     interval: 1m
     input_series:
