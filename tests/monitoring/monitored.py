@@ -81,13 +81,13 @@ def configuration(http, instance, flows, extra=""):
 
 
 def scaled(rules):
-    """The rules with all times divided: those of `for`, of ranges, and limits of ages in seconds."""
+    """The rules with all times divided: those of `for`, of offsets, of ranges, and limits of ages in seconds."""
 
     def shorter(match):
         seconds = int(match[2]) * UNITS[match[3]] / SCALE
         return f"{match[1]}{max(1, round(seconds))}s{match[4]}"
 
-    rules = re.sub(r"(for: )(\d+)([smh])()$", shorter, rules, flags=re.MULTILINE)
+    rules = re.sub(r"(for: |offset )(\d+)([smh])()$", shorter, rules, flags=re.MULTILINE)
     rules = re.sub(r"(\[)(\d+)([smh])(\])", shorter, rules)
     return re.sub(
         r"(time\(\) - .* > )(\d+)$", lambda match: match[1] + str(int(match[2]) // SCALE), rules, flags=re.MULTILINE
@@ -128,7 +128,7 @@ class Monitored:
     def promtool(self, *arguments, **options):
         return subprocess.run([f"{programs()}/promtool", *arguments], capture_output=True, **options)
 
-    def prometheus(self, rewrite=lambda rules: rules, daemons=(FIRST, SECOND, STEADY, RESTARTED)):
+    def prometheus(self, rewrite=lambda rules: rules, daemons=(FIRST, SECOND, STEADY, RESTARTED), interval="1s"):
         """Starts it with the project's rules, each file changed by `rewrite`."""
         rules = self.folder / "rules"
         rules.mkdir()
@@ -136,7 +136,7 @@ class Monitored:
             (rules / path.name).write_text(rewrite(path.read_text()))
         jobs = {"strait": list(daemons), "strait-broker": [EAST_HTTP, WEST_HTTP]}
         settings = {
-            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "global": {"scrape_interval": interval, "evaluation_interval": interval},
             "rule_files": ["rules/*.yml"],
             "scrape_configs": [
                 {"job_name": name, "static_configs": [{"targets": targets}]} for name, targets in jobs.items()
