@@ -438,6 +438,13 @@ impl Steps {
         Ok(())
     }
 
+    /// Whether the target has nothing of these topics but the leftovers of deleted ones.
+    async fn are_deleted(&self, topics: &TopicSet) -> Result<bool, NotDone> {
+        let flow = narrowed(self.configured_flow()?, topics);
+        let leftovers = self.context.leftovers(&flow.reversed())?;
+        Ok(self.copied_by(&flow).await?.values().all(|remote| leftovers.contains(remote)))
+    }
+
     /// Whether a flow runs, and is not shown as copying only because a partition waits for a person.
     fn has_stopped_partition(&self, id: &str) -> bool {
         self.context.status.flow(id).is_some_and(|status| {
@@ -458,10 +465,7 @@ impl Steps {
         let is_waiting = status.state == StateName::Waiting && status.errors.is_empty();
         // All topics that have moved may have been deleted since.
         let topics = if writes_to == Side::Source { self.asked.all_at_target() } else { TopicSet::ALL };
-        if status.state == StateName::Fenced
-            || is_waiting
-                && (is_shared
-                    || self.copied_by(&narrowed(self.configured_flow()?, &topics)).await?.is_empty())
+        if status.state == StateName::Fenced || is_waiting && (is_shared || self.are_deleted(&topics).await?)
         {
             let (target, known) = (self.cluster(writes_to).await?, self.state(&status.target));
             let state = known.read(&target, &status.target, Isolation::OutsideTransactions).await?;
