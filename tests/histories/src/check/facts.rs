@@ -267,6 +267,8 @@ pub(crate) struct Facts {
     pub(crate) unacknowledged_seconds: BTreeMap<Site, u64>,
     /// The clusters that have been replaced by one with a new id.
     pub(crate) rebuilt: BTreeSet<Site>,
+    /// The clusters at which a producer has aborted a transaction after clients had left.
+    pub(crate) aborted_strays: BTreeSet<Site>,
     pub(crate) has_warned_of_split_brain: bool,
     pub(crate) has_restarted_broker: bool,
     /// A failover came before any flow had seen one of the topics, whose offsets therefore could not jump.
@@ -335,6 +337,7 @@ impl Facts {
             unacknowledged_seconds: BTreeMap::new(),
             without_equal_offsets: BTreeSet::new(),
             rebuilt: BTreeSet::new(),
+            aborted_strays: BTreeSet::new(),
             has_warned_of_split_brain: false,
             has_restarted_broker: false,
             has_missed_topic: false,

@@ -16,8 +16,11 @@ const COPY_TIME: Duration = Duration::from_secs(60);
 /// What `strait status` lists under "Needs attention". The checks of readiness are judged below, and a mistyped pattern rightly stays.
 fn listed_problem(facts: &Facts) -> Option<String> {
     let mut problems = facts.status.health.iter().flatten().flat_map(|set| &set.problems);
+    let is_true = |message: &str| {
+        facts.aborted_strays.iter().any(|site| message.contains(&format!("have written at {site} since")))
+    };
     problems
-        .find(|one| !["not_ready", "idle_pattern"].contains(&one.code.as_str()))
+        .find(|one| !is_true(&one.message) && !["not_ready", "idle_pattern"].contains(&one.code.as_str()))
         .map(|one| one.message.clone())
 }
 
@@ -38,6 +41,7 @@ fn attention(facts: &Facts) -> Option<String> {
             return Some(format!("{pair} has failed over, and nothing copies back"));
         }
         if flow.is_failed_over()
+            && !facts.aborted_strays.contains(&pair.source)
             && facts.status.active.get(&pair).is_some_and(|active| active.split_brain_at_ms.is_some())
         {
             return Some(format!("{pair} has a split brain"));

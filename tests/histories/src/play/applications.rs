@@ -97,6 +97,7 @@ impl Applications {
         let is_failing_over =
             stage.observer.running_move().is_some_and(|running| running.operation == Operation::Failover);
         let (client, is_stray) = (stage.world.client(site, "app"), strayed.is_some() || is_failing_over);
+        stage.facts().aborted_strays.extend((is_stray && write.records == Records::Aborted).then_some(site));
         let writing = Writing { write, site, name, partitions, client, facts, began: stage.began, is_stray };
         if write.over_seconds > 0 && strayed.is_none() && stage.observer.running_move().is_none() {
             self.writers.push(spawn_local(writing.run()));
