@@ -12,6 +12,7 @@ use strait_replicator_flow::configuration::Flow;
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus, Rpo, Subject};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
+use strait_replicator_operations::failover::operations::OperationError;
 
 /// Answers for REST, the metrics and the console.
 #[derive(Clone)]
@@ -59,15 +60,22 @@ impl HealthSource {
         let (mut facts, rpo) = (FlowFacts::default(), Rpo::of(status, &status.traffic.counts(), now_ms));
         (facts.id, facts.source, facts.target) = (flow.id(), flow.source.clone(), flow.target.clone());
         // The status follows a pause and its end only after a moment.
+        let names_owner =
+            status.is_synced_elsewhere && status.errors.iter().any(|one| one.subject == Subject::Owner);
         facts.state = match status.state {
             _ if flow.paused => StateName::Paused,
-            StateName::Paused if status.partitions.is_empty() => StateName::Waiting,
+            StateName::Paused => StateName::Waiting,
+            StateName::Unreachable | StateName::Unauthorized if names_owner => StateName::Standby,
             state => state,
         }
         .to_string();
         (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.runs_elsewhere);
         (facts.rpo_target_seconds, facts.rpo_seconds) = (flow.rpo_target_ms as f64 / 1_000.0, rpo.of_flow());
         facts.topics = topics(flow, status, &rpo);
+        if status.state == StateName::Paused && !flow.paused && flow.paused_topics.is_empty() {
+            // These are still the positions at which the flow has rested.
+            (facts.topics, facts.rpo_seconds) = Default::default();
+        }
         // A standby names the flow's owner in place of an error.
         let mut errors = status
             .errors
@@ -110,7 +118,10 @@ impl HealthSource {
         let active = match self.failover.operations.active(&status.id, None) {
             Ok(active) => active,
             Err(error) => {
-                clients.unknown_because = Some(error.to_string());
+                clients.unknown_because = Some(match error {
+                    OperationError::UnknownSide(reason) => reason.to_string(),
+                    other => other.to_string(),
+                });
                 return clients;
             }
         };
@@ -151,18 +162,23 @@ fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, T
             one.source_end.zip(one.position).map(|(end, position)| (end - position).max(0) + hidden);
         topic.uncopied_records =
             topic.uncopied_records.zip(uncopied).map(|(sum, records)| sum.saturating_add(records));
-        let is_shifted = one.same_offsets.as_ref().is_some_and(|offsets| !offsets.shifted.is_empty());
-        let state = match one.state {
-            StateName::Running if is_shifted => StateName::Shifted,
-            StateName::Running
-            | StateName::Waiting
-            | StateName::Throttled
-            | StateName::Padding
-            | StateName::Standby
-            | StateName::BlockedByTransaction => continue,
-            state => state,
-        };
-        topic.troubled_partitions.push((one.partition, state.to_string(), one.detail.clone()));
+        if ![
+            StateName::Running,
+            StateName::Waiting,
+            StateName::Throttled,
+            StateName::Padding,
+            StateName::Standby,
+            StateName::BlockedByTransaction,
+        ]
+        .contains(&one.state)
+        {
+            topic.troubled_partitions.push((one.partition, one.state.to_string(), one.detail.clone()));
+        }
+        if one.state != StateName::Shifted
+            && one.same_offsets.as_ref().is_some_and(|offsets| !offsets.shifted.is_empty())
+        {
+            topic.troubled_partitions.push((one.partition, StateName::Shifted.to_string(), String::new()));
+        }
     }
     topics.into_iter().map(|(name, topic)| (name.to_owned(), topic)).collect()
 }

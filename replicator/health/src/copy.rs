@@ -104,6 +104,9 @@ impl Loss {
                 ..Self::default()
             };
         };
+        if flow.is_copied_by_another() {
+            return Self::default();
+        }
         let topics = || hop.topics.values();
         // The lag of an idle partition grows while its end cannot be measured.
         let is_unmeasured = topics().any(|topic| {
@@ -117,6 +120,7 @@ impl Loss {
                 .reduce(f64::max)
                 .or(flow.rpo_seconds.filter(|seconds| *seconds > 0.0)),
             is_lower_bound: is_unmeasured
+                || flow.error.is_some()
                 || flow.runs_elsewhere
                 || facts.is_down(hop.from)
                 || !flow.uncopied_topics.is_empty(),

@@ -118,6 +118,11 @@ impl FlowFacts {
         self.state == "paused"
     }
 
+    /// This daemon then sees only stored positions, which do not tell how far behind the copy is.
+    pub(crate) fn is_copied_by_another(&self) -> bool {
+        ["standby", "fenced"].contains(&self.state.as_str())
+    }
+
     pub(crate) fn other_cluster(&self, cluster: &str) -> &str {
         if cluster == self.source { &self.target } else { &self.source }
     }

@@ -10,6 +10,9 @@ use crate::problem::{Code, Problem};
 use crate::step::{NextStep, Section};
 use crate::text::{counted, duration, sentence};
 
+/// A timed pause that has not ended this long after its time counts as an indefinite one.
+const OVERDUE_MS: i64 = 60_000;
+
 /// What merely follows from an outage, a pause or a move is left out.
 pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
     let mut problems = Vec::from_iter(
@@ -20,11 +23,16 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
     );
     let Some(flow) = hop.flow.filter(|_| !hop.is_missing()) else { return problems };
     let is_moving = flow.operation.as_ref().is_some_and(RunningOperation::moves_clients);
-    if flow.is_paused() && (is_moving || flow.paused_until_ms.is_some()) {
+    if flow.is_paused() && (is_moving || flow.paused_until_ms > Some(facts.now_ms - OVERDUE_MS)) {
         return problems;
     }
     problems.extend(lag(facts, flow, hop));
     if facts.is_down(hop.from) || facts.is_down(hop.to) {
+        // A partition that had stopped before, or that has other offsets, matters most in a disaster.
+        problems.extend(
+            partitions(flow, hop)
+                .filter(|one| !["unreachable", "unauthorized", "paused"].contains(&one.subject.as_str())),
+        );
         return problems;
     }
     if flow.is_paused() {
@@ -36,21 +44,14 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
         return problems;
     }
     problems.extend(partitions(flow, hop).chain(topics(flow)).chain(error(flow)).chain(syncs(flow)));
-    if flow.operation.is_none() && !is_copied_by_another(flow) {
+    if flow.operation.is_none() && !flow.is_copied_by_another() {
         problems.extend(flow.failed_checks.iter().flatten().map(|check| failed_check(flow, check)));
     }
     problems
 }
 
-/// Such a daemon measures the flow only by its stored positions.
-fn is_copied_by_another(flow: &FlowFacts) -> bool {
-    ["standby", "fenced"].contains(&flow.state.as_str())
-}
-
 fn lag(facts: &Facts, flow: &FlowFacts, hop: &Hop<'_>) -> Option<Problem> {
-    let seconds = Loss::of(facts, hop)
-        .seconds
-        .filter(|seconds| *seconds > flow.rpo_target_seconds && !is_copied_by_another(flow))?;
+    let seconds = Loss::of(facts, hop).seconds.filter(|seconds| *seconds > flow.rpo_target_seconds)?;
     let message = format!(
         "{} is up to {} behind, and rpo_target_ms allows {} s.",
         flow.id,

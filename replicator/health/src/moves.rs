@@ -4,6 +4,7 @@ use crate::facts::{Facts, FlowFacts};
 use crate::placement::{Hop, Placement};
 use crate::problem::{Code, Problem};
 use crate::step::{NextStep, Section};
+use crate::text::sentence;
 
 /// A split brain is a problem for this long after the last stray write.
 const SPLIT_BRAIN_MS: i64 = 5 * 60 * 1_000;
@@ -12,7 +13,10 @@ pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem>
     let (flow, mut problems) = (placement.flow, Vec::from_iter(lost_active_cluster(facts, placement)));
     for hop in placement.path() {
         problems.extend(
-            [lost_standby(facts, hop), no_copy(facts, hop), split_brain(facts, hop)].into_iter().flatten(),
+            [lost_standby(facts, hop), no_copy(facts, hop)]
+                .into_iter()
+                .flatten()
+                .chain([hop.flow, hop.opposite].into_iter().filter_map(|left| split_brain(facts, left?))),
         );
     }
     if let Some(operation) = flow.operation.as_ref().filter(|operation| operation.awaits_approval()) {
@@ -31,7 +35,7 @@ pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem>
             &flow.id,
             Section::Summary,
         );
-        problems.push(Problem::new(Code::ActiveSideUnknown, &flow.id, "", format!("{reason}."), step));
+        problems.push(Problem::new(Code::ActiveSideUnknown, &flow.id, "", sentence(reason), step));
     }
     problems
 }
@@ -47,11 +51,17 @@ fn lost_active_cluster(facts: &Facts, placement: &Placement<'_>) -> Option<Probl
     let running = hop.flow.or(hop.opposite).and_then(|flow| flow.operation.as_ref());
     let step = if running.is_some_and(|operation| operation.kind == "failover" && operation.to == *to) {
         NextStep::show("Wait for the failover to end.", id, Section::Operation)
+    } else if hop.flow.is_some_and(FlowFacts::is_copied_by_another) && !facts.is_down(to) {
+        NextStep::show(
+            format!("Ask the daemon that runs the flow whether it reaches {from}."),
+            id,
+            Section::Summary,
+        )
     } else if facts.is_down(to) || placement.flow.clients.unknown_because.is_some() {
         NextStep::show(format!("Restore {from}, or this daemon's access to it."), id, Section::Summary)
     } else {
         let cost = if hop.is_missing() {
-            format!(", which has none of the records that they have written at {from}")
+            format!(", which may lack all records that they have written at {from}")
         } else {
             String::new()
         };
@@ -81,7 +91,7 @@ fn no_copy(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
     let left = hop.opposite.filter(|_| hop.is_missing())?;
     // Every planned move has a moment in which the copy is turned round.
     if left.operation.as_ref().is_some_and(|operation| {
-        operation.kind == "promote" && operation.moves_clients() && !facts.is_down(hop.to)
+        operation.kind != "failover" && operation.moves_clients_to(hop.from) && !facts.is_down(hop.to)
     }) {
         return None;
     }
@@ -112,16 +122,16 @@ fn copy_back(hop: &Hop<'_>, left: &FlowFacts) -> NextStep {
     }
 }
 
-fn split_brain(facts: &Facts, hop: &Hop<'_>) -> Option<Problem> {
-    let left = hop.opposite?;
+fn split_brain(facts: &Facts, left: &FlowFacts) -> Option<Problem> {
     left.clients.split_brain_at_ms.filter(|at_ms| facts.now_ms - at_ms < SPLIT_BRAIN_MS)?;
     let message =
-        format!("Split brain: applications have written at {} since {} failed over.", hop.to, left.id);
-    let text = format!("Stop the producers that still write to {}, and point them at {}.", hop.to, hop.from);
+        format!("Split brain: applications have written at {} since {} failed over.", left.source, left.id);
+    let text =
+        format!("Stop the producers that still write to {}, and point them at {}.", left.source, left.target);
     Some(Problem::new(
         Code::SplitBrain,
         &left.id,
-        hop.to,
+        &left.source,
         message,
         NextStep::show(text, &left.id, Section::Summary),
     ))

@@ -23,6 +23,10 @@ impl RunningOperation {
         self.state == "awaiting_approval"
     }
 
+    pub(crate) fn moves_clients_to(&self, cluster: &str) -> bool {
+        self.moves_clients() && self.to == cluster
+    }
+
     pub(crate) fn moves_clients(&self) -> bool {
         !self.awaits_approval() && self.kind != "reverse"
     }

@@ -45,9 +45,12 @@ impl<'a> Hop<'a> {
 
     /// Whether clients have moved to its first cluster, and the copy from there has not begun.
     pub(crate) fn is_missing(&self) -> bool {
-        let is_planned = self.flow.is_some_and(|flow| flow.paused_until_ms.is_some());
-        self.flow.is_none()
-            || !is_planned && self.opposite.is_some_and(|opposite| opposite.clients.lacks_copy)
+        let Some(flow) = self.flow else { return true };
+        let is_arriving = flow.is_paused()
+            && flow.operation.as_ref().is_some_and(|operation| operation.moves_clients_to(self.from));
+        is_arriving
+            || flow.paused_until_ms.is_none()
+                && self.opposite.is_some_and(|opposite| opposite.clients.lacks_copy)
     }
 
     /// The id by which users know this pair of clusters.

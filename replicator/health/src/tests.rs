@@ -134,6 +134,26 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             "strait move east--west --to west --accept-loss",
         ),
         (&[lose_east, fail_over], Unprotected, &[ClusterDown, NoCopy], "strait status east--west summary"),
+        (
+            &[lose_east, |facts| facts.flows[0].state = "standby".into()],
+            Unprotected,
+            &[ClusterDown],
+            "strait status east--west summary",
+        ),
+        (
+            &[lose_east, |facts| {
+                orders(facts).troubled_partitions.push((0, "shifted".into(), String::new()))
+            }],
+            Unprotected,
+            &[ClusterDown, OffsetsShifted],
+            "strait move east--west --to west --accept-loss",
+        ),
+        (
+            &[pause, |facts| facts.flows[0].paused_until_ms = Some(1)],
+            Unprotected,
+            &[FlowPaused],
+            "strait flow resume east--west",
+        ),
         (&[fail_over], Unprotected, &[NoCopy], "strait move east--west --to west"),
         (
             &[fail_over, copy_back, |facts| _ = facts.outages.insert("west".into(), String::new())],
