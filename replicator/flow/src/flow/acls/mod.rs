@@ -13,7 +13,7 @@ mod status;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use strait_client::{BrokerError, ClientError, Cluster};
+use strait_client::{BrokerError, ClientError, Cluster, ConnectionError};
 use strait_failover::way_back::has_moved;
 use strait_replicator_core::acl_plan::{
     AclOrigin, AclPlan, AclRules, AclSides, OwnAccess, PatternType, TopicAcl,
@@ -65,6 +65,10 @@ fn state_after(error: &SyncError) -> AclsState {
         | SyncError::Target(ClientError::Broker { error, .. })
             if error.code == ErrorCode::SECURITY_DISABLED =>
         {
+            AclsState::NoAuthorizer
+        }
+        SyncError::Source(ClientError::Connection(ConnectionError::Unsupported(_)))
+        | SyncError::Target(ClientError::Connection(ConnectionError::Unsupported(_))) => {
             AclsState::NoAuthorizer
         }
         error if error.is_unauthorized() => AclsState::Unauthorized,
