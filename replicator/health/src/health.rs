@@ -76,13 +76,14 @@ pub enum Verdict {
 
 impl Health {
     pub fn of(facts: &Facts) -> Self {
-        Self {
-            evaluated_at_ms: facts.now_ms,
-            topic_sets: Placement::all(facts)
-                .iter()
-                .map(|placement| Protection::of(facts, placement))
-                .collect(),
-        }
+        let placements = Placement::all(facts);
+        let sets =
+            placements.iter().map(|placement| (placement.is_empty_rest(), Protection::of(facts, placement)));
+        let topic_sets = sets
+            .filter(|(is_empty, set)| !is_empty || set.verdict != Verdict::Unknown)
+            .map(|(_, set)| set)
+            .collect();
+        Self { evaluated_at_ms: facts.now_ms, topic_sets }
     }
 
     /// Each problem once, although it may concern several sets, in the order in which to deal with them.

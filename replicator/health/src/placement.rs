@@ -115,6 +115,15 @@ impl<'a> Placement<'a> {
             .collect()
     }
 
+    /// Whether it stands for the remaining topics of a flow, all of whose topics have moved one by one.
+    pub(crate) fn is_empty_rest(&self) -> bool {
+        let has_none =
+            |flow: &FlowFacts| flow.topics.is_empty() && flow.failed_checks.is_some() && !flow.runs_elsewhere;
+        self.topics.is_none()
+            && !self.flow.clients.single_topics.is_empty()
+            && self.own.flow.is_some_and(has_none)
+    }
+
     /// From the active cluster on.
     pub(crate) fn path(&self) -> impl Iterator<Item = &Hop<'a>> {
         self.upstream.iter().chain([&self.own])
