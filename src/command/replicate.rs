@@ -44,6 +44,8 @@ pub(crate) fn run(arguments: &Arguments, log: Arc<dyn ProcessLog>) -> Result<(),
     // Huge pages that buffers use only in part cost about 25 MiB, and save no measurable CPU.
     #[cfg(target_os = "linux")]
     let _ = rustix::thread::disable_transparent_huge_pages(true);
+    // Each flow has its own connections, so the usual soft limit of 1,024 is too low for 100 flows.
+    strait_broker::raise_open_file_limit();
     let configuration = configuration(arguments)?;
     let mut options = DaemonOptions::default();
     options.reload = Some(reload(arguments));

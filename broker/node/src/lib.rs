@@ -30,6 +30,7 @@ pub use process::identity::IdentityError;
 pub use process::joined::JoinError;
 pub use process::joined::check_join;
 pub use process::lock::LockError;
+pub use process::open_files::raise_limit as raise_open_file_limit;
 pub use quorum::{ObserverError, QuorumError};
 pub use server::listener::ListenError;
 pub use server::sasl::{SaslSetupError, TokenKeysError};

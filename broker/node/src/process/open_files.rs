@@ -1,12 +1,12 @@
-//! How many files and connections the broker may have open.
+//! How many files and connections the process may have open.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Used where there is no limit.
 const MANY: usize = 1 << 20;
 
-/// Raises the limit of this process as far as allowed, as Java does automatically. Returns the limit.
-pub(crate) fn raise_limit() -> usize {
+/// Raises this process's limit of open files as far as allowed, as Java does automatically. Returns the limit.
+pub fn raise_limit() -> usize {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
     let current = match setrlimit(Resource::Nofile, raised) {
