@@ -82,9 +82,16 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
     let mut answers: BTreeMap<&str, Answers> = BTreeMap::new();
     for (alias, cluster) in &configuration.clusters {
         let needs: Vec<&Need> = needs.iter().filter(|need| need.cluster == *alias).collect();
-        let Some(Reached { connected: Connected { connection, .. }, .. }) =
-            clusters.get(alias).filter(|_| !needs.is_empty())
-        else {
+        if needs.is_empty() {
+            continue;
+        }
+        let Some(Reached { connected: Connected { connection, .. }, .. }) = clusters.get(alias) else {
+            report.findings.push(Finding::untested(
+                alias,
+                "permissions",
+                "Strait's permissions",
+                &unanswered(alias),
+            ));
             continue;
         };
         let resources: BTreeSet<_> =
@@ -97,11 +104,24 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
     }
     for (flow, matches) in flows {
         report.findings.extend(schemas::check(configuration, flow).await);
-        report
-            .findings
-            .extend(clusters.get(&flow.target).and_then(|target| too_few_brokers(flow, &target.connected)));
         if let Some(target) = clusters.get(&flow.target) {
+            report.findings.extend(too_few_brokers(flow, &target.connected));
             report.findings.extend(transactions::check(flow, &target.connected).await);
+        } else {
+            let what = "whether the target has enough brokers and offers transactions";
+            report.findings.push(Finding::untested(
+                &flow.id(),
+                "transactions",
+                what,
+                &unanswered(&flow.target),
+            ));
+        }
+        if flow.may_keep_offsets()
+            && let Some(alias) =
+                [&flow.source, &flow.target].into_iter().find(|alias| !clusters.contains_key(*alias))
+        {
+            let what = "whether the target can preserve source offsets";
+            report.findings.push(Finding::untested(&flow.id(), "offsets", what, &unanswered(alias)));
         }
         match matches.zip(answers.get(flow.source.as_str())) {
             Some((matches, source)) => {
@@ -125,6 +145,10 @@ pub async fn check(configuration: &Configuration, options: &CheckOptions) -> Rep
         }
     }
     report
+}
+
+fn unanswered(alias: &str) -> String {
+    format!("{alias} did not answer")
 }
 
 fn too_few_brokers(flow: &Flow, target: &Connected) -> Option<Finding> {

@@ -21,7 +21,7 @@ pub struct Finding {
     pub level: Level,
     /// The alias of a cluster, or the id of a flow.
     pub subject: String,
-    /// `connection`, `broker`, `topics`, `schemas`, `permissions` or `offsets`.
+    /// `connection`, `broker`, `topics`, `schemas`, `permissions`, `transactions` or `offsets`.
     pub check: &'static str,
     pub found: String,
     /// A command or an instruction that removes the problem.
@@ -49,6 +49,11 @@ pub struct Report {
 impl Finding {
     pub(super) fn new(level: Level, subject: &str, check: &'static str, found: String) -> Self {
         Self { level, subject: subject.to_owned(), check, found, fix: None }
+    }
+
+    /// A test that could not run. `what` completes "could not test".
+    pub(super) fn untested(subject: &str, check: &'static str, what: &str, reason: &str) -> Self {
+        Self::new(Level::Warning, subject, check, format!("could not test {what}, because {reason}"))
     }
 
     pub(super) fn with_fix(self, fix: String) -> Self {

@@ -80,7 +80,7 @@ pub(super) async fn check(
             Level::Warning,
             format!(
                 "topics with transactions cannot be copied, and a failover cannot advance the \
-                 target's offsets past the source's end, because {reason}"
+                 target's offsets past the source's end, because {reason}; the check cannot rule out that the flow has such topics"
             ),
         ),
     };
@@ -88,7 +88,7 @@ pub(super) async fn check(
         Ok(topics) => Vec::from_iter(topics.into_iter().map(|topic| {
             let found = format!("{topic} was already copied without preserving its offsets, so its partitions will stop in the state `diverged`");
             finding(Level::Failure, found)
-                .with_fix(format!("After the change, run `strait flow topic recopy {} {topic}`.", flow.id()))
+                .with_fix(format!("After the change, run `strait repair recopy {} {topic}`.", flow.id()))
         })),
         Err(reason) => {
             vec![finding(

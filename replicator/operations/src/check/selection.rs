@@ -82,6 +82,13 @@ impl Matches {
                 .with_fix("Correct the name in `topics`, or create the topic.".to_owned())
         });
         let mut findings: Vec<Finding> = missing.collect();
+        for topic in &self.unlisted {
+            if let Some(Access::Unknown(reason)) = source.get(&(ResourceType::Topic, topic.clone())) {
+                let what =
+                    format!("whether the topic {topic} is missing at {} or hidden by ACLs", flow.source);
+                findings.push(Finding::untested(&flow.id(), "topics", &what, reason));
+            }
+        }
         findings.extend(self.idle_patterns.iter().map(|idle| {
             finding(Level::Warning, idle.problem(&flow.source))
                 .with_fix(format!("In the flow, {}.", idle.fix()))

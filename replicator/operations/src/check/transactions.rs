@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use strait_client::{ClientConfig, Cluster, CoordinatorKey};
+use strait_client::{ClientConfig, ClientError, Cluster, CoordinatorKey};
 use strait_replicator_flow::configuration::{Delivery, Flow};
 use strait_replicator_flow::flow::offers_transactions;
 
@@ -22,7 +22,10 @@ pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
     let (cause, remedy) = match offers_transactions(&target.connection) {
         false => (format!("{} does not offer transactions", flow.target), String::new()),
         true => {
-            let (wanted, brokers) = (missing_replicas(flow, target).await?, target.brokers);
+            let (wanted, brokers) = match missing_replicas(flow, target).await {
+                Ok(wanted) => (wanted?, target.brokers),
+                Err(reason) => return Some(untested(flow, &reason)),
+            };
             let cause = format!(
                 "{} cannot create its transaction log, because {REPLICATION_FACTOR} is {wanted} and the number of brokers is {brokers}",
                 flow.target
@@ -36,20 +39,42 @@ pub(super) async fn check(flow: &Flow, target: &Connected) -> Option<Finding> {
     )
 }
 
-/// The replication factor of the transaction log, if the target is known to have neither that log nor enough brokers for it.
-async fn missing_replicas(flow: &Flow, target: &Connected) -> Option<usize> {
-    let config = Some(target).filter(|target| target.is_complete)?.config.clone();
-    let cluster = Cluster::connect(ClientConfig { operation_timeout: TIME_LIMIT, ..config }).await.ok()?;
-    let metadata = cluster.refresh(Some(&[TRANSACTION_LOG.to_owned()])).await.ok()?;
-    if metadata.topics.get(TRANSACTION_LOG).is_some_and(|topic| topic.error.is_ok()) {
-        return None;
+fn untested(flow: &Flow, reason: &str) -> Finding {
+    let what = format!("whether {} can create its transaction log", flow.target);
+    let fix = format!(
+        "Make sure that {} has at least as many brokers as {REPLICATION_FACTOR} asks for.",
+        flow.target
+    );
+    Finding::untested(&flow.id(), "transactions", &what, reason).with_fix(fix)
+}
+
+/// The replication factor of the transaction log, if the target has neither that log nor enough brokers for it.
+/// An error says why that is not known.
+async fn missing_replicas(flow: &Flow, target: &Connected) -> Result<Option<usize>, String> {
+    if !target.is_complete {
+        return Err("not all brokers are reachable".to_owned());
     }
-    let configs = cluster
-        .describe_broker_configs(*metadata.brokers.keys().next()?, &[REPLICATION_FACTOR])
-        .await
-        .ok()?;
-    let wanted = configs.get(REPLICATION_FACTOR)?.parse().ok().filter(|wanted| *wanted > target.brokers)?;
+    let failed = |error: ClientError| format!("a request failed: {error}");
+    let config = ClientConfig { operation_timeout: TIME_LIMIT, ..target.config.clone() };
+    let cluster = Cluster::connect(config).await.map_err(failed)?;
+    let metadata = cluster.refresh(Some(&[TRANSACTION_LOG.to_owned()])).await.map_err(failed)?;
+    if metadata.topics.get(TRANSACTION_LOG).is_some_and(|topic| topic.error.is_ok()) {
+        return Ok(None);
+    }
+    let broker = *metadata.brokers.keys().next().ok_or("the cluster lists no broker")?;
+    let configs = cluster.describe_broker_configs(broker, &[REPLICATION_FACTOR]).await.map_err(|error| {
+        format!(
+            "Strait failed to read the broker's configs, which needs DescribeConfigs on the cluster: {error}"
+        )
+    })?;
+    let wanted: usize = configs
+        .get(REPLICATION_FACTOR)
+        .and_then(|value| value.parse().ok())
+        .ok_or_else(|| format!("the broker does not report {REPLICATION_FACTOR}"))?;
+    if wanted <= target.brokers {
+        return Ok(None);
+    }
     // Some brokers, such as Strait's own, coordinate transactions without that log. Asking creates nothing, since brokers are lacking.
     let key = CoordinatorKey::Transaction(format!("strait-{}-check", flow.id()));
-    cluster.find_coordinator(&key).await.is_err().then_some(wanted)
+    Ok(cluster.find_coordinator(&key).await.is_err().then_some(wanted))
 }
