@@ -81,7 +81,13 @@ pub(super) async fn existing_partitions(
         metadata = newer;
     }
     let known = metadata.topics.get(topic);
-    let known = known.ok_or_else(|| wrong("topic", topic, "a topic of the source"))?;
+    let known = known.ok_or_else(|| {
+        wrong(
+            "topic",
+            topic,
+            "a topic of the source; if the topic exists, grant Strait the ACLs Describe and Read on it",
+        )
+    })?;
     let missing = asked.into_iter().flatten().find(|partition| !known.partitions.contains_key(*partition));
     if let Some(missing) = missing {
         let last = known.partitions.len().saturating_sub(1);
