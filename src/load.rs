@@ -52,6 +52,11 @@ pub(crate) fn check_written(
     Err(Failure::WrongInput(message(path, &problems, &Origins::new(), name_of)))
 }
 
+/// What is wrong with tables, without the environment.
+pub(crate) fn problems(value: &Value) -> Result<Vec<Problem>, Failure> {
+    check(Path::new("the configuration"), value, Vec::new()).map(|(_, problems)| problems)
+}
+
 /// Adds the environment to `value`, resolves references and checks all of it. `name_of` gives the name of a key in
 /// the file at `path`.
 pub(crate) fn checked(
