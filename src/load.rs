@@ -24,7 +24,8 @@ pub(crate) fn tables(path: &Path) -> Result<Value, Failure> {
 }
 
 /// Checks a TOML text that a REST client sent in place of the daemon's file, which has the tables `own`.
-pub(crate) fn sent_configuration(path: &Path, text: &str, own: &Value) -> Result<Configuration, Failure> {
+pub(crate) fn sent_configuration(text: &str, own: &Value) -> Result<Configuration, Failure> {
+    let path = Path::new("the submitted file");
     let value = parse(text, FileFormat::Toml).map_err(|reason| wrong(path, &reason))?;
     let problems = secret_references::unknown_to_daemon(&value, own);
     if !problems.is_empty() {

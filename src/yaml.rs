@@ -1,5 +1,8 @@
 //! YAML files with several documents, as Helm and kubectl print them.
 
+use yaml_rust2::parser::{Event, Parser};
+use yaml_rust2::scanner::TScalarStyle;
+
 /// A document and the line that it begins in, from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Document<'a> {
@@ -22,6 +25,23 @@ pub(crate) fn documents(text: &str) -> Vec<Document<'_>> {
     documents.push(Document { line: first_line, text: &text[begin..] });
     documents.retain(|document| document.text.lines().any(holds_something));
     documents
+}
+
+/// The line of the last key or item before the first null value. An empty value has no position of its own.
+pub(crate) fn line_before_null(text: &str) -> Option<usize> {
+    let (mut parser, mut line) = (Parser::new_from_str(text), 1);
+    loop {
+        match parser.next_token().ok()? {
+            (Event::StreamEnd, _) => return None,
+            (Event::Scalar(value, TScalarStyle::Plain, ..), _)
+                if ["", "~", "null"].contains(&value.as_str()) =>
+            {
+                return Some(line);
+            }
+            (Event::Scalar(..), place) => line = place.line(),
+            _ => {}
+        }
+    }
 }
 
 fn is_marker(line: &str) -> bool {

@@ -81,12 +81,12 @@ fn reload(arguments: &Arguments) -> Reload {
         let read = match (&text, &config) {
             // If the daemon's own file is broken, the text can use none of its references.
             (Some(text), Some(path)) => {
-                load::sent_configuration(path, text, &load::tables(path).unwrap_or_default())
+                load::sent_configuration(text, &load::tables(path).unwrap_or_default())
             }
             (Some(text), None) => {
                 let own = import::mirror_maker(mm2, &clusters, Purpose::Run);
                 let own = own.map(|imported| imported.translated.configuration).unwrap_or_default();
-                load::sent_configuration(Path::new("toml"), text, &own)
+                load::sent_configuration(text, &own)
             }
             (None, Some(path)) => load::configuration(path),
             (None, None) => of_mirror_maker(mm2, &clusters),

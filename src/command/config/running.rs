@@ -7,7 +7,7 @@ use strait_replicator::drift::Override;
 
 use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, show_change, show_values};
 use crate::command::kafka::{Output, printable};
-use crate::{Cause, Failure, load, output};
+use crate::{Cause, Failure, load, output, yaml};
 
 /// What the three commands share.
 #[derive(clap::Args)]
@@ -120,8 +120,16 @@ fn toml(file: &Path) -> Result<String, Failure> {
         "yaml" | "yml" => {
             let value =
                 load::parse(&text, config::FileFormat::Yaml).map_err(|reason| load::wrong(file, &reason))?;
-            toml::to_string(&value).map_err(|error| load::wrong(file, &error.to_string()))
+            toml::to_string(&value).map_err(|error| match yaml::line_before_null(&text) {
+                Some(line) => load::wrong(
+                    file,
+                    &format!("a value is empty near line {line}; fill it in, or remove its key"),
+                ),
+                None => load::wrong(file, &error.to_string()),
+            })
         }
-        _ => Ok(text),
+        _ => load::parse(&text, config::FileFormat::Toml)
+            .map(|_| text)
+            .map_err(|reason| load::wrong(file, &reason)),
     }
 }
