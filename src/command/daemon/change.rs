@@ -168,7 +168,7 @@ const PLANNED: [(&str, &str); 6] = [
     ("deleted", "would delete"),
     ("restarted", "would restart"),
     ("topic added", "would add topic"),
-    ("topic removed", "would remove topic"),
+    ("topic removed", "would stop copying"),
 ];
 
 #[cfg(test)]

@@ -126,6 +126,9 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
         Action::Restart(of) => of.tell(daemon, output, "restart", Effect::Settled),
         Action::Delete { of, yes } => {
             warn_if_inactive(daemon, &of.flow);
+            crate::output::tell(
+                "Deleting a flow stops its copy. The topics and their records stay at both clusters.",
+            );
             let path = ["v1", "flows", &of.flow];
             let request = || Request { method: "DELETE", ..Request::get(&path) };
             let planned = || {

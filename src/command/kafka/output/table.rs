@@ -38,7 +38,8 @@ pub(super) fn text(all: &[&str], shown: &[&str], rows: &[Vec<Value>], line: Opti
     let is_shown = |index: &usize| {
         line.is_none() || rows.is_empty() || rows.iter().any(|row| text_of(all, row, *index) != NOTHING)
     };
-    let columns: Vec<Column> = indexes.filter(is_shown).map(|index| Column::new(all, rows, index)).collect();
+    let columns: Vec<Column> =
+        indexes.filter(is_shown).map(|index| Column::new(all, rows, index, line.is_none())).collect();
     let last = columns.len().saturating_sub(1);
     let widths = match line {
         Some(line) if line.is_cut => fitting(&columns, usize::from(line.width)),
@@ -76,8 +77,11 @@ struct Column {
 }
 
 impl Column {
-    fn new(all: &[&str], rows: &[Vec<Value>], index: usize) -> Self {
-        let header = all[index].to_uppercase();
+    fn new(all: &[&str], rows: &[Vec<Value>], index: usize, is_wide: bool) -> Self {
+        // Scripts read the wide table, so its headers stay the names of the fields.
+        let is_renamed = !is_wide && all[index].ends_with(TIME);
+        let header =
+            all[index].strip_suffix("_ms").filter(|_| is_renamed).unwrap_or(all[index]).to_uppercase();
         let cells: Vec<String> = rows.iter().map(|row| text_of(all, row, index)).collect();
         let width = cells.iter().map(|cell| cell.width()).max().unwrap_or_default().max(header.width());
         let mut values =
