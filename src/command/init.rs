@@ -56,15 +56,13 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if load::ending(file) != "toml" {
         return Err(load::wrong(file, "expected a name that ends in .toml"));
     }
-    let mut tables = tables(arguments)?;
-    if let Some(address) = arguments.listen {
-        tables["http"] = json!({ "listen": address.to_string() });
-    }
+    let tables = tables(arguments)?;
     load::check_written(file, &tables, str::to_owned)?;
-    let text = format!(
+    let mut text = format!(
         "# `strait config explain` lists all keys. For example, `http.listen` sets the address of the console.\n\n{}",
         import::toml(&tables)
     );
+    text.extend(arguments.listen.map(|address| format!("\n[http]\nlisten = '{address}'\n")));
     File::create_new(file)
         .and_then(|mut new| new.write_all(text.as_bytes()))
         .map_err(|error| load::wrong(file, &error.to_string()))?;
