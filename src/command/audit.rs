@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::daemon::{DaemonArguments, Request, WatchArguments, flow, show};
-use super::kafka::{Columns, Output, time};
+use super::daemon::{DaemonArguments, Request, WatchArguments, flow, rows_of, show};
+use super::kafka::{Columns, Output, print_unwrapped, time};
 use crate::Failure;
 
 #[derive(clap::Args)]
@@ -68,7 +68,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             answer["entries"].as_array().into_iter().flatten().any(|entry| entry.get("changes").is_some());
         match arguments.output {
             // Wrapped into the little width that is left, the values would be unreadable.
-            Output::Table if has_changes => show(Output::Wide, &answer, "entries", &WITH_CHANGES),
+            Output::Table if has_changes => {
+                print_unwrapped(&WITH_CHANGES, &rows_of(&answer, "entries", &WITH_CHANGES))
+            }
             output => show(output, &answer, "entries", &COLUMNS),
         }
     })

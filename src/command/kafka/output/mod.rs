@@ -64,6 +64,12 @@ pub(crate) fn preview(columns: &Columns, rows: &[Vec<Value>]) -> String {
     table::text(columns.all, columns.table, rows, Some(table::terminal_width()))
 }
 
+/// A table for people with one line for each row, however long.
+pub(crate) fn print_unwrapped(columns: &Columns, rows: &[Vec<Value>]) -> Result<(), Failure> {
+    let line = table::Line { width: u16::MAX, is_cut: false };
+    Ok(output::print(&table::text(columns.all, columns.table, rows, Some(line)))?)
+}
+
 /// The whole of an answer, as YAML or JSON.
 pub(crate) fn print_answer(output: Output, answer: &Value) -> Result<(), Failure> {
     let answer = rounded(answer);
