@@ -85,7 +85,7 @@ impl Contexts {
         self.contexts.get(name).ok_or_else(|| {
             let names: Vec<&str> = self.contexts.keys().map(String::as_str).collect();
             let known = match keys::nearest(name, names.iter().copied()) {
-                _ if names.is_empty() => "`strait context add` creates one".to_owned(),
+                _ if names.is_empty() => "`strait tools context add` creates one".to_owned(),
                 Some(meant) => format!("did you mean `{meant}`?"),
                 None => format!("there are {}", names.join(", ")),
             };

@@ -35,6 +35,8 @@ mod secret_references;
 mod output;
 // The log and a table on one terminal.
 mod screen;
+// The help of options that many commands have.
+mod shared_options;
 // When a command in the foreground ends.
 mod stop;
 // YAML files with several documents.
@@ -45,8 +47,9 @@ mod yaml_limits;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
+use command::tools::Tool;
 pub(crate) use failure::{Cause, Failure};
 use log::LogFormat;
 
@@ -77,67 +80,48 @@ struct Arguments {
 // Made once, at the start.
 #[allow(clippy::large_enum_variant)]
 enum Command {
-    /// Run a local demo: two clusters, with replication from one to the other.
+    /// Try Strait on two local clusters.
     Demo(command::demo::Arguments),
-    /// Create a configuration file: ask for the source and target clusters, write the file, and test it.
+    /// Ask for two clusters, write a configuration file, and test it.
     Init(command::init::Arguments),
-    /// Test the connections, logins, topics and permissions of a configuration, and print the fix for each problem.
+    /// Test the connections, logins, topics and permissions of a configuration.
     Check(command::check::Arguments),
     /// Run the replicator.
     Replicate(command::replicate::Arguments),
-    /// Show the clusters and flows of a running replicator on one screen, with everything that needs attention.
+    /// Show whether your topics are protected, and what to do next.
     Status(command::status::Arguments),
-    /// Move clients to another cluster, and copy back from there. Exits with code 3 if the result is not `passed`.
+    /// Create, change, pause and verify flows, which copy topics between two clusters.
+    Flow(command::flow::Arguments),
+    /// Move clients to another cluster, as planned or after a disaster.
     Move(command::flow::move_clients::Arguments),
+    /// Run drills, approve or abort a move, and read its report.
+    Failover(command::flow::failover::Arguments),
+    /// Skip records, copy them again, or delete copies of deleted topics.
+    Repair(command::flow::repair::Arguments),
+    /// Show, reload, export, import and explain the configuration.
+    Config(command::config::Arguments),
+    /// Show who changed what.
+    Audit(command::audit::Arguments),
     /// Run a Kafka-compatible broker.
     Broker(command::broker::Arguments),
-    /// Check whether a broker can join an Apache Kafka 4.x cluster.
-    Cluster(command::cluster::Arguments),
-    /// Back up, verify, show and restore the metadata of an Apache Kafka 4.x cluster.
-    Metadata(command::metadata::Arguments),
-    /// Run a bootstrap server that directs Kafka clients to the active cluster, so that they keep one address across failovers.
-    Bootstrap(command::bootstrap::Arguments),
-    /// Show, create, change, verify and fail over the flows of a running replicator. A flow replicates topics from one cluster to
-    /// another.
-    Flow(command::flow::Arguments),
-    /// Translate offsets between the source and the target of a flow.
-    Offsets(command::offsets::Arguments),
-    /// Create, describe, alter and delete topics of any Kafka cluster.
-    Topic(command::topic::Arguments),
-    /// Produce a record from each line of standard input.
-    Produce(command::produce::Arguments),
-    /// Consume records and print them.
-    Consume(command::consume::Arguments),
-    /// List, describe, reset and delete consumer groups of any Kafka cluster.
-    Group(command::group::Arguments),
-    /// List and drain workers, the replicator processes that divide the partitions of flows among themselves.
-    Worker(command::worker::Arguments),
-    /// Check that a replicator or a broker is healthy, for example in a container's health check.
-    Health(command::health::Arguments),
-    /// Validate, import and explain configuration files, or show and reload the configuration of a running replicator.
-    Config(command::config::Arguments),
-    /// Show the audit log of a running replicator.
-    Audit(command::audit::Arguments),
-    /// Print the events of a running replicator as they happen, until Ctrl-C.
-    Events(command::events::Arguments),
-    /// Show the log level of a running replicator, or change it for a while.
-    LogLevel(command::log_level::Arguments),
-    /// Collect the state, settings, metrics and log of a running replicator in one file, without secrets.
-    SupportBundle(command::support_bundle::Arguments),
-    /// Save the addresses of replicators under names, so that commands need no --address.
-    Context(command::context::Arguments),
-    /// Preview a migration from MirrorMaker 2 (dry run).
-    Migrate(command::migrate::Arguments),
-    /// Benchmark Strait against MirrorMaker 2, Apache Kafka and a minimal reference replicator.
-    Bench(command::bench::Arguments),
-    /// Print completions for a shell.
-    Completions(command::shell::CompletionsArguments),
-    /// Print Strait's man page, or write the man pages of all commands into a folder.
-    Man(command::shell::ManArguments),
+    /// Use Kafka clients, diagnostics, benchmarks and other tools.
+    #[command(subcommand)]
+    Tools(Tool),
+    // Each tool was released as a command of its own.
+    #[command(flatten)]
+    ReleasedTool(Tool),
+}
+
+fn program() -> clap::Command {
+    Arguments::command().mut_subcommands(|command| {
+        let is_tool = Tool::has_subcommand(command.get_name());
+        command.hide(is_tool)
+    })
 }
 
 fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+    let matches = shared_options::explain_once(program()).get_matches();
+    let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     if let Some(commit) = COMMIT {
         strait_http::set_commit(commit);
     }
@@ -153,30 +137,15 @@ fn main() -> ExitCode {
         Command::Init(arguments) => command::init::run(&arguments),
         Command::Check(arguments) => command::check::run(&arguments),
         Command::Replicate(arguments) => command::replicate::run(&arguments, log),
-        Command::Status(arguments) => command::status::run(&arguments),
-        Command::Move(arguments) => command::flow::move_clients::run(&arguments),
-        Command::LogLevel(arguments) => command::log_level::run(&arguments),
-        Command::SupportBundle(arguments) => command::support_bundle::run(&arguments),
+        Command::Status(arguments) => command::status::run(arguments),
+        Command::Move(arguments) => command::flow::move_clients::run(arguments),
         Command::Broker(arguments) => command::broker::run(&arguments),
-        Command::Cluster(arguments) => command::cluster::run(&arguments),
-        Command::Metadata(arguments) => command::metadata::run(&arguments),
-        Command::Bootstrap(arguments) => command::bootstrap::run(arguments),
-        Command::Flow(arguments) => command::flow::run(&arguments),
-        Command::Offsets(arguments) => command::offsets::run(&arguments),
-        Command::Topic(arguments) => command::topic::run(&arguments),
-        Command::Produce(arguments) => command::produce::run(&arguments),
-        Command::Consume(arguments) => command::consume::run(&arguments),
-        Command::Group(arguments) => command::group::run(&arguments),
-        Command::Worker(arguments) => command::worker::run(&arguments),
-        Command::Health(arguments) => command::health::run(&arguments),
+        Command::Flow(arguments) => command::flow::run(arguments),
+        Command::Failover(arguments) => command::flow::failover::run(arguments),
+        Command::Repair(arguments) => command::flow::repair::run(&arguments),
         Command::Config(arguments) => command::config::run(&arguments),
         Command::Audit(arguments) => command::audit::run(&arguments),
-        Command::Events(arguments) => command::events::run(&arguments),
-        Command::Context(arguments) => command::context::run(arguments),
-        Command::Migrate(arguments) => command::migrate::run(&arguments),
-        Command::Bench(arguments) => command::bench::run(arguments),
-        Command::Completions(arguments) => command::shell::completions(&arguments, Arguments::command()),
-        Command::Man(arguments) => command::shell::man(&arguments, Arguments::command()),
+        Command::Tools(tool) | Command::ReleasedTool(tool) => command::tools::run(tool, program),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

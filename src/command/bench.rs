@@ -1,4 +1,4 @@
-//! `strait bench`: measure Strait against MirrorMaker 2, a raw copier and Apache Kafka.
+//! `strait tools bench`: measure Strait against MirrorMaker 2, a raw copier and Apache Kafka.
 
 // The broker beside Apache Kafka.
 mod broker;
@@ -54,7 +54,7 @@ enum Action {
     /// Measure how long a restarted replicator takes to copy its first record.
     Start(steady::StartArguments),
     /// Run a minimal replicator that only forwards batches unchanged, as a reference for benchmarks. It runs until it is killed.
-    /// `strait bench replicate` starts it for you.
+    /// `strait tools bench replicate` starts it for you.
     #[command(hide = true)]
     Floor(FloorArguments),
 }

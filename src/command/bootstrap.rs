@@ -1,4 +1,4 @@
-//! `strait bootstrap`: one bootstrap address for clients, which are sent to the cluster that is active.
+//! `strait tools bootstrap`: one bootstrap address for clients, which are sent to the cluster that is active.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! `strait check`: tests a configuration against its clusters.
 
 use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use strait_replicator::check::{CheckOptions, Level, Report, check_configuration};
@@ -16,7 +16,9 @@ const TOPICS_SHOWN: usize = 20;
 const COLUMNS: Columns = Columns::few(&["level", "subject", "check", "found", "fix"]);
 
 #[derive(clap::Args)]
-#[command(after_help = "The check writes nothing. Its exit code is 3 if it finds a failure.")]
+#[command(
+    after_help = "The check writes nothing, except a scratch topic for flows with offsets = \"same\". Its exit code is 3 if it finds a failure."
+)]
 pub(crate) struct Arguments {
     /// Strait configuration file to check, in TOML or YAML.
     #[arg(default_value = "strait.toml")]
@@ -24,6 +26,9 @@ pub(crate) struct Arguments {
     /// Check this MirrorMaker 2 properties file instead of a Strait configuration file.
     #[arg(long, value_name = "FILE", conflicts_with = "file")]
     mm2: Option<PathBuf>,
+    /// Only list the errors in the file, without connecting to its clusters. The exit code is 2 if there are any.
+    #[arg(long, conflicts_with_all = ["no_failover", "principal", "output"])]
+    offline: bool,
     /// Do not check the permissions that only a failover needs.
     #[arg(long)]
     no_failover: bool,
@@ -41,6 +46,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Some(path) => of_mirror_maker(path, &[])?,
         None => load::configuration(&arguments.file)?,
     };
+    if arguments.offline {
+        return print_valid(arguments.mm2.as_ref().unwrap_or(&arguments.file), &configuration);
+    }
     if let Some((alias, _)) =
         arguments.principal.iter().find(|(alias, _)| !configuration.clusters.contains_key(alias))
     {
@@ -54,6 +62,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     options.skips_failover = arguments.no_failover;
     options.principals = arguments.principal.iter().cloned().collect();
     check_and_print(&configuration, &options, arguments.output)
+}
+
+pub(super) fn print_valid(file: &Path, configuration: &Configuration) -> Result<(), Failure> {
+    let (clusters, flows) = (configuration.clusters.len(), configuration.flows.len());
+    Ok(output::print_line(&format!("{}: valid; clusters: {clusters}, flows: {flows}", file.display()))?)
 }
 
 pub(super) fn check_and_print(
@@ -79,6 +92,9 @@ pub(super) fn check_and_print(
                 });
                 print(format, &COLUMNS, rows.collect())?;
             }
+        }
+        if options.skips_failover {
+            output::tell("the permissions for a failover were not tested, because of --no-failover");
         }
         let counts =
             format!("failures: {}, warnings: {}", report.count(Level::Failure), report.count(Level::Warning));

@@ -1,4 +1,4 @@
-//! `strait cluster`: a broker of Strait in an Apache Kafka cluster.
+//! `strait tools cluster`: a broker of Strait in an Apache Kafka cluster.
 
 use std::path::{Path, PathBuf};
 
@@ -34,7 +34,7 @@ enum Command {
         #[arg(short, long, value_enum, default_value_t = Output::Table)]
         output: Output,
     },
-    /// Export the metadata of a stopped standalone Strait broker, so that `strait metadata restore` can load it into Kafka
+    /// Export the metadata of a stopped standalone Strait broker, so that `strait tools metadata restore` can load it into Kafka
     /// controllers. After the export, that broker can be started only with --join.
     #[command(
         mut_arg("data", |data| data.help("The node's data folder")),
@@ -61,7 +61,7 @@ fn export(broker: &broker::Arguments, to: &Path) -> Result<(), Failure> {
     let cluster_id =
         backup::export(broker::settings(broker)?, &Backup { path: to.to_owned(), passphrase: None })?;
     output::print_line(&format!("exported cluster {cluster_id} to {}", to.display()))?;
-    output::tell("next: `strait metadata restore` for each controller, then `strait broker --join`");
+    output::tell("next: `strait tools metadata restore` for each controller, then `strait broker --join`");
     Ok(())
 }
 

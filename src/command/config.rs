@@ -27,59 +27,57 @@ pub(crate) struct Arguments {
 #[derive(Subcommand)]
 enum Action {
     /// Print a template of the configuration file, with a comment on every key.
+    #[command(hide = true)]
     Template,
     /// List all errors in a configuration file, without connecting to its clusters. The exit code is 2 if there are any.
+    #[command(hide = true)]
     Validate {
         /// Configuration file to validate, in TOML or YAML.
         file: PathBuf,
     },
-    /// Convert a MirrorMaker 2 configuration into a Strait configuration. It can be a properties file, Kafka Connect's JSON or
-    /// Strimzi's YAML. If the connectors are in separate files, name all of the files.
+    /// Show the configuration of a running replicator, and where each value comes from. Secrets are hidden.
+    Show(ShowArguments),
+    /// Show what reloading the configuration file would change, and which of its values are overridden.
+    Plan(PlanArguments),
+    /// Make a running replicator read its configuration file again and apply the differences.
+    Reload(ReloadArguments),
+    /// List the settings that were changed through the REST API or the CLI and now override the configuration file.
+    #[command(hide = true)]
+    Drift(drift::DriftArguments),
+    /// Print the running flows or the configuration file as TOML, with the changes made through the REST API or the CLI.
+    Export(export::ExportArguments),
+    /// Discard the changes that were made through the REST API or the CLI, so that the configuration file applies again.
+    Reset(drift::ResetArguments),
+    /// Convert a MirrorMaker 2 configuration: a properties file, Kafka Connect's JSON or Strimzi's YAML.
     Import {
-        /// MirrorMaker 2's configuration files to convert.
+        /// MirrorMaker 2's configuration files to convert. If the connectors are in separate files, name all of them.
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
         /// File to write, which must not exist yet. Default: standard output.
         #[arg(long)]
         output: Option<PathBuf>,
     },
-    /// Explain a configuration key or section: its type, default and allowed values, with an example. Without a key, list all
-    /// keys in Markdown.
+    /// Explain a configuration key or section, list all keys, or print a template of the file.
     Explain {
         /// The configuration key or section to explain, such as limits.memory_bytes.
         key: Option<String>,
+        /// Print a template of the configuration file, with a comment on every key.
+        #[arg(long, conflicts_with = "key")]
+        template: bool,
     },
-    /// Show the configuration of a running replicator, and where each value comes from. Secrets are hidden.
-    Show(ShowArguments),
-    /// Show what reloading the configuration file would change, and which of the file's values are overridden by changes made
-    /// through the REST API or the CLI.
-    Plan(PlanArguments),
-    /// Make a running replicator read its configuration file again and apply the differences.
-    Reload(ReloadArguments),
-    /// List the settings that were changed through the REST API or the CLI and now override the configuration file.
-    Drift(drift::DriftArguments),
-    /// Print the current settings of the running flows as TOML, including changes made through the REST API or the CLI. If you
-    /// name the configuration file, print that file with these changes merged in.
-    Export(export::ExportArguments),
-    /// Discard the changes that were made through the REST API or the CLI, so that the configuration file applies again.
-    Reset(drift::ResetArguments),
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
-        Action::Template => output::print(&keys::template())?,
-        Action::Validate { file } => {
-            let configuration = load::configuration(file)?;
-            let (clusters, flows) = (configuration.clusters.len(), configuration.flows.len());
-            output::print_line(&format!("{}: valid; clusters: {clusters}, flows: {flows}", file.display()))?;
-        }
+        Action::Template | Action::Explain { template: true, .. } => output::print(&keys::template())?,
+        Action::Validate { file } => super::check::print_valid(file, &load::configuration(file)?)?,
         Action::Import { files, output } => import_files(files, output.as_deref())?,
-        Action::Explain { key: Some(key) } => explain(key)?,
-        Action::Explain { key: None } => output::print(&keys::table())?,
+        Action::Explain { key: Some(key), .. } => explain(key)?,
+        Action::Explain { key: None, .. } => output::print(&keys::table())?,
         Action::Show(arguments) => running::show(arguments)?,
         Action::Plan(arguments) => running::plan(arguments)?,
         Action::Reload(arguments) => running::reload(arguments)?,
-        Action::Drift(arguments) => drift::show(arguments)?,
+        Action::Drift(arguments) => drift::show(&arguments.daemon, arguments.output, arguments.check)?,
         Action::Export(arguments) => export::run(arguments)?,
         Action::Reset(arguments) => drift::reset(arguments)?,
     }

@@ -1,4 +1,4 @@
-//! `strait consume`: records on standard output.
+//! `strait tools consume`: records on standard output.
 
 // How a record is printed.
 mod format;

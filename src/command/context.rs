@@ -1,4 +1,4 @@
-//! `strait context`: replicators by name, so that commands need no address.
+//! `strait tools context`: replicators by name, so that commands need no address.
 
 use std::path::PathBuf;
 
@@ -41,7 +41,7 @@ enum Action {
     },
     /// Choose the current context: the saved replicator that commands connect to unless you give --address or --context.
     Use {
-        /// Name of the context, as `strait context list` shows it.
+        /// Name of the context, as `strait tools context list` shows it.
         #[arg(required_unless_present = "none")]
         name: Option<String>,
         /// Unset the current context, so that commands no longer use a saved replicator address by default.
@@ -56,7 +56,7 @@ enum Action {
     },
     /// Remove a context (a saved replicator address).
     Remove {
-        /// Name of the context, as `strait context list` shows it.
+        /// Name of the context, as `strait tools context list` shows it.
         name: String,
     },
 }
@@ -91,7 +91,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
             contexts.find(&name)?;
             contexts::remove(&name)?;
             if contexts.current == Some(name) {
-                output::tell("no current context is set; choose one with `strait context use NAME`");
+                output::tell("no current context is set; choose one with `strait tools context use NAME`");
             }
             Ok(())
         }
@@ -111,7 +111,7 @@ fn list(output: Output) -> Result<(), Failure> {
     }
     if let Some(name) = contexts.current.as_ref().filter(|name| !contexts.contexts.contains_key(*name)) {
         output::tell(&format!(
-            "warning: the current context {name:?} does not exist; choose one with `strait context use NAME`"
+            "warning: the current context {name:?} does not exist; choose one with `strait tools context use NAME`"
         ));
     }
     print(output, &COLUMNS, rows)

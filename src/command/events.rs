@@ -1,4 +1,4 @@
-//! `strait events`: what a running replicator tells while it happens.
+//! `strait tools events`: what a running replicator tells while it happens.
 
 use clap::ValueEnum;
 use serde_json::{Value, json};

@@ -4,30 +4,42 @@
 mod change;
 // A flow that is changed.
 mod changed;
+// The argument FLOW.
+pub(super) mod choice;
+// A topic that is changed.
+mod chosen_topic;
 // Until a change has taken effect.
 mod effect;
-// Moving clients to the other side.
-mod failover;
+// `strait failover`.
+pub(crate) mod failover;
 // Some of a flow's partitions.
 mod filter;
-// The subcommands in groups.
-mod help;
 // How fast a flow may read.
 mod limit;
 // `strait move`.
 pub(crate) mod move_clients;
+// Moving clients to the other side.
+mod operation;
 // Whether it can fail over.
 mod readiness;
 // Remote topics deleted and copied again.
 mod remote_topics;
+// `strait repair`.
+pub(crate) mod repair;
+// The sections of `strait status`.
+pub(super) mod section;
 // `KEY=VALUE`.
 mod settings;
 // What is shown.
 mod show;
 // Single topics of a flow.
 mod topic;
+// The settings of one topic.
+mod topic_settings;
 // Topics that are copied, and those that are not.
 mod topics;
+// `strait flow update`.
+mod update;
 // Both sides compared.
 mod verify;
 // Until the copy has caught up.
@@ -39,14 +51,20 @@ use super::daemon::DaemonArguments;
 use super::kafka::Output;
 use crate::Failure;
 
+/// The options that `strait flow`, `failover` and `repair` pass to all their subcommands.
 #[derive(clap::Args)]
-#[command(help_template = help::template::<Action>())]
-pub(crate) struct Arguments {
+struct Shared {
     #[command(flatten)]
     daemon: DaemonArguments,
     /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, global = true, value_enum, default_value_t = Output::Table)]
     output: Output,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    shared: Shared,
     #[command(subcommand)]
     action: Action,
 }
@@ -54,32 +72,34 @@ pub(crate) struct Arguments {
 #[derive(Subcommand)]
 enum Action {
     #[command(flatten)]
-    Show(show::Action),
-    #[command(flatten)]
     Change(change::Action),
-    #[command(flatten)]
-    Failover(failover::Action),
-    /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exits with 3 if the flow is not
-    /// ready.
-    Readiness(readiness::Arguments),
-    /// Control single topics of a flow: add, remove, pause, resume or recopy a topic, reset its position, skip records, or delete
-    /// copies of deleted topics.
-    Topic(topic::Arguments),
-    /// Compare the source and the target of a running flow record by record.
-    Verify(verify::VerifyArguments),
     /// Wait until a flow has copied all records that are now at the source, and show the progress and the time left.
     Wait(wait::Arguments),
+    /// Compare the source and the target of a running flow record by record.
+    Verify(verify::VerifyArguments),
+    // The rest are released names of what `status`, `move`, `failover` and `repair` do.
+    #[command(flatten)]
+    Show(show::Action),
+    #[command(flatten)]
+    Operation(operation::Action),
+    /// Show whether a flow can fail over now, how to fix failed checks, and what would be lost. Exits with 3 if the flow is not
+    /// ready.
+    #[command(hide = true)]
+    Readiness(readiness::Arguments),
+    /// Control single topics of a flow.
+    #[command(hide = true, subcommand)]
+    Topic(topic::Action),
 }
 
-pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let (daemon, output) = (&arguments.daemon, arguments.output);
-    match &arguments.action {
-        Action::Show(action) => show::run(daemon, output, action),
+pub(crate) fn run(Arguments { shared, action }: Arguments) -> Result<(), Failure> {
+    let (daemon, output) = (&shared.daemon, shared.output);
+    match action {
         Action::Change(action) => change::run(daemon, output, action),
-        Action::Failover(action) => failover::run(daemon, output, action),
-        Action::Readiness(arguments) => readiness::run(daemon, output, arguments),
-        Action::Topic(arguments) => topic::run(daemon, output, arguments),
-        Action::Verify(arguments) => verify::run(daemon, output, arguments),
-        Action::Wait(arguments) => wait::run(daemon, arguments),
+        Action::Wait(arguments) => wait::run(daemon, output, &arguments),
+        Action::Verify(arguments) => verify::run(daemon, output, &arguments),
+        Action::Show(action) => show::run(daemon, output, &action),
+        Action::Operation(action) => operation::run(daemon, output, action),
+        Action::Readiness(arguments) => readiness::run(daemon, output, &arguments),
+        Action::Topic(action) => topic::run(daemon, output, &action),
     }
 }

@@ -1,4 +1,4 @@
-//! `strait health`: whether a replicator or broker works, for health checks of containers that have no curl.
+//! `strait tools health`: whether a replicator or broker works, for health checks of containers that have no curl.
 
 use super::daemon::DaemonArguments;
 use crate::{Failure, output};

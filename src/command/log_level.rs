@@ -1,4 +1,4 @@
-//! `strait log-level`: shows the log level of a running replicator, or changes it for a while.
+//! `strait tools log-level`: shows the log level of a running replicator, or changes it for a while.
 
 use std::time::Duration;
 

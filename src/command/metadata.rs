@@ -1,4 +1,4 @@
-//! `strait metadata`: backups of the metadata of an Apache Kafka 4.x cluster.
+//! `strait tools metadata`: backups of the metadata of an Apache Kafka 4.x cluster.
 
 use std::path::{Path, PathBuf};
 use std::pin::pin;

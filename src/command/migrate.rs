@@ -1,4 +1,4 @@
-//! `strait migrate mm2`: what taking over from MirrorMaker 2 would do.
+//! `strait tools migrate mm2`: what taking over from MirrorMaker 2 would do.
 
 use std::path::PathBuf;
 

@@ -34,5 +34,6 @@ mod systemd;
 pub(crate) mod shell;
 pub(crate) mod status;
 pub(crate) mod support_bundle;
+pub(crate) mod tools;
 pub(crate) mod topic;
 pub(crate) mod worker;

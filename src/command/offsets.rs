@@ -1,4 +1,4 @@
-//! `strait offsets`: offsets of one side of a flow as offsets of the other, by a running replicator.
+//! `strait tools offsets`: offsets of one side of a flow as offsets of the other, by a running replicator.
 
 use clap::Subcommand;
 use serde_json::{Map, Value, json};

@@ -1,4 +1,4 @@
-//! `strait produce`: each line of standard input becomes a record.
+//! `strait tools produce`: each line of standard input becomes a record.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead};

@@ -20,7 +20,7 @@ pub(crate) const STACK_BYTES: usize = 16 << 20;
 
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Strait's configuration file, in TOML or YAML. `strait config template` prints an example.
+    /// Strait's configuration file, in TOML or YAML. `strait config explain --template` prints an example.
     #[arg(long, required_unless_present = "mm2")]
     config: Option<PathBuf>,
     /// Run from this MirrorMaker 2 properties file, instead of a Strait configuration file (`--config`).

@@ -1,4 +1,4 @@
-//! `strait completions` and `strait man`: what shells and `man` know of the commands.
+//! `strait tools completions` and `strait tools man`: what shells and `man` know of the commands.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! `strait support-bundle`: everything that a running replicator can say about itself, in one JSON file.
+//! `strait tools support-bundle`: everything that a running replicator can say about itself, in one JSON file.
 //!
 //! The bundle consists of REST responses alone. These hide secrets and contain no records, so the bundle needs no filter of its own.
 

@@ -1,4 +1,4 @@
-//! `strait worker`: the daemons that share flows, by one of them that runs.
+//! `strait tools worker`: the daemons that share flows, by one of them that runs.
 
 use clap::Subcommand;
 use serde_json::json;

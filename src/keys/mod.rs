@@ -11,7 +11,7 @@ mod reference;
 mod remaining;
 // What `strait config explain` prints without a key.
 mod table;
-// `strait config template` and docs/strait.toml.
+// `strait config explain --template` and docs/strait.toml.
 mod template;
 
 use serde_json::Value;

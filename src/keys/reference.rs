@@ -24,8 +24,8 @@ target = "west"
 
 | command | what it does |
 |---|---|
-| `strait config template` | prints a file with every key ([strait.toml](strait.toml)) |
-| `strait config validate FILE` | lists all errors of a file; exit code 2 if there are any |
+| `strait config explain --template` | prints a file with every key ([strait.toml](strait.toml)) |
+| `strait check --offline FILE` | lists all errors of a file; exit code 2 if there are any |
 | `strait config explain KEY` | explains a key |
 | `strait config import FILE` | converts a configuration of MirrorMaker 2 ([migration.md](migration.md)) |
 

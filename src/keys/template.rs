@@ -1,4 +1,4 @@
-//! `strait config template` and docs/strait.toml: a configuration to start from, with every key.
+//! `strait config explain --template` and docs/strait.toml: a configuration to start from, with every key.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,4 @@
-//! `strait bench broker`: arguments in, tables or JSON out.
+//! `strait tools bench broker`: arguments in, tables or JSON out.
 
 use std::path::PathBuf;
 

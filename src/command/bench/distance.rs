@@ -1,4 +1,4 @@
-//! `strait bench distance`: arguments in, table or JSON out.
+//! `strait tools bench distance`: arguments in, table or JSON out.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `strait bench groups`: arguments in, table or JSON out.
+//! `strait tools bench groups`: arguments in, table or JSON out.
 
 use std::time::Duration;
 

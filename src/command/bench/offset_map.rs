@@ -1,4 +1,4 @@
-//! `strait bench offset-map`: arguments in, figures beside their bars out.
+//! `strait tools bench offset-map`: arguments in, figures beside their bars out.
 
 use clap::ValueEnum;
 use comfy_table::Table;

@@ -1,4 +1,4 @@
-//! `strait bench production`: arguments in, table or JSON out.
+//! `strait tools bench production`: arguments in, table or JSON out.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `strait bench replicate`: arguments in, table or JSON out.
+//! `strait tools bench replicate`: arguments in, table or JSON out.
 
 use std::time::{Duration, SystemTime};
 

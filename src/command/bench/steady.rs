@@ -1,4 +1,4 @@
-//! `strait bench latency`, `idle` and `start`: arguments in, table or JSON out.
+//! `strait tools bench latency`, `idle` and `start`: arguments in, table or JSON out.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `strait config drift` and `strait config reset`: the changes by REST that override the configuration file.
+//! The overrides of the configuration file, which are changes by REST: listing them, and `strait config reset`.
 
 use serde_json::{Value, json};
 use strait_replicator::drift::Drift;
@@ -13,12 +13,12 @@ use crate::{Cause, Failure, output};
 pub(super) struct DriftArguments {
     /// Exit with code 8 if any change made through the REST API or the CLI overrides the configuration file.
     #[arg(long)]
-    check: bool,
+    pub(super) check: bool,
     #[command(flatten)]
-    daemon: DaemonArguments,
+    pub(super) daemon: DaemonArguments,
     /// Output format. `wide` is a table with all columns, and `jsonl` prints one JSON object per line.
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
-    output: Output,
+    pub(super) output: Output,
 }
 
 #[derive(clap::Args)]
@@ -55,9 +55,9 @@ pub(super) fn read(daemon: &DaemonArguments) -> Result<Drift, Failure> {
     Ok(drift)
 }
 
-pub(super) fn show(arguments: &DriftArguments) -> Result<(), Failure> {
-    let drift = read(&arguments.daemon)?;
-    daemon::show(arguments.output, &json!(drift), "overrides", &COLUMNS)?;
+pub(super) fn show(daemon: &DaemonArguments, format: Output, check: bool) -> Result<(), Failure> {
+    let drift = read(daemon)?;
+    daemon::show(format, &json!(drift), "overrides", &COLUMNS)?;
     if drift.overrides.is_empty() {
         return Ok(());
     }
@@ -70,7 +70,7 @@ pub(super) fn show(arguments: &DriftArguments) -> Result<(), Failure> {
              they are. A reset is refused while a flow is failed over.",
         );
     }
-    match arguments.check {
+    match check {
         true => Err(Failure::known(
             Cause::Differs,
             "changes made through the REST API or the CLI override the configuration file".to_owned(),

@@ -27,6 +27,12 @@ pub(super) struct ShowArguments {
     /// Show only values that differ from the default.
     #[arg(long)]
     changed: bool,
+    /// List the changes made through the REST API or the CLI that override the configuration file.
+    #[arg(long, conflicts_with_all = ["key", "changed"])]
+    overrides: bool,
+    /// With --overrides: exit with code 8 if there are any.
+    #[arg(long, requires = "overrides", conflicts_with_all = ["key", "changed"])]
+    check: bool,
     #[command(flatten)]
     asked: Asked,
 }
@@ -54,6 +60,9 @@ pub(super) struct ReloadArguments {
 
 pub(super) fn show(arguments: &ShowArguments) -> Result<(), Failure> {
     let Asked { daemon, output } = &arguments.asked;
+    if arguments.overrides {
+        return super::drift::show(daemon, *output, arguments.check);
+    }
     let answer = daemon.call(&Request::get(&["v1", "config"]))?;
     show_values(*output, answer, arguments.changed, &arguments.key)
 }

@@ -14,7 +14,7 @@ pub(super) fn config(
 ) -> Result<ConsumerConfig, Failure> {
     if arguments.group.is_some() && arguments.from.is_some_and(|from| !from.is_policy()) {
         let message =
-            "error: --from must be beginning or end with --group; `strait group reset` moves a group";
+            "error: --from must be beginning or end with --group; `strait tools group reset` moves a group";
         return Err(Failure::WrongInput(message.to_owned()));
     }
     // Looking at records changes nothing for anybody.

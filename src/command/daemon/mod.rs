@@ -20,6 +20,7 @@ mod wait;
 mod watch;
 
 use serde_json::Value;
+use strait_health::Health;
 
 use super::kafka::{Columns, Output, print, print_answer};
 use crate::{Failure, output};
@@ -43,14 +44,34 @@ pub(super) struct DaemonArguments {
     /// Address of the replicator's HTTP server.
     #[arg(long, global = true, env = "STRAIT_ADDRESS", default_value = "http://127.0.0.1:8080")]
     address: String,
-    /// Use the replicator that `strait context add` saved under this name, instead of --address.
+    /// Use the replicator that `strait tools context add` saved under this name, instead of --address.
     #[arg(long, global = true, env = "STRAIT_CONTEXT", value_name = "NAME")]
     context: Option<String>,
     #[command(flatten)]
     credentials: Credentials,
+    #[arg(skip)]
+    keeps_causes: bool,
 }
 
 impl DaemonArguments {
+    /// Gives every failure its own exit code. Released commands that only read exit with 1 instead.
+    pub(super) fn keep_causes(&mut self) {
+        self.keeps_causes = true;
+    }
+
+    fn failed_read(&self, failure: Failure) -> Failure {
+        if self.keeps_causes { failure } else { failure.without_cause() }
+    }
+
+    pub(super) fn health(&self) -> Result<Health, Failure> {
+        let answer = self.call(&Request::get(&["v1", "health"]))?.body;
+        serde_json::from_value(answer).map_err(|error| {
+            Failure::Failed(anyhow::anyhow!(
+                "failed to read the replicator's health; use the same version of `strait`: {error}"
+            ))
+        })
+    }
+
     fn server(&self) -> Result<Server, Failure> {
         match self.given.context(&self.address, self.context.as_deref())? {
             Some(context) => {
@@ -64,13 +85,13 @@ impl DaemonArguments {
     /// Reads what the replicator has in memory. Names stand in the path as they are.
     pub(super) fn read(&self, path: &[&str]) -> Result<Value, Failure> {
         let answer = self.server()?.ask(&Request::get(path), http::KNOWN_WITHIN);
-        answer.map(|answer| answer.body).map_err(Failure::without_cause)
+        answer.map(|answer| answer.body).map_err(|failure| self.failed_read(failure))
     }
 
     /// Reads what is plain text.
     pub(super) fn read_text(&self, path: &[&str]) -> Result<String, Failure> {
         let answer = self.server()?.ask_text(&Request::get(path), http::KNOWN_WITHIN);
-        answer.map_err(Failure::without_cause)
+        answer.map_err(|failure| self.failed_read(failure))
     }
 
     /// Asks what the replicator has to ask clusters for, which may take long; so it is seen before whether it answers.
@@ -79,7 +100,7 @@ impl DaemonArguments {
         let method = if question.is_some() { "POST" } else { "GET" };
         let request = Request { method, body: question, ..Request::get(path) };
         let answer = self.server()?.ask(&request, http::ASKED_WITHIN);
-        answer.map(|answer| answer.body).map_err(Failure::without_cause)
+        answer.map(|answer| answer.body).map_err(|failure| self.failed_read(failure))
     }
 
     /// Gives each line of an answer that does not end.

@@ -23,7 +23,7 @@ pub(super) fn failure(status: u16, message: String, problem: &Value) -> Failure 
     }
 }
 
-/// Each wrong value of a configuration, as `strait config validate` shows it.
+/// Each wrong value of a configuration, as `strait check --offline` shows it.
 fn wrong_values(problem: &Value) -> String {
     let mut lines = String::new();
     for wrong in problem["problems"].as_array().into_iter().flatten() {

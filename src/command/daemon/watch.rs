@@ -9,7 +9,7 @@ const SHORTEST: Duration = Duration::from_millis(100);
 /// Takes away what a terminal shows.
 const CLEAR: &str = "\x1b[H\x1b[2J";
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone, Copy)]
 pub(in crate::command) struct WatchArguments {
     /// Refresh the output at this interval, 2s by default, until Ctrl-C.
     #[arg(long, value_name = "INTERVAL", num_args = 0..=1, require_equals = true, default_missing_value = "2s",

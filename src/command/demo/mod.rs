@@ -108,7 +108,7 @@ fn head(processes: &Processes, folder: &Folder) -> String {
          west   {west}   another one\n\
          strait {http}   copies topics and groups from east to west\n\
          data in {data}\n\
-         try `strait flow list --address {http}`\n\
+         try `strait status --address {http}`\n\
          and `strait demo kill east{option}`\n"
     )
 }

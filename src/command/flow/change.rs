@@ -6,9 +6,12 @@ use clap::Subcommand;
 use serde_json::{Map, Value, json};
 
 use super::changed::Changed;
+use super::choice::require_flow;
+use super::chosen_topic::Partitions;
 use super::effect::Effect;
 use super::limit::{self, LimitArguments};
-use super::settings::{Setting, body, key, setting};
+use super::settings::{Setting, body, setting, wrong_setting};
+use super::update;
 use crate::Failure;
 use crate::command::daemon::{DaemonArguments, Request, change_rows, flow, show_values};
 use crate::command::kafka::{Output, time};
@@ -16,6 +19,7 @@ use crate::command::kafka::{Output, time};
 #[derive(Subcommand)]
 pub(super) enum Action {
     /// Show the settings of a flow, and where each value comes from.
+    #[command(hide = true)]
     Config {
         /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
         #[arg(value_parser = flow)]
@@ -25,6 +29,7 @@ pub(super) enum Action {
         changed: bool,
     },
     /// Create a replication flow between two clusters that are defined in the configuration file.
+    #[command(mut_args(require_flow))]
     Create {
         #[command(flatten)]
         of: Changed,
@@ -32,47 +37,38 @@ pub(super) enum Action {
         #[arg(value_name = "KEY=VALUE", value_parser = setting)]
         settings: Vec<Setting>,
     },
-    /// Change settings of a flow while it runs.
-    #[command(
-        after_help = "Write lists and tables as in TOML, for example:\n  strait flow update east--west 'topic_settings=[{ topics = [\"audit.*\"], on_refused = \"skip\" }]'"
-    )]
-    Update {
-        #[command(flatten)]
-        of: Changed,
-        /// Flow settings to change, as KEY=VALUE with the keys of the configuration file, such as rate_limit_bytes=1048576
-        #[arg(value_name = "KEY=VALUE", value_parser = setting, required_unless_present = "unset")]
-        settings: Vec<Setting>,
-        /// Return this setting to its value in the configuration file; can be repeated.
-        #[arg(long, value_name = "KEY", value_parser = key)]
-        unset: Vec<&'static str>,
-        /// Apply the change only if nobody has changed the flow since `strait flow config` showed this ETag.
-        #[arg(long, value_name = "ETAG")]
-        if_match: Option<String>,
-    },
+    /// Change the settings, the topics or the rate limit of a running flow, or the settings of one topic.
+    Update(update::Arguments),
     /// Limit how many bytes per second a flow reads from the source. If you give no limit, show the current limits.
+    #[command(hide = true)]
     Limit(LimitArguments),
-    /// Pause a flow, so that it neither reads nor writes. If you give a duration or an end time, the flow resumes automatically.
+    /// Pause a flow or one of its topics. With --for or --until, the flow resumes automatically.
     Pause {
         #[command(flatten)]
         of: Changed,
+        #[command(flatten)]
+        part: Part,
         /// Resume the flow automatically after this long, such as 2h. Lag alerts are suppressed until then.
-        #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
+        #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration, conflicts_with_all = ["topic", "partitions"])]
         duration: Option<Duration>,
         /// Resume the flow automatically at this time, such as 2026-01-31T08:00:00Z.
-        #[arg(long, value_name = "TIME", value_parser = time, conflicts_with = "duration")]
+        #[arg(long, value_name = "TIME", value_parser = time, conflicts_with_all = ["duration", "topic", "partitions"])]
         until: Option<i64>,
     },
-    /// Resume a paused flow.
+    /// Resume a paused flow or topic.
     Resume {
         #[command(flatten)]
         of: Changed,
+        #[command(flatten)]
+        part: Part,
         /// Also resume a flow whose clients have moved to its target. This can write old records behind newer ones there.
-        #[arg(long)]
+        #[arg(long, conflicts_with_all = ["topic", "partitions"])]
         force: bool,
     },
     /// Restart a flow, which resumes where it stopped.
     Restart(Changed),
     /// Delete a flow. The topics that it has copied to the target are kept.
+    #[command(mut_args(require_flow))]
     Delete {
         #[command(flatten)]
         of: Changed,
@@ -82,31 +78,43 @@ pub(super) enum Action {
     },
 }
 
-pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> Result<(), Failure> {
+/// The part of a flow that is paused or resumed.
+#[derive(clap::Args)]
+#[command(mut_arg("partitions", |partitions| partitions.requires("topic")))]
+pub(super) struct Part {
+    /// Apply the command only to this source topic.
+    #[arg(long)]
+    topic: Option<String>,
+    #[command(flatten)]
+    only: Partitions,
+}
+
+pub(super) fn run(daemon: &DaemonArguments, output: Output, action: Action) -> Result<(), Failure> {
     match action {
         Action::Config { flow, changed } => {
-            let answer = daemon.call(&Request::get(&["v1", "flows", flow, "config"]))?;
-            show_values(output, answer, *changed, "")
+            let answer = daemon.call(&Request::get(&["v1", "flows", &flow, "config"]))?;
+            show_values(output, answer, changed, "")
         }
         Action::Create { of, settings } => {
-            let mut settings = flow_settings(settings, &[])?;
-            for (key, alias) in ends(&of.flow, &settings)? {
+            let mut settings = body(&settings, &[]).map_err(wrong_setting)?;
+            for (key, alias) in ends(of.flow.copying(daemon)?, &settings)? {
                 settings.insert(key.to_owned(), alias);
             }
             let request = Request { method: "POST", ..Request::get(&["v1", "flows"]) };
             of.apply(daemon, output, request, &Value::Object(settings), Effect::Settled)
         }
-        Action::Update { of, settings, unset, if_match } => {
-            let settings = Value::Object(flow_settings(settings, unset)?);
-            let path = ["v1", "flows", &of.flow];
-            let request = Request { method: "PATCH", if_match: if_match.as_deref(), ..Request::get(&path) };
-            of.apply(daemon, output, request, &settings, Effect::Settled)
+        Action::Update(arguments) => update::run(daemon, output, arguments),
+        Action::Limit(arguments) => limit::run(daemon, output, &arguments),
+        Action::Pause { of, part: Part { topic: Some(topic), only }, .. } => {
+            of.topic(daemon, topic)?.pause(daemon, output, &only, &of.wait)
         }
-        Action::Limit(arguments) => limit::run(daemon, output, arguments),
-        Action::Pause { of, duration, until } => {
+        Action::Resume { of, part: Part { topic: Some(topic), only }, .. } => {
+            of.topic(daemon, topic)?.resume(daemon, output, &only, &of.wait)
+        }
+        Action::Pause { of, duration, until, .. } => {
             let duration = duration.map(|duration| ("duration_ms", duration.as_millis().to_string()));
             let end = duration.or_else(|| until.map(|until| ("until_ms", until.to_string())));
-            let path = ["v1", "flows", &of.flow, "pause"];
+            let path = ["v1", "flows", of.flow.copying(daemon)?, "pause"];
             let query = end.iter().map(|(name, value)| (*name, value.as_str())).collect();
             of.apply(
                 daemon,
@@ -116,33 +124,31 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> 
                 Effect::Paused,
             )
         }
-        Action::Resume { of, force } => {
-            warn_if_inactive(daemon, &of.flow);
+        Action::Resume { of, force, .. } => {
+            let flow = of.flow.copying(daemon)?;
+            warn_if_inactive(daemon, flow);
             let (path, query) =
-                (["v1", "flows", &of.flow, "resume"], Vec::from_iter(force.then_some(("force", "true"))));
+                (["v1", "flows", flow, "resume"], Vec::from_iter(force.then_some(("force", "true"))));
             let request = Request { method: "POST", query, ..Request::get(&path) };
             of.apply(daemon, output, request, &json!({}), Effect::Running)
         }
         Action::Restart(of) => of.tell(daemon, output, "restart", Effect::Settled),
         Action::Delete { of, yes } => {
-            warn_if_inactive(daemon, &of.flow);
+            let flow = of.flow.copying(daemon)?;
+            warn_if_inactive(daemon, flow);
             crate::output::tell(
                 "Deleting a flow stops its copy. The topics and their records stay at both clusters.",
             );
-            let path = ["v1", "flows", &of.flow];
+            let path = ["v1", "flows", flow];
             let request = || Request { method: "DELETE", ..Request::get(&path) };
             let planned = || {
                 let change = of.change.call(daemon, request(), true)?;
                 Ok(change_rows(std::slice::from_ref(&change)))
             };
-            of.change.confirmed(*yes, &format!("delete flow {}", of.flow), &planned)?;
+            of.change.confirmed(yes, &format!("delete flow {flow}"), &planned)?;
             of.apply(daemon, output, request(), &Value::Null, Effect::Deleted)
         }
     }
-}
-
-fn flow_settings(settings: &[Setting], unset: &[&'static str]) -> Result<Map<String, Value>, Failure> {
-    body(settings, unset).map_err(|reason| Failure::WrongInput(format!("error: {reason}")))
 }
 
 /// Source and target by the flow's id. Where an alias has `--` in it, the settings must say them.

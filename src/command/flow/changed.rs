@@ -2,16 +2,17 @@
 
 use serde_json::{Value, json};
 
+use super::choice::FlowChoice;
+use super::chosen_topic::ChosenTopic;
 use super::effect::Effect;
 use crate::Failure;
-use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, flow, show_change};
+use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, show_change};
 use crate::command::kafka::Output;
 
 #[derive(clap::Args)]
 pub(super) struct Changed {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    pub(super) flow: String,
+    #[command(flatten)]
+    pub(super) flow: FlowChoice,
     #[command(flatten)]
     pub(super) change: ChangeArguments,
     #[command(flatten)]
@@ -19,6 +20,10 @@ pub(super) struct Changed {
 }
 
 impl Changed {
+    pub(super) fn topic(&self, daemon: &DaemonArguments, topic: String) -> Result<ChosenTopic<'_>, Failure> {
+        Ok(ChosenTopic { flow: self.flow.copying(daemon)?.to_owned(), topic, change: &self.change })
+    }
+
     /// Does what the flow has a route for.
     pub(super) fn tell(
         &self,
@@ -27,7 +32,7 @@ impl Changed {
         verb: &str,
         effect: Effect,
     ) -> Result<(), Failure> {
-        let path = ["v1", "flows", &self.flow, verb];
+        let path = ["v1", "flows", self.flow.copying(daemon)?, verb];
         let request = Request { method: "POST", ..Request::get(&path) };
         self.apply(daemon, output, request, &json!({}), effect)
     }
@@ -44,6 +49,6 @@ impl Changed {
         let request = Request { body: Some(body).filter(|body| !body.is_null()), ..request };
         let change = self.change.call(daemon, request, false)?;
         show_change(output, &change, std::slice::from_ref(&change))?;
-        effect.wait(daemon, &self.wait, &self.flow)
+        effect.wait(daemon, &self.wait, self.flow.copying(daemon)?)
     }
 }

@@ -1,496 +1,57 @@
-//! `strait flow promote`, `failover`, `reverse`, `failback`, and what became of them.
-
-use std::time::{Duration, Instant};
+//! `strait failover`: drills, and the control of the operations that `strait move` runs.
 
 use clap::Subcommand;
-use serde_json::{Value, json};
 
-use crate::command::daemon::{
-    ChangeArguments, DaemonArguments, Request, WatchArguments, flow, rows_of, show,
-};
-use crate::command::kafka::{Columns, Output, print, print_answer};
-use crate::{Cause, Failure, output};
+use super::Shared;
+use super::choice::FlowChoice;
+use super::operation::{self, Begun, DrillArguments, Moved, Told};
+use crate::Failure;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Between two lines about what an operation waits for: their figures change all the time.
-const WAITS_INTERVAL: Duration = Duration::from_secs(3);
-const STEP_COLUMNS: Columns = Columns {
-    all: &["step", "started_at_ms", "ended_at_ms", "found", "has_changed", "is_undone"],
-    table: &["step", "found"],
-};
-pub(super) const TOPIC_COLUMNS: Columns = Columns::few(&["source", "target"]);
+#[derive(clap::Args)]
+#[command(after_help = "To move clients, whether or not their cluster answers, use `strait move`.")]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    shared: Shared,
+    #[command(subcommand)]
+    action: Action,
+}
 
 #[derive(Subcommand)]
-pub(super) enum Action {
-    /// Do a planned switchover: move clients to the target cluster without losing records. The source must be up. Exits with code
-    /// 3 if the result is not `passed`.
-    Promote(Moved),
-    /// Fail over to the target cluster when the source is down. Records that have not been copied yet will be missing on the
-    /// target. This replaces any promote, reverse or failback in progress.
-    Failover(Moved),
-    /// After a failover, start replicating from the original target back to the recovered original source. If the original
-    /// source has lost records, Strait restores them from the original target.
-    Reverse(Begun),
-    /// Move clients back to the source cluster after a promote or failover.
-    Failback {
-        #[command(flatten)]
-        moved: Moved,
-        /// What to do with records that the source accepted before the failover and Strait had not yet copied.
-        #[arg(long, value_parser = ["drop", "export", "replay"])]
-        unsent: Option<String>,
-    },
-    /// Show the latest promote, failover, reverse or failback of a flow, with its steps.
-    Operation {
-        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-        #[arg(value_parser = flow)]
-        flow: String,
-        #[command(flatten)]
-        watch: WatchArguments,
-    },
-    /// Approve a promote, failover, reverse or failback that somebody else has requested.
+enum Action {
+    /// Run a drill and show its report. By default, no client notices it. Exits with 3 if the drill fails.
+    Drill(DrillArguments),
+    /// Approve a move that somebody else has requested.
     Approve(Told),
-    /// Abort a running promote, failover, reverse or failback, and roll it back. This is possible only before the step that lets
-    /// clients move to the other cluster.
+    /// Abort a move and roll it back. This is possible until it has opened the other cluster to clients.
     Abort(Told),
-    /// Show the report of a promote, failover, reverse or failback. Use -o json for all details.
+    /// Show the report of a move or a drill. Use -o json for all details.
     Report {
-        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-        #[arg(value_parser = flow)]
-        flow: String,
-        /// Id of the promote, failover, reverse or failback.
-        #[arg(default_value = "latest")]
-        id: String,
-    },
-    /// Rehearse a failover without affecting any client, and show the report. Exits with 3 if the rehearsal fails.
-    Rehearse(Told),
-    /// Run a failover drill and show its report. Exits with 3 if the drill fails.
-    RunDrill(DrillArguments),
-    /// Show the report of a failover drill.
-    Drill {
-        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-        #[arg(value_parser = flow)]
-        flow: String,
-        /// Id of the failover drill.
-        #[arg(default_value = "latest")]
-        id: String,
-    },
-    /// Show which of a flow's two clusters is active, that is, which one clients should use.
-    Active {
-        /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-        #[arg(value_parser = flow)]
-        flow: String,
-        /// Show which cluster the clients of this topic should use. Give the topic's name on the source.
+        #[command(flatten)]
+        flow: FlowChoice,
+        /// Id of the operation or the drill. Default: the latest.
+        id: Option<String>,
+        /// Show the report of a drill.
         #[arg(long)]
-        topic: Option<String>,
+        drill: bool,
     },
+    /// Fail over at once, even if the source still answers. Records that Strait has not yet copied are then missing at the target.
+    Now(Moved),
+    /// After a failover, start copying back to the recovered source, and restore the records that it has lost.
+    Reverse(Begun),
 }
 
-/// An operation that is told something.
-#[derive(clap::Args)]
-pub(super) struct Told {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    flow: String,
-    #[command(flatten)]
-    change: ChangeArguments,
-}
-
-/// An operation that is asked for.
-#[derive(clap::Args)]
-pub(super) struct Begun {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    flow: String,
-    #[command(flatten)]
-    how: OperationArguments,
-}
-
-/// How an operation is carried out.
-#[derive(clap::Args)]
-pub(super) struct OperationArguments {
-    #[command(flatten)]
-    pub(super) change: ChangeArguments,
-    /// Do not ask for confirmation.
-    #[arg(long)]
-    pub(super) yes: bool,
-    /// Start even if a failover readiness check has failed. With `reverse`, also accept a rebuilt source cluster whose topics are
-    /// not empty.
-    #[arg(long)]
-    force: bool,
-    /// Do not create ACLs that deny writes on the cluster that clients leave. You must then stop the producers yourself.
-    #[arg(long)]
-    no_deny_writes: bool,
-    /// When to disconnect clients from the old cluster and make them bootstrap again. This works only if that cluster runs
-    /// `strait broker`. With `always`, it happens even while consumer groups are active, so Java consumers may miss records.
-    #[arg(long, value_name = "WHEN", default_value = "after_groups", value_parser = ["never", "after_groups", "always"])]
-    send_clients_away: String,
-    /// Treat the producers as stopped once no record has been written for this long.
-    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
-    quiet: Option<Duration>,
-    /// How long a step of the operation may run without progress. After this time, Strait aborts the operation, or skips the step
-    /// if clients may already have moved.
-    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
-    step_timeout: Option<Duration>,
-    /// Return as soon as the operation has started.
-    #[arg(long)]
-    pub(super) no_wait: bool,
-}
-
-/// An operation that can move some topics only.
-#[derive(clap::Args)]
-pub(super) struct Moved {
-    #[command(flatten)]
-    begun: Begun,
-    /// Move only the clients of the source topics that match this pattern, including their consumer groups; can be repeated.
-    #[arg(long, value_name = "PATTERN")]
-    topics: Vec<String>,
-}
-
-/// A drill that is asked for.
-#[derive(clap::Args)]
-pub(super) struct DrillArguments {
-    #[command(flatten)]
-    begun: Begun,
-    /// The kind of drill. `rehearse` runs checks and sends test records, and `isolate` also pauses replication for a while. The
-    /// other modes move real clients to the other cluster.
-    #[arg(value_parser = ["rehearse", "isolate", "switchover", "failover", "failback"])]
-    mode: String,
-    /// How long an `isolate` drill pauses replication. Default: 2m.
-    #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
-    isolate_for: Option<Duration>,
-    /// In a `failback` drill: what to do with records that the source accepted before the failover and Strait had not yet copied.
-    #[arg(long, value_parser = ["drop", "export", "replay"])]
-    unsent: Option<String>,
-}
-
-pub(super) fn run(daemon: &DaemonArguments, output: Output, action: &Action) -> Result<(), Failure> {
-    match action {
-        Action::Promote(Moved { begun, topics }) => begun.run(daemon, output, "promote", topics, None),
-        Action::Failover(Moved { begun, topics }) => begun.run(daemon, output, "failover", topics, None),
-        Action::Reverse(begun) => begun.run(daemon, output, "reverse", &[], None),
-        Action::Failback { moved, unsent } => {
-            moved.begun.run(daemon, output, "failback", &moved.topics, unsent.as_deref())
+pub(crate) fn run(Arguments { mut shared, action }: Arguments) -> Result<(), Failure> {
+    let action = match action {
+        Action::Drill(drill) => operation::Action::RunDrill(drill),
+        Action::Approve(told) => operation::Action::Approve(told),
+        Action::Abort(told) => operation::Action::Abort(told),
+        Action::Report { mut flow, id, drill } => {
+            let id = id.or_else(|| flow.take_other_word()).unwrap_or_else(|| "latest".to_owned());
+            if drill { operation::Action::Drill { flow, id } } else { operation::Action::Report { flow, id } }
         }
-        Action::Operation { flow, watch } => watch.run(&|| {
-            let answer = daemon.read(&["v1", "flows", flow, "operation"])?;
-            output::tell(&summary(&answer));
-            show(output, &answer, "steps", &STEP_COLUMNS)
-        }),
-        Action::Approve(told) => told.run(daemon, output, "approve"),
-        Action::Abort(told) => told.run(daemon, output, "abort"),
-        Action::Rehearse(told) => told.rehearse(daemon, output),
-        Action::RunDrill(drill) => drill.run(daemon, output),
-        Action::Drill { flow, id } => show_report(daemon, output, &["v1", "flows", flow, "drills", id]),
-        Action::Report { flow, id } => show_report(daemon, output, &["v1", "flows", flow, "reports", id]),
-        Action::Active { flow, topic } => {
-            let (path, query) = (
-                ["v1", "flows", flow, "active"],
-                topic.iter().map(|topic| ("topic", topic.as_str())).collect(),
-            );
-            let answer = daemon.call(&Request { query, ..Request::get(&path) })?.body;
-            tell_list("the clients of these topics have moved to the other cluster", &answer["moved_topics"]);
-            if !answer["split_brain_at_ms"].is_null() {
-                output::tell(
-                    "warning: applications have written at the cluster that clients left; the daemon's log names the partitions",
-                );
-            }
-            print_row(output, &answer, &["side", "groups_side", "cluster", "bootstrap"])
-        }
-    }
-}
-
-/// Text for people, or all of it.
-fn show_report(daemon: &DaemonArguments, output: Output, path: &[&str]) -> Result<(), Failure> {
-    if output.is_whole() {
-        return print_answer(output, &daemon.read(path)?);
-    }
-    let request = Request { query: vec![("format", "markdown")], ..Request::get(path) };
-    Ok(output::print(&daemon.call_text(&request)?)?)
-}
-
-fn print_row(output: Output, answer: &Value, columns: &'static [&'static str]) -> Result<(), Failure> {
-    if output.is_whole() {
-        return print_answer(output, answer);
-    }
-    let row = columns.iter().map(|column| answer[*column].clone()).collect();
-    print(output, &Columns::few(columns), vec![row])
-}
-
-/// One line about an operation.
-pub(super) fn summary(operation: &Value) -> String {
-    let text = |key: &str| operation[key].as_str().unwrap_or_default();
-    let waits = match text("waits_for") {
-        "" => String::new(),
-        // The reason for an abort already says what it had waited for.
-        _ if text("state") == "aborted" => String::new(),
-        waits => format!(", waits: {waits}"),
+        Action::Now(moved) => operation::Action::Failover(moved),
+        Action::Reverse(begun) => operation::Action::Reverse(begun),
     };
-    let because =
-        operation["aborted_because"].as_str().map_or_else(String::new, |because| format!(": {because}"));
-    format!("{} of {} is {}{because}{waits}", text("kind"), text("flow"), text("state"))
-}
-
-impl Told {
-    fn rehearse(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
-        let path = ["v1", "flows", &self.flow, "rehearse"];
-        let drill = self.change.call(daemon, Request { method: "POST", ..Request::get(&path) }, false)?;
-        show_drill(daemon, output, &self.flow, &drill)
-    }
-
-    fn run(&self, daemon: &DaemonArguments, output: Output, verb: &str) -> Result<(), Failure> {
-        let path = ["v1", "flows", &self.flow, "operation", verb];
-        let request = Request { method: "POST", ..Request::get(&path) };
-        let answer = self.change.begin(daemon, request, false)?;
-        output::tell(&summary(&answer));
-        if verb == "abort" && answer["state"] == "running" {
-            output::tell(
-                "an abort takes the steps back in the background; `strait flow report` has its result when it has ended",
-            );
-        }
-        show(output, &answer, "steps", &STEP_COLUMNS)
-    }
-}
-
-impl Begun {
-    fn run(
-        &self,
-        daemon: &DaemonArguments,
-        output: Output,
-        verb: &str,
-        topics: &[String],
-        unsent: Option<&str>,
-    ) -> Result<(), Failure> {
-        let mut body = self.how.options(unsent);
-        if !topics.is_empty() {
-            body["topics"] = json!(topics);
-        }
-        let Some(operation) = self.operate(daemon, output, (verb, verb), &body)? else { return Ok(()) };
-        show_operation(output, &operation)?;
-        match (operation["state"].as_str(), operation["id"].as_str()) {
-            (Some("done"), Some(id)) => {
-                tell_result(&self.flow, &daemon.read(&["v1", "flows", &self.flow, "reports", id])?)
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Asks whether to do `what`, posts to the flow's `route`, and follows the operation. A dry run shows the plan, and gives none.
-    fn operate(
-        &self,
-        daemon: &DaemonArguments,
-        output: Output,
-        (what, route): (&str, &str),
-        body: &Value,
-    ) -> Result<Option<Value>, Failure> {
-        let path = ["v1", "flows", &self.flow, route];
-        let request = || Request { method: "POST", body: Some(body), ..Request::get(&path) };
-        if self.how.change.is_dry() {
-            return show_plan(output, &self.how.change.begin(daemon, request(), true)?).map(|()| None);
-        }
-        let planned = || {
-            let plan = self.how.change.begin(daemon, request(), true)?;
-            tell_warnings(&plan);
-            Ok((&TOPIC_COLUMNS, rows_of(&plan, "topics", &TOPIC_COLUMNS)))
-        };
-        self.how.change.confirmed(self.how.yes, &format!("{what} flow {}", self.flow), &planned)?;
-        let operation = self.how.change.begin(daemon, request(), false)?;
-        if self.how.no_wait {
-            Ok(Some(operation))
-        } else {
-            follow(daemon, &self.flow, operation, tell_step).map(Some)
-        }
-    }
-}
-
-impl OperationArguments {
-    pub(super) fn options(&self, unsent: Option<&str>) -> Value {
-        let mut options = json!({ "force": self.force, "deny_writes": !self.no_deny_writes });
-        options["send_clients_away"] = json!(self.send_clients_away);
-        for (key, duration) in [("quiet_ms", &self.quiet), ("step_timeout_ms", &self.step_timeout)] {
-            if let Some(duration) = duration {
-                options[key] = json!(ms(duration));
-            }
-        }
-        if let Some(unsent) = unsent {
-            options["unsent"] = json!(unsent);
-        }
-        options
-    }
-}
-
-fn ms(duration: &Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
-}
-
-impl DrillArguments {
-    fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
-        let (begun, isolate_ms) = (&self.begun, self.isolate_for.as_ref().map(ms));
-        let options = begun.how.options(self.unsent.as_deref());
-        let body = json!({ "mode": self.mode, "isolate_ms": isolate_ms, "options": options });
-        if !["rehearse", "isolate"].contains(&self.mode.as_str()) {
-            return match begun.operate(daemon, output, ("move the clients of", "drills"), &body)? {
-                Some(operation) if operation["ended_at_ms"].is_null() => show_operation(output, &operation),
-                Some(operation) => show_drill(daemon, output, &begun.flow, &operation),
-                None => Ok(()),
-            };
-        }
-        let path = ["v1", "flows", &begun.flow, "drills"];
-        let request = Request { method: "POST", body: Some(&body), ..Request::get(&path) };
-        if begun.how.no_wait && !begun.how.change.is_dry() {
-            begun.how.change.begin(daemon, request, false)?;
-            output::tell(&format!(
-                "the drill has begun; `strait flow drill {}` shows its report afterwards",
-                begun.flow
-            ));
-            return Ok(());
-        }
-        show_drill(daemon, output, &begun.flow, &begun.how.change.call(daemon, request, false)?)
-    }
-}
-
-/// Shows the report of a drill that has ended, and fails if it did. The answer to a dry run has no id.
-fn show_drill(daemon: &DaemonArguments, output: Output, flow: &str, answer: &Value) -> Result<(), Failure> {
-    let Some(id) = answer["id"].as_str() else {
-        output::tell("the drill would begin; it moves no client");
-        return Ok(());
-    };
-    let path = ["v1", "flows", flow, "drills", id];
-    show_report(daemon, output, &path)?;
-    match daemon.read(&path)?["steps"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .any(|step| step["has_passed"] == false)
-    {
-        true => Err(Failure::known(Cause::NotReady, "the failover drill has failed".to_owned())),
-        false => Ok(()),
-    }
-}
-
-/// Shows its steps, and fails if it was aborted.
-fn show_operation(output: Output, operation: &Value) -> Result<(), Failure> {
-    show(output, operation, "steps", &STEP_COLUMNS)?;
-    output::tell(&summary(operation));
-    let kind = operation["kind"].as_str().unwrap_or_default();
-    match operation["state"].as_str() {
-        Some("aborted") => Err(Failure::known(Cause::Conflict, format!("{kind} was aborted"))),
-        _ => Ok(()),
-    }
-}
-
-/// Says how an operation has ended, and fails unless it has passed.
-pub(super) fn tell_result(flow: &str, report: &Value) -> Result<(), Failure> {
-    // A daemon of version 0.2.0 does not judge its reports.
-    let Some(result) = report["result"].as_str() else { return Ok(()) };
-    if result == "passed" {
-        output::tell("result: passed");
-        return Ok(());
-    }
-    for gap in report["findings"]["gaps"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-        output::tell(&format!("not done or not confirmed: {gap}"));
-    }
-    Err(Failure::known(
-        Cause::NotReady,
-        format!("the operation has ended with the result `{result}`; `strait flow report {flow}` says why"),
-    ))
-}
-
-fn tell_list(what: &str, names: &Value) {
-    let names: Vec<&str> = names.as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    if !names.is_empty() {
-        output::tell(&format!("{what}: {}", names.join(", ")));
-    }
-}
-
-/// Says what somebody has to know before confirming an operation.
-pub(super) fn tell_warnings(plan: &Value) {
-    for warning in plan["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-        output::tell(&format!("warning: {warning}"));
-    }
-    tell_list(
-        "warning: these groups also read topics that do not move, so they would have to run on both clusters",
-        &plan["split_groups"],
-    );
-    output::tell(match plan["way_back"].as_str() {
-        Some("two_way") => {
-            "the clusters replicate in both directions: producers use the SOURCE name on both \
-             clusters, and consumers at the target read both names:"
-        }
-        _ => {
-            "clients use the topic name of the cluster that they are connected to; what they write \
-             at the target is replicated back to the source's topic:"
-        }
-    });
-}
-
-pub(super) fn tell_step(step: &Value) {
-    let text = |key: &str| step[key].as_str().unwrap_or_default();
-    let given_up = if step["is_incomplete"] == true { " (given up)" } else { "" };
-    output::tell(&format!("{}{given_up}: {}", text("step"), text("found")));
-}
-
-/// Passes each step on as it ends, and gives the operation once it has ended or waits for an approval.
-pub(super) fn follow(
-    daemon: &DaemonArguments,
-    flow: &str,
-    begun: Value,
-    mut on_step: impl FnMut(&Value),
-) -> Result<Value, Failure> {
-    let id = begun["id"].clone();
-    let (mut told, mut waits, mut operation) = (0, String::new(), begun);
-    let mut quiet_until = Instant::now() + WAITS_INTERVAL;
-    loop {
-        let steps = operation["steps"].as_array().cloned().unwrap_or_default();
-        for step in steps.iter().skip(told).take_while(|step| !step["ended_at_ms"].is_null()) {
-            on_step(step);
-            told += 1;
-        }
-        let now = operation["waits_for"].as_str().unwrap_or_default();
-        if now != waits && !now.is_empty() && Instant::now() >= quiet_until {
-            output::tell(&format!("waits: {now}"));
-            (waits, quiet_until) = (now.to_owned(), Instant::now() + WAITS_INTERVAL);
-        }
-        if !matches!(operation["state"].as_str(), Some("running" | "aborting")) {
-            return Ok(operation);
-        }
-        std::thread::sleep(POLL_INTERVAL);
-        operation = match daemon.read(&["v1", "flows", flow, "operation"]) {
-            Ok(newest) if newest["id"] == id => newest,
-            // A failover waits for its approval, while this one continues.
-            Ok(newest) if newest["state"] == "awaiting_approval" => return Ok(operation),
-            Ok(newest) => {
-                let path = ["v1", "flows", flow, "reports", id.as_str().unwrap_or_default()];
-                let superseded = || {
-                    Failure::known(
-                        Cause::Conflict,
-                        format!("superseded by {}", newest["id"].as_str().unwrap_or_default()),
-                    )
-                };
-                let ended = daemon.read(&path).map_err(|_| superseded())?["operation"].take();
-                if ended["state"] != "done" {
-                    return Ok(ended);
-                }
-                // An automatic reverse has begun since the last poll, and the last steps are yet to be shown.
-                ended
-            }
-            // It continues, here or on another daemon.
-            Err(_) => operation,
-        };
-    }
-}
-
-pub(super) fn show_plan(output: Output, plan: &Value) -> Result<(), Failure> {
-    if output.is_whole() {
-        return print_answer(output, plan);
-    }
-    if let Some(refused) = plan["refused"].as_str() {
-        output::tell(&format!("the operation would be refused: {refused}"));
-    }
-    let steps: Vec<&str> = plan["steps"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    output::tell(&format!("steps: {}", steps.join(", ")));
-    if let Some(last) = plan["can_abort_before"].as_str() {
-        output::tell(&format!("can be aborted until the step {last} begins"));
-    }
-    tell_warnings(plan);
-    print(output, &TOPIC_COLUMNS, rows_of(plan, "topics", &TOPIC_COLUMNS))
+    shared.daemon.keep_causes();
+    operation::run(&shared.daemon, shared.output, action)
 }

@@ -9,14 +9,14 @@ use crate::{Cause, Failure};
 pub(super) struct PartitionFilter {
     /// Show only partitions of this source topic; can be repeated.
     #[arg(long)]
-    topic: Vec<String>,
+    pub(super) topic: Vec<String>,
     /// Show only partitions in this replication state, such as `running`, or `refused` (the target rejects a record); can be
     /// repeated.
     #[arg(long)]
-    state: Vec<String>,
+    pub(super) state: Vec<String>,
     /// Show only partitions with lag.
     #[arg(long)]
-    behind: bool,
+    pub(super) behind: bool,
 }
 
 impl PartitionFilter {
@@ -28,7 +28,7 @@ impl PartitionFilter {
         let occurs = |field: &str, word: &str| partitions.iter().any(|partition| partition[field] == word);
         if let Some(topic) = self.topic.iter().find(|topic| !occurs("topic", topic)) {
             let message = format!(
-                "flow {flow} has no partition of the topic `{topic}` on this daemon; `strait flow topics {flow}` lists its topics"
+                "flow {flow} has no partition of the topic `{topic}` on this daemon; `strait status {flow} topics` lists its topics"
             );
             return Err(Failure::known(Cause::NotFound, message));
         }

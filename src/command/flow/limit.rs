@@ -1,4 +1,4 @@
-//! `strait flow limit`: how fast a flow or a topic may read.
+//! How fast a flow or a topic may read.
 
 use bytesize::ByteSize;
 use serde_json::{Map, Value, json};
@@ -15,13 +15,19 @@ const KEYS: [&str; 3] = ["rate_limit_bytes", "rate_limit_hours", "topic_settings
 #[derive(clap::Args)]
 pub(super) struct LimitArguments {
     #[command(flatten)]
-    of: Changed,
+    pub(super) of: Changed,
     /// Rate limit in bytes per second, such as 1048576, 10MiB or 10MB. `none` removes the limit.
     #[arg(value_parser = rate)]
-    limit: Option<u64>,
+    pub(super) limit: Option<u64>,
     /// Apply the rate limit only to this source topic. The limit of the whole flow still applies too.
     #[arg(long, requires = "limit", conflicts_with_all = ["hours", "all_hours"])]
-    topic: Option<String>,
+    pub(super) topic: Option<String>,
+    #[command(flatten)]
+    pub(super) schedule: Schedule,
+}
+
+#[derive(clap::Args)]
+pub(super) struct Schedule {
     /// A different limit for some hours of the day in UTC, such as 08:00-18:00=10MiB; can be repeated. Replaces all earlier
     /// time-of-day limits.
     #[arg(long, value_name = "08:00-18:00=LIMIT", value_parser = hours)]
@@ -37,7 +43,7 @@ pub(super) fn run(
     arguments: &LimitArguments,
 ) -> Result<(), Failure> {
     let settings = arguments.settings();
-    let flow = arguments.of.flow.as_str();
+    let flow = arguments.of.flow.copying(daemon)?;
     if settings.is_empty() {
         return show(daemon, output, flow);
     }
@@ -59,14 +65,20 @@ fn show(daemon: &DaemonArguments, output: Output, flow: &str) -> Result<(), Fail
     show_values(output, answer, false, "")
 }
 
+impl Schedule {
+    pub(super) fn is_given(&self) -> bool {
+        self.all_hours || !self.hours.is_empty()
+    }
+}
+
 impl LimitArguments {
     fn settings(&self) -> Map<String, Value> {
         let mut settings = Map::new();
         if let Some(limit) = self.limit {
             settings.insert("rate_limit_bytes".to_owned(), limit.into());
         }
-        if self.all_hours || !self.hours.is_empty() {
-            let hours = self.hours.iter().map(|(hours, limit)| (hours.clone(), json!(limit)));
+        if self.schedule.is_given() {
+            let hours = self.schedule.hours.iter().map(|(hours, limit)| (hours.clone(), json!(limit)));
             settings.insert("rate_limit_hours".to_owned(), Value::Object(hours.collect()));
         }
         settings

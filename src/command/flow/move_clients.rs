@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::failover::{
+use super::operation::{
     OperationArguments, TOPIC_COLUMNS, follow, show_plan, summary, tell_result, tell_step, tell_warnings,
 };
 use crate::command::daemon::{DaemonArguments, Request, flow, rows_of};
@@ -12,6 +12,9 @@ use crate::command::kafka::{Output, print_answer};
 use crate::{Cause, Failure, output};
 
 #[derive(clap::Args)]
+#[command(
+    after_help = "The exit code is 5 if the move is refused or aborted, and 3 if clients have moved but the result is not `passed`."
+)]
 pub(crate) struct Arguments {
     /// A flow between the two clusters, in either direction. You can leave it out if the destination has flows with only one other cluster.
     #[arg(value_parser = flow)]
@@ -37,7 +40,9 @@ pub(crate) struct Arguments {
     daemon: DaemonArguments,
 }
 
-pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(mut arguments: Arguments) -> Result<(), Failure> {
+    arguments.daemon.keep_causes();
+    let arguments = &arguments;
     let Arguments { to, how, daemon, output, .. } = arguments;
     let flow = match &arguments.flow {
         Some(flow) => flow.clone(),
@@ -90,7 +95,7 @@ fn show_end(
     let show = |answer| if output.is_whole() { print_answer(*output, answer) } else { Ok(()) };
     if operation["ended_at_ms"].is_null() {
         output::tell(&format!(
-            "The {}; `strait flow operation {flow}` shows its progress.",
+            "The {}; `strait status {flow} operation` shows its progress.",
             summary(operation)
         ));
         return show(operation);

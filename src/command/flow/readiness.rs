@@ -1,4 +1,4 @@
-//! `strait flow readiness`: whether a flow can fail over now, and what that would cost. Exit code 3 says that it can't.
+//! `strait status readiness`: whether a flow can fail over now, and what that would cost. Exit code 3 says that it can't.
 
 use serde_json::{Value, json};
 
@@ -10,12 +10,12 @@ use crate::{Cause, Failure, output};
 pub(super) struct Arguments {
     /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
-    flow: String,
+    pub(super) flow: String,
     /// Run the readiness checks now, instead of showing the latest periodic result, which is a few seconds old.
     #[arg(long)]
-    now: bool,
+    pub(super) now: bool,
     #[command(flatten)]
-    watch: WatchArguments,
+    pub(super) watch: WatchArguments,
 }
 
 const COLUMNS: Columns =

@@ -1,4 +1,4 @@
-//! `strait flow topic recopy` and `prune`, which delete remote topics after a confirmation.
+//! `strait repair recopy` and `prune`, which delete remote topics after a confirmation.
 
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use crate::keys::{self, Key, Kind};
-use crate::{environment, load};
+use crate::{Failure, environment, load};
 
 /// The table of the configuration that has them.
 const TABLE: &str = "flows[]";
@@ -11,8 +11,8 @@ const TABLE: &str = "flows[]";
 /// One setting with its current name.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Setting {
-    key: &'static str,
-    value: Value,
+    pub(super) key: &'static str,
+    pub(super) value: Value,
 }
 
 /// All of them as a body. A key that is given twice is wrong: it is not known which value is meant.
@@ -25,6 +25,10 @@ pub(super) fn body(settings: &[Setting], unset: &[&'static str]) -> Result<Map<S
         }
     }
     Ok(body)
+}
+
+pub(super) fn wrong_setting(reason: String) -> Failure {
+    Failure::WrongInput(format!("error: {reason}"))
 }
 
 /// Reads `KEY=VALUE`.
@@ -67,7 +71,7 @@ fn key_named(name: &str) -> Result<&'static Key, String> {
 }
 
 /// Lists and tables can be given as in a TOML file or in JSON, a list also with commas only.
-fn typed(text: &str, kind: Kind) -> Result<Value, String> {
+pub(super) fn typed(text: &str, kind: Kind) -> Result<Value, String> {
     let is_one = matches!(kind, Kind::Text | Kind::Secret | Kind::Start | Kind::Enum(_));
     if is_one || !text.starts_with(['[', '{']) {
         return Ok(environment::typed(text.to_owned(), kind));

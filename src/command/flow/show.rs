@@ -15,20 +15,22 @@ use crate::{Cause, Failure};
 pub(super) struct FlowArgument {
     /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
     #[arg(value_parser = flow)]
-    flow: String,
+    pub(super) flow: String,
     #[command(flatten)]
-    watch: WatchArguments,
+    pub(super) watch: WatchArguments,
 }
 
 #[derive(Subcommand)]
 pub(super) enum Action {
     /// List all replication flows.
+    #[command(hide = true)]
     List {
         #[command(flatten)]
         watch: WatchArguments,
     },
     /// Show the partitions of a flow and their states.
     #[command(visible_alias = "status")]
+    #[command(hide = true)]
     Describe {
         #[command(flatten)]
         of: FlowArgument,
@@ -36,6 +38,7 @@ pub(super) enum Action {
         filter: PartitionFilter,
     },
     /// Show the topics of a flow, including those that are not copied, with the reason.
+    #[command(hide = true)]
     Topics {
         #[command(flatten)]
         of: FlowArgument,
@@ -44,6 +47,7 @@ pub(super) enum Action {
         state: Option<String>,
     },
     /// Show the lag of each partition.
+    #[command(hide = true)]
     Lag {
         #[command(flatten)]
         of: FlowArgument,
@@ -52,18 +56,25 @@ pub(super) enum Action {
     },
     /// Show ranges of source offsets that were not copied, with the reason.
     #[command(visible_alias = "ledger")]
+    #[command(hide = true)]
     Losses(FlowArgument),
     /// Show whether the offsets of each consumer group are synced to the target.
+    #[command(hide = true)]
     Groups(FlowArgument),
     /// Show whether each ACL of the copied topics is synced to the target.
+    #[command(hide = true)]
     Acls(FlowArgument),
     /// Show topic configs that differ between the source and the target, and why.
+    #[command(hide = true)]
     Configs(FlowArgument),
     /// Show whether each user quota and client id quota is synced to the target.
+    #[command(hide = true)]
     ClientQuotas(FlowArgument),
     /// Show whether each SCRAM user is synced to the target.
+    #[command(hide = true)]
     ScramUsers(FlowArgument),
     /// Show a group's offsets at the source and at the target.
+    #[command(hide = true)]
     Group {
         #[command(flatten)]
         of: FlowArgument,
@@ -71,9 +82,11 @@ pub(super) enum Action {
         group: String,
     },
     /// Show the consumer group checkpoints in the MirrorMaker 2 checkpoints topic on the target.
+    #[command(hide = true)]
     Checkpoints(FlowArgument),
     /// Show the MirrorMaker 2 heartbeats that have reached the target, from this flow and from earlier flows in a replication
     /// chain.
+    #[command(hide = true)]
     Heartbeats(FlowArgument),
 }
 

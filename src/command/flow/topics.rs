@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::output;
 
-/// Topics that are named below a flow's partitions; `strait flow topics` has all.
+/// Topics that are named below a flow's partitions; `strait status topics` has all.
 const NAMED_TOPICS: usize = 20;
 
 /// One list of both kinds.
@@ -27,6 +27,6 @@ pub(super) fn tell_not_copied(flow: &str, answer: &Value) {
     }
     if told.len() > NAMED_TOPICS {
         let more = told.len() - NAMED_TOPICS;
-        output::tell(&format!("{more} more are not copied: strait flow topics {flow}"));
+        output::tell(&format!("{more} more are not copied: strait status {flow} topics"));
     }
 }

@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value, json};
 
+use super::choice::FlowChoice;
 use super::limit::rate;
-use crate::command::daemon::{DaemonArguments, Request, flow, show};
+use crate::command::daemon::{DaemonArguments, Request, show};
 use crate::command::kafka::{Columns, Output, time};
 use crate::progress::Progress;
 use crate::{Cause, Failure, output};
@@ -19,9 +20,8 @@ const NEWEST: &str = "newest";
 
 #[derive(clap::Args)]
 pub(super) struct VerifyArguments {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    flow: String,
+    #[command(flatten)]
+    flow: FlowChoice,
     #[command(flatten)]
     scope: ScopeArguments,
     #[command(flatten)]
@@ -114,7 +114,7 @@ pub(super) fn run(
     output: Output,
     arguments: &VerifyArguments,
 ) -> Result<(), Failure> {
-    let VerifyArguments { flow, other, .. } = arguments;
+    let (flow, other) = (arguments.flow.copying(daemon)?, &arguments.other);
     if other.list {
         let answer = daemon.read(&["v1", "flows", flow, "verifications"])?;
         return show(output, &answer, "verifications", &VERIFICATION_COLUMNS);
@@ -131,7 +131,7 @@ pub(super) fn run(
             change(daemon, &["v1", "flows", flow, "verifications", &chosen(daemon, flow, id)?, "resume"])?
         }
         _ => {
-            let (path, scope) = (["v1", "flows", flow.as_str(), "verify"], arguments.scope.body());
+            let (path, scope) = (["v1", "flows", flow, "verify"], arguments.scope.body());
             let request = Request { method: "POST", body: Some(&scope), ..Request::get(&path) };
             daemon.call(&request)?.body
         }
@@ -255,7 +255,7 @@ fn summary(answer: &Value) -> String {
     let partitions = answer["by_partition"].as_array().into_iter().flatten();
     let lost = match partitions.filter_map(|partition| partition["known_losses"].as_u64()).sum::<u64>() {
         0 => String::new(),
-        count => format!("; the target lacks {count} records that `strait flow losses` lists"),
+        count => format!("; the target lacks {count} records that `strait status losses` lists"),
     };
     format!(
         "verification {} is {state}: {} records compared, {} differ; {} of {} partitions were compared completely{lost}{waiting}",
@@ -271,7 +271,7 @@ impl VerifyArguments {
     fn wait_for(&self, daemon: &DaemonArguments, id: &str) -> Result<Value, Failure> {
         let (begun, mut progress) = (Instant::now(), Progress::new());
         loop {
-            let answer = match details(daemon, &self.flow, id) {
+            let answer = match details(daemon, self.flow.copying(daemon)?, id) {
                 // A daemon that starts again continues it.
                 Err(failure) if failure.cause() == Some(Cause::Unreachable) => Value::Null,
                 answer => answer?,

@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::command::daemon::{DaemonArguments, Request, flow};
+use super::choice::FlowChoice;
+use crate::command::daemon::{DaemonArguments, Request};
+use crate::command::kafka::{Columns, Output, print, print_answer};
 use crate::progress::Progress;
 use crate::{Cause, Failure, output};
 
+const COLUMNS: Columns = Columns::few(&["flow", "result", "partitions", "records_left"]);
 const INTERVAL: Duration = Duration::from_millis(500);
 /// A partition in any other state does not move until somebody acts.
 const MOVING: [&str; 8] = [
@@ -25,9 +28,8 @@ const MOVING: [&str; 8] = [
 #[derive(clap::Args)]
 #[command(after_help = "The exit code is 3 if a partition that is behind is paused or stopped.")]
 pub(super) struct Arguments {
-    /// The flow's id, in the form SOURCE--TARGET, such as east--west. You can also write east->west.
-    #[arg(value_parser = flow)]
-    flow: String,
+    #[command(flatten)]
+    flow: FlowChoice,
     /// Stop waiting after this time, and exit with code 7. Default: no limit.
     #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     timeout: Option<Duration>,
@@ -83,7 +85,8 @@ impl Goals {
     }
 }
 
-pub(super) fn run(daemon: &DaemonArguments, Arguments { flow, timeout }: &Arguments) -> Result<(), Failure> {
+pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
+    let (flow, timeout) = (arguments.flow.copying(daemon)?, arguments.timeout);
     let read = || -> Result<Vec<Value>, Failure> {
         let answer = daemon.call(&Request::get(&["v1", "flows", flow, "partitions"]))?.body;
         Ok(answer["partitions"].as_array().cloned().unwrap_or_default())
@@ -102,13 +105,23 @@ pub(super) fn run(daemon: &DaemonArguments, Arguments { flow, timeout }: &Argume
             other => other?,
         };
         let Distance { total, left, unmeasured, stopped } = goals.measure(&partitions, since_ms);
-        if let Some(stopped) = stopped {
+        let end = |result: &str| {
+            let count = Some(partitions.len()).filter(|count| *count > 0);
+            show_end(
+                output,
+                [json!(flow), json!(result), json!(count), json!((unmeasured == 0).then_some(left))],
+            )
+        };
+        let inactivity = (stopped.is_some() || partitions.is_empty()).then(|| inactivity(daemon, flow));
+        if let Some(stopped) = inactivity.flatten().or(stopped) {
+            drop(progress);
+            end("stopped")?;
             return Err(Failure::known(Cause::NotReady, format!("{flow} can't catch up, because {stopped}")));
         }
         if left == 0 && unmeasured == 0 {
             drop(progress);
             output::tell(&format!("{flow} has caught up; partitions: {}", partitions.len()));
-            return Ok(());
+            return end("caught_up");
         }
         let detail = match unmeasured {
             0 => format!("{left} records to copy"),
@@ -116,12 +129,31 @@ pub(super) fn run(daemon: &DaemonArguments, Arguments { flow, timeout }: &Argume
             _ => format!("at least {left} records to copy; partitions not measured yet: {unmeasured}"),
         };
         if let Some(limit) = timeout.filter(|limit| begun.elapsed() >= *limit) {
+            drop(progress);
+            end("timed_out")?;
             return Err(Failure::known(
                 Cause::TimedOut,
                 format!("{flow} has not caught up after {}: {detail}", humantime::format_duration(limit)),
             ));
         }
         progress.show((total - left) as f64 / total as f64, &detail);
+    }
+}
+
+/// The reason, if the flow rests because of a move.
+fn inactivity(daemon: &DaemonArguments, flow: &str) -> Option<String> {
+    let status = daemon.read(&["v1", "flows", flow]).ok()?;
+    let target =
+        status["target"].as_str().filter(|_| status["state"] == "paused" && !status["inactive"].is_null())?;
+    Some(format!("clients work at its target {target}"))
+}
+
+/// Prints the result for programs. People read it on standard error.
+fn show_end(output: Output, row: [Value; 4]) -> Result<(), Failure> {
+    match output {
+        Output::Table | Output::Wide => Ok(()),
+        Output::Json | Output::Yaml => print_answer(output, &COLUMNS.all.iter().copied().zip(row).collect()),
+        Output::Jsonl | Output::Csv => print(output, &COLUMNS, vec![row.into()]),
     }
 }
 

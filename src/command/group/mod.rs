@@ -1,4 +1,4 @@
-//! `strait group`: groups of any Kafka cluster, and of a flow.
+//! `strait tools group`: groups of any Kafka cluster, and of a flow.
 
 // What there is.
 mod show;

@@ -1,4 +1,4 @@
-//! `strait topic`: topics of any Kafka cluster.
+//! `strait tools topic`: topics of any Kafka cluster.
 
 // What there is.
 mod show;

@@ -1,0 +1,188 @@
+//! `strait repair`: the commands that skip, repeat or delete records of a topic's copy.
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+
+use super::Shared;
+use super::choice::FlowChoice;
+use super::chosen_topic::{ChosenTopic, Partitions, Topic};
+use super::effect::{missing_partition, wait_topic};
+use super::remote_topics::Deletion;
+use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, rows_of, show};
+use crate::command::kafka::{Columns, Output, time_text};
+use crate::{Cause, Failure};
+
+#[derive(clap::Args)]
+pub(crate) struct Arguments {
+    #[command(flatten)]
+    shared: Shared,
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Subcommand)]
+pub(super) enum Action {
+    /// Skip records, so that they are never copied. By default, skip the one record that blocks the partition.
+    #[command(mut_arg("reason", |reason| reason.required(true)))]
+    Skip {
+        #[command(flatten)]
+        of: Topic,
+        /// Source partition that contains the records to skip.
+        #[arg(long, value_parser = clap::value_parser!(i32).range(0..))]
+        partition: i32,
+        /// First source offset to skip.
+        #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
+        first_offset: Option<i64>,
+        /// Last source offset to skip. Default: the same as --first-offset.
+        #[arg(long, value_name = "OFFSET", requires = "first_offset", value_parser = clap::value_parser!(i64).range(0..))]
+        last_offset: Option<i64>,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+        #[command(flatten)]
+        wait: WaitArguments,
+    },
+    /// Reset the source offset from which a topic is copied. Moving forward skips records, and moving back copies records a
+    /// second time.
+    Reset {
+        #[command(flatten)]
+        of: Topic,
+        #[command(flatten)]
+        only: Partitions,
+        #[command(flatten)]
+        to: To,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Delete the topic's copy on the target with all its records, and copy the topic again from its beginning.
+    Recopy {
+        #[command(flatten)]
+        of: Topic,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Delete the target's copies of topics that no longer exist on the source.
+    Prune {
+        #[command(flatten)]
+        flow: FlowChoice,
+        /// Source names of the topics whose copies to delete. Default: every copy whose source topic no longer exists (state
+        /// `orphaned`).
+        topics: Vec<String>,
+        #[command(flatten)]
+        change: ChangeArguments,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// Named as for `strait tools group reset`.
+#[derive(clap::Args)]
+#[group(required = true, multiple = false)]
+pub(super) struct To {
+    /// Reset to the oldest record that the source still has.
+    #[arg(long)]
+    to_earliest: bool,
+    /// Reset to the end of the source partition. Records that are not yet copied are skipped.
+    #[arg(long)]
+    to_latest: bool,
+    /// Reset to this source offset.
+    #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
+    to_offset: Option<i64>,
+    /// Reset to the first record at or after this time, such as 2026-01-31T08:00:00Z.
+    #[arg(long, value_name = "TIME", value_parser = time_text)]
+    to_datetime: Option<String>,
+}
+
+const MOVED: Columns = Columns {
+    all: &["topic", "partition", "from_offset", "to_offset", "copied_again", "skipped"],
+    table: &["topic", "partition", "from_offset", "to_offset", "copied_again", "skipped"],
+};
+
+pub(crate) fn run(Arguments { shared, action }: &Arguments) -> Result<(), Failure> {
+    action.run(&shared.daemon, shared.output)
+}
+
+impl Action {
+    pub(super) fn run(&self, daemon: &DaemonArguments, output: Output) -> Result<(), Failure> {
+        match self {
+            Self::Recopy { of, yes } => {
+                let of = of.choose(daemon)?;
+                Deletion { daemon, flow: &of.flow, change: of.change, yes: *yes }.recopy(output, &of.topic)
+            }
+            Self::Prune { flow, topics, change, yes } => {
+                let mut flow = flow.clone();
+                let topics = Vec::from_iter(flow.take_other_word().into_iter().chain(topics.iter().cloned()));
+                Deletion { daemon, flow: flow.copying(daemon)?, change, yes: *yes }.prune(output, &topics)
+            }
+            Self::Reset { of, only, to, yes } => {
+                let of = of.choose(daemon)?;
+                let mut body = only.body();
+                body.insert("to".to_owned(), to.value());
+                let question =
+                    format!("reset the replication of {} in {} to these offsets", of.topic, of.flow);
+                of.shift(daemon, output, ("reset", &Value::Object(body)), (*yes, &question))
+            }
+            Self::Skip { of, partition, first_offset, last_offset, yes, wait } => {
+                let of = of.choose(daemon)?;
+                let mut body = json!({ "partition": partition });
+                if let Some(first) = *first_offset {
+                    let last = last_offset.unwrap_or(first);
+                    if last < first {
+                        let message = format!("error: --last-offset {last}: expected at least {first}");
+                        return Err(Failure::WrongInput(message));
+                    }
+                    body["first_offset"] = first.into();
+                    body["last_offset"] = last.into();
+                } else {
+                    of.check_refused(daemon, *partition)?;
+                }
+                let question = format!("never copy these records of {}:{partition}", of.topic);
+                of.shift(daemon, output, ("skip", &body), (*yes, &question))?;
+                wait_topic(daemon, wait, of.partitions(&[*partition]), |state| state != "refused")
+            }
+        }
+    }
+}
+
+impl ChosenTopic<'_> {
+    /// Only a refused record can be skipped without its offset: any other one could still be copied.
+    fn check_refused(&self, daemon: &DaemonArguments, partition: i32) -> Result<(), Failure> {
+        let answer = daemon.call(&Request::get(&["v1", "flows", &self.flow, "partitions"]))?.body;
+        match missing_partition(&answer, &self.topic, &[partition], |state| state == "refused") {
+            Some(missing) => {
+                let message = format!("{missing}, not refused: name the record to skip with --first-offset");
+                Err(Failure::known(Cause::NotReady, message))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Moves positions, after a question that shows what that repeats and leaves out.
+    fn shift(
+        &self,
+        daemon: &DaemonArguments,
+        output: Output,
+        (verb, body): (&str, &Value),
+        (yes, question): (bool, &str),
+    ) -> Result<(), Failure> {
+        let planned = || {
+            let planned = self.call(daemon, verb, body, true)?;
+            Ok((&MOVED, rows_of(&planned, "partitions", &MOVED)))
+        };
+        self.change.confirmed(yes, question, &planned)?;
+        show(output, &self.call(daemon, verb, body, false)?, "partitions", &MOVED)
+    }
+}
+
+impl To {
+    fn value(&self) -> Value {
+        match (self.to_offset, &self.to_datetime) {
+            (Some(offset), _) => offset.into(),
+            (None, Some(time)) => time.as_str().into(),
+            (None, None) => if self.to_earliest { "earliest" } else { "latest" }.into(),
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Shows the daemon's model of health: a row for each set of topics, the problems, the next step and the notes.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+use strait_health::{Health, NextStep, Protection};
+
+use super::details::{self, FLOWS, list, time, word};
+use crate::command::daemon::{DaemonArguments, rows_of, shown_state};
+use crate::command::kafka::{Columns, Output, preview, print, print_answer, printable};
+use crate::{Cause, Failure, output};
+
+const SETS: Columns =
+    Columns::few(&["flow", "topics", "verdict", "clients_at", "copies", "a_disaster_loses"]);
+/// A row names this many topics, and counts the rest.
+const NAMED_TOPICS: usize = 2;
+const TOO_OLD: &str = "This replicator is too old to report its health. Upgrade it, or ask it with its own version of `strait`.";
+
+pub(super) struct Overview {
+    /// `None` for a daemon before version 0.4.0.
+    health: Option<Health>,
+    flows: Vec<Value>,
+    overrides: usize,
+}
+
+impl Overview {
+    /// With `only`, it covers that flow and the opposite one.
+    pub(super) fn read(daemon: &DaemonArguments, only: Option<&str>) -> Result<Self, Failure> {
+        let only = only.map(|id| daemon.read(&["v1", "flows", id])).transpose()?;
+        let is_shown = |source: &str, target: &str| {
+            only.as_ref().is_none_or(|flow| {
+                [(source, target), (target, source)].contains(&(word(flow, "source"), word(flow, "target")))
+            })
+        };
+        let mut flows = Vec::from_iter(list(&daemon.read(&["v1", "flows"])?["flows"]).cloned());
+        flows.retain(|flow| is_shown(word(flow, "source"), word(flow, "target")));
+        let health = match daemon.health() {
+            Ok(mut health) => {
+                health.topic_sets.retain(|set| is_shown(&set.source, &set.target));
+                Some(health)
+            }
+            Err(failure) if failure.cause() == Some(Cause::NotFound) => None,
+            Err(failure) => return Err(failure),
+        };
+        let overrides = list(&daemon.read(&["v1", "config", "drift"])?["overrides"])
+            .filter(|one| only.is_none() || flows.iter().any(|flow| flow["id"] == one["flow"]))
+            .count();
+        Ok(Self { health, flows, overrides })
+    }
+
+    pub(super) fn show(
+        &self,
+        daemon: &DaemonArguments,
+        format: Output,
+        has_details: bool,
+    ) -> Result<(), Failure> {
+        if format == Output::Table && !has_details && self.health.is_some() {
+            return Ok(output::print(&self.text())?);
+        }
+        let mut status = details::read(daemon, &self.flows)?;
+        match format {
+            Output::Table => {
+                Ok(output::print(&format!("{}\n{}", self.text(), details::text(&status, &self.flows)))?)
+            }
+            Output::Json | Output::Yaml => {
+                status["attention"] = json!(self.attention());
+                status["notes"] = json!(self.notes());
+                status["health"] = json!(self.health);
+                print_answer(format, &status)
+            }
+            Output::Wide | Output::Jsonl | Output::Csv => {
+                print(format, &FLOWS, rows_of(&status, "flows", &FLOWS))
+            }
+        }
+    }
+
+    pub(super) fn attention(&self) -> Vec<String> {
+        match &self.health {
+            Some(health) => distinct(health.problems().into_iter().map(|problem| problem.message.clone())),
+            None => vec![TOO_OLD.to_owned()],
+        }
+    }
+
+    fn sets(&self) -> impl Iterator<Item = &Protection> {
+        self.health.iter().flat_map(|health| &health.topic_sets)
+    }
+
+    fn next_step(&self) -> Option<&NextStep> {
+        let of_problem = self.health.as_ref()?.problems().first().map(|problem| &problem.step);
+        of_problem.or_else(|| self.sets().find_map(|set| set.next_step.as_ref()))
+    }
+
+    fn notes(&self) -> Vec<String> {
+        let paused = self.flows.iter().filter(|flow| shown_state(flow) == "paused");
+        let pauses = paused.filter_map(|flow| {
+            Some(format!("{} is paused until {}.", word(flow, "id"), time(&flow["paused_until_ms"])?))
+        });
+        let mut notes = distinct(self.sets().flat_map(|set| set.notes.iter().cloned()).chain(pauses));
+        if self.flows.is_empty() {
+            notes.push("The replicator has no flow, so it protects nothing.".to_owned());
+        }
+        if self.overrides > 0 {
+            notes.push(format!(
+                "Changes that override the configuration file: {}. See `strait config show --overrides`.",
+                self.overrides
+            ));
+        }
+        notes
+    }
+
+    fn text(&self) -> String {
+        let attention = self.attention();
+        let mut lines = vec![
+            if attention.is_empty() { "Nothing needs attention." } else { "Needs attention:" }.to_owned(),
+        ];
+        lines.extend(attention.iter().map(|problem| format!("  - {problem}")));
+        if let Some(step) = self.next_step() {
+            lines.extend([String::new(), format!("Next step: {}", step.text), format!("  {}", step.command)]);
+        }
+        let notes = self.notes();
+        lines.extend((!notes.is_empty()).then(String::new).into_iter().chain(notes));
+        let rows = Vec::from_iter(self.sets().map(|set| self.row(set)));
+        format!(
+            "{}\n{}",
+            preview(&SETS, &rows),
+            String::from_iter(lines.iter().map(|line| printable(line) + "\n"))
+        )
+    }
+
+    fn row(&self, set: &Protection) -> Vec<Value> {
+        let topics = match &set.topics {
+            None if self.sets().any(|other| other.flow == set.flow && other.topics.is_some()) => {
+                "all others".to_owned()
+            }
+            None => "all".to_owned(),
+            Some(topics) => {
+                let named = Vec::from_iter(topics.iter().take(NAMED_TOPICS).map(String::as_str)).join(", ");
+                match topics.len().saturating_sub(NAMED_TOPICS) {
+                    0 => named,
+                    more => format!("{named} and {more} more"),
+                }
+            }
+        };
+        let copies = set.copies.iter().map(|copy| format!("{} ({})", copy.cluster, <&str>::from(copy.state)));
+        let copies = Vec::from_iter(copies).join(", ");
+        vec![
+            json!(set.flow),
+            json!(topics),
+            json!(set.verdict),
+            json!(set.describe_clients()),
+            json!(copies),
+            json!(set.loss.describe()),
+        ]
+    }
+}
+
+/// Several flows can report the same thing, such as the outage of a cluster that they share.
+fn distinct(sentences: impl Iterator<Item = String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    sentences.filter(|sentence| seen.insert(sentence.clone())).collect()
+}
