@@ -52,34 +52,34 @@ fn every_metric_is_in_code_and_documentation_and_what_is_drawn_is_there() {
     assert!(drawn.is_subset(&documented), "{:?}", drawn.difference(&documented));
 }
 
-/// Options that every command has.
-const GLOBAL: [&str; 3] = ["--log-level", "--log-format", "-h, --help"];
+/// The top of the page explains the options under this heading.
+const SHARED: &str = "Shared options";
+/// These have a page of their own, so their subcommands are only listed.
+const BENCHMARKS: [&str; 2] = ["tools", "bench"];
 
 /// The help of a command and of those below it.
 fn add_help(command: &[String], page: &mut String) {
-    let asked =
-        Command::new(env!("CARGO_BIN_EXE_strait")).args(command).arg("--help").output().expect("help");
+    let mut asked = Command::new(env!("CARGO_BIN_EXE_strait"));
+    let asked = asked.args(command).arg("--help").env_clear().output().expect("help");
     let help = String::from_utf8(asked.stdout).expect("text");
-    let mut was_global = false;
-    let mut is_global = |line: &&str| {
+    let (mut is_shared, mut is_help) = (false, false);
+    let lines = help.lines().map(str::trim_end).filter(|line| {
+        is_shared = line.starts_with(SHARED) || is_shared && (line.is_empty() || line.starts_with(' '));
         // In the long form of the help, an option's description is on the lines below it.
-        let is_description = line.starts_with("          ");
-        was_global = was_global && is_description
-            || !command.is_empty() && GLOBAL.iter().any(|option| line.trim().starts_with(option));
-        was_global
-    };
-    let lines: Vec<&str> = help.lines().filter(|line| !is_global(line)).collect();
-    let text = lines.join("\n");
-    // Nothing is left below where a command has no options of its own.
-    let text = text.trim_end().trim_end_matches("\n\nOptions:");
+        is_help = line.trim().starts_with("-h, --help") || is_help && line.starts_with("          ");
+        command.is_empty() || !(is_shared || is_help)
+    });
+    // Nothing is left below the heading where a command has no options of its own.
+    let text = (Vec::from_iter(lines).join("\n") + "\n\n").replace("Options:\n\n", "");
+    let text = text.trim_end();
     let name = [&["strait".to_owned()], command].concat().join(" ");
     page.push_str(&format!("\n## {name}\n\n```text\n{text}\n```\n"));
     let below =
-        help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| *line != "Options:");
-    // The heading of a group of commands is indented less, and the rest of a long description more.
+        help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    // The rest of a long description is indented more.
     for line in below.filter(|line| line.starts_with("  ") && !line.starts_with("   ")) {
         let word = line.split_whitespace().next().expect("a name");
-        if word != "help" {
+        if word != "help" && command != BENCHMARKS {
             add_help(&[command, &[word.to_owned()]].concat(), page);
         }
     }
@@ -88,7 +88,8 @@ fn add_help(command: &[String], page: &mut String) {
 /// With `STRAIT_WRITE_DOCS=1` the page is written.
 #[test]
 fn the_page_of_commands_is_what_they_print() {
-    let mut page = "# Commands\n\nWhat `--help` prints. Every command also has `--log-level`, `--log-format` and `--help`.\n".to_owned();
+    let mut page = "# Commands\n\nWhat `--help` prints. The options that commands share appear only once, under [strait](#strait).\n\
+        The [names of earlier versions](operate.md#earlier-command-names) still work.\n".to_owned();
     add_help(&[], &mut page);
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/cli.md");
     if env::var_os("STRAIT_WRITE_DOCS").is_some() {

@@ -24,20 +24,20 @@ const DAEMONS: &[&str] = &["strait replicate", "strait broker"];
 /// The demo has no workers, and is itself tested by `demo.rs`; contexts by `control_commands.rs`, clients that are
 /// moved by `tests/cluster/tests/replicator/clients.rs`.
 const ELSEWHERE: &[&str] = &[
-    "strait worker drain",
+    "strait tools worker drain",
     "strait demo",
     // These need Kafka's controllers: `tests/cluster/tests/broker/joined`.
     "strait broker --join",
-    "strait metadata",
-    "strait cluster",
-    "strait context",
-    "strait bootstrap",
+    "strait tools metadata",
+    "strait tools cluster",
+    "strait tools context",
+    "strait tools bootstrap",
     // Its examples need a cluster that is lost: `tests/cluster/tests/replicator/failover/runbooks.rs`.
     "strait move",
-    "strait topic alter orders --set strait.clients",
-    "strait topic alter orders --unset strait.clients",
-    "strait flow list --context",
-    "strait flow list --address https",
+    "strait tools topic alter orders --set strait.clients",
+    "strait tools topic alter orders --unset strait.clients",
+    "strait status flows --context",
+    "strait status flows --address https",
 ];
 
 const MIRROR_MAKER: &str = "clusters = east, west\neast.bootstrap.servers = EAST\nwest.bootstrap.servers = WEST\n\

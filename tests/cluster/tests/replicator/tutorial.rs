@@ -11,8 +11,7 @@ use strait_cluster_tests::world::{World, repository};
 use strait_cluster_tests::{binary, ports};
 
 /// A reader would repeat these commands until a server has started or a sync has happened. They change nothing before that.
-const REPEATED: [&str; 6] =
-    ["topic create", "check", "flow wait", "flow groups", "flow readiness", "flow list"];
+const REPEATED: [&str; 4] = ["tools topic create", "check", "flow wait", "status"];
 
 /// A command that the tutorial runs in the background. Dropping it kills it.
 struct Background(Child);
