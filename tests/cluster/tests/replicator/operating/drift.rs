@@ -96,7 +96,11 @@ fn a_created_flow_and_a_pause_survive_an_outage_of_the_target() {
     north.stop().expect("stopped");
     site.start(&[]);
     site.wait_for("flow list -o csv", "east--north,unreachable");
-    site.expect("status --check", 3, &["Cluster north is down", "east--north is unreachable"]);
+    site.expect(
+        "status summary --check",
+        3,
+        &["Cluster north is down", "north (stopped)", "east--north  unreachable"],
+    );
 
     site.expect("flow update east--north on_refused=skip", 9, &["target north"]);
     site.expect("flow pause east--north --wait --timeout 120s", 0, &["the pause is not stored yet"]);

@@ -13,7 +13,7 @@ fn a_topic_is_added_removed_and_pruned() {
     let site = Site::running("topics = [\"orders\"]");
     topic::create(&site.east, "pay.eu", 1, &[]).expect("a topic");
     numbered::fill(&site.east, "pay.eu", "record", 0..5);
-    site.expect("flow topic add east--west pay.ue", 2, &["a topic of the source"]);
+    site.expect("flow topic add east--west pay.ue", 2, &["a topic of the source", "ACLs"]);
     site.expect("flow topic add east--west pay.eu --dry-run", 0, &["would add topic"]);
     site.expect("flow topic add east--west pay.eu", 0, &["east.pay.eu"]);
     site.wait_for_records("east.pay.eu", 5);
@@ -83,7 +83,8 @@ fn a_timed_pause_ends_unless_somebody_changes_it() {
     );
 
     site.expect("flow pause east--west", 0, &[]);
-    site.expect("status", 0, &["east--west is paused indefinitely"]);
+    site.wait_for("status", "east--west is paused indefinitely");
+    site.expect("status --check", 3, &["strait flow resume east--west"]);
     site.expect("flow pause east--west --for 1s", 5, &["already paused indefinitely"]);
     site.expect("flow resume east--west", 0, &[]);
     site.wait_for_records("east.orders", 12);
