@@ -3,3 +3,4 @@
 pub(crate) mod demo;
 pub(crate) mod files;
 pub(crate) mod server;
+pub(crate) mod terminal;

@@ -47,3 +47,19 @@ fn exchange(mut stream: TcpStream, answer: &mut impl FnMut(&Asked) -> Answered) 
     stream.write_all(format!("{head}{body}").as_bytes())?;
     Ok(asked)
 }
+
+/// The address of a server that closes each connection at once.
+pub(crate) fn hang_up() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address").to_string();
+    thread::spawn(move || listener.incoming().for_each(drop));
+    address
+}
+
+/// A configuration that ends within its flow, between two clusters that do not answer.
+pub(crate) fn unreachable_pair() -> String {
+    let (east, west) = (hang_up(), hang_up());
+    format!(
+        "clusters.east.bootstrap = '{east}'\nclusters.west.bootstrap = '{west}'\n[[flows]]\nsource = 'east'\ntarget = 'west'\n"
+    )
+}

@@ -1,0 +1,36 @@
+//! `strait init` with wrong answers.
+
+use serde_json::Value;
+
+use crate::support::server::hang_up;
+use crate::support::terminal::Terminal;
+
+#[test]
+fn a_wrong_answer_is_asked_again_and_a_password_is_never_written() {
+    let (terminal, east, west) = (Terminal::new(|_| Value::Null), hang_up(), hang_up());
+    // Only the last answer to each question is valid.
+    let answers: &[&[&str]] = &[
+        &["a b", "east"],
+        &["127.0.0.1", &east],
+        &["no"],
+        &["scram", "scram-sha-5"],
+        &[""],
+        &["S3cretPw", "S3cret.Pw/1", "env:KAFKA_PASSWORD"],
+        &["east", "west"],
+        &[&west],
+        &["yes"],
+        &["missing.pem", ""],
+        &[""],
+        &["*", "order*", "(", "orders, pay.* a{1,2}"],
+        &["yes"],
+    ];
+    terminal.write("stdin", &(answers.concat().join("\n") + "\n"));
+    let (_, out, error) = terminal.run("init --listen 127.0.0.1:9000");
+    assert_eq!(error.matches("  Expected ").count(), answers.concat().len() - answers.len(), "{error}");
+    assert!(error.contains("SCRAM-SHA-256 or SCRAM-SHA-512") && error.contains("`order.*`"), "{error}");
+    let file = std::fs::read_to_string(terminal.path("strait.toml")).expect("the file").replace('"', "'");
+    for part in ["'orders'", "'pay.*'", "'a{1,2}'", "${env:KAFKA_PASSWORD}", "identity", "127.0.0.1:9000"] {
+        assert!(file.contains(part), "{part}: {file}");
+    }
+    assert!(![file, out, error].concat().contains("S3cret"));
+}

@@ -1,0 +1,61 @@
+//! The overview of `strait status` shows the daemon's model of health.
+
+use serde_json::{Value, json};
+
+use crate::support::terminal::{Terminal, health, topic_set};
+
+fn with_health(health: Value) -> Terminal {
+    let flow = json!({ "id": "east--west", "source": "east", "target": "west", "state": "running",
+        "errors": [{ "subject": "groups", "error": "timeout", "at_ms": 0 }] });
+    Terminal::new(move |request| match request {
+        "GET /v1/health" => health.clone(),
+        "GET /v1/flows" => json!({ "flows": [flow] }),
+        "GET /v1/flows/east--west" => flow.clone(),
+        _ if request.contains("south") => Value::Null,
+        _ => json!({}),
+    })
+}
+
+fn without_source(target: &str) -> Value {
+    let mut set = topic_set(target);
+    let step = json!({ "text": "Move.", "command": format!("strait move --to {target}"), "action": "move", "flow": set["flow"] });
+    set["problems"] = json!([{ "code": "cluster_down", "severity": "critical", "flow": set["flow"], "subject": "east",
+        "message": "Cluster east is down", "step": step }]);
+    set
+}
+
+#[test]
+fn protected_topics_take_one_row() {
+    let terminal = with_health(health(&[topic_set("west")]));
+    let expected = "FLOW        TOPICS  VERDICT    CLIENTS_AT  COPIES          A_DISASTER_LOSES\n\
+        east--west  all     protected  east        west (current)  nothing\n\nNothing needs attention.\n";
+    assert_eq!(terminal.expect("status --check", 0, &[]), expected);
+    terminal.expect("status summary", 0, &[expected, "CAN_FAIL_OVER", "SUBJECT  AT  ", "timeout"]);
+    terminal.expect("status -o json", 0, &["\"verdict\": \"protected\"", "\"attention\": []"]);
+    terminal.expect("status -o wide", 0, &["PAUSED_UNTIL_AT_MS"]);
+}
+
+#[test]
+fn an_outage_is_told_once_with_one_step() {
+    let terminal = with_health(health(&[without_source("west"), without_source("north")]));
+    let text = terminal.expect("status --check", 3, &[]);
+    assert!(
+        text.ends_with(
+            "Needs attention:\n  - Cluster east is down\n\nNext step: Move.\n  strait move --to west\n"
+        ),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_named_flow_is_judged_alone() {
+    let terminal = with_health(health(&[topic_set("west"), without_source("north")]));
+    terminal.expect("status east--west --check", 0, &[]);
+    terminal.expect("status east--south --check", 4, &[]);
+    terminal.expect("status east--south partitions", 4, &[]);
+}
+
+#[test]
+fn a_daemon_without_the_model_is_not_called_healthy() {
+    with_health(Value::Null).expect("status --check", 3, &["too old", "east--west  running"]);
+}

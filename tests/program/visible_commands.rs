@@ -1,0 +1,179 @@
+//! The commands that the help lists do what the released names do, and find their flow themselves.
+
+use std::cell::Cell;
+
+use serde_json::{Value, json};
+
+use crate::support::terminal::{Terminal, health, topic_set};
+
+fn with_sets(sets: &[Value]) -> Terminal {
+    let health = health(sets);
+    let tables =
+        json!([{ "topics": ["a.*"], "on_refused": "stop" }, { "topics": ["audit"], "rate_limit_bytes": 9 }]);
+    Terminal::new(move |request| match request {
+        "GET /v1/health" => health.clone(),
+        "GET /v1/flows/east--west/config" => {
+            json!({ "values": [{ "key": "topic_settings", "value": tables }] })
+        }
+        _ => json!({}),
+    })
+}
+
+#[test]
+fn the_help_is_short() {
+    let terminal = with_sets(&[]);
+    let listed = |command: &str| {
+        let help = terminal.expect(&format!("{command} --help"), 0, &[]);
+        assert_eq!(help.contains("Address of the replicator"), command.is_empty(), "{help}");
+        let lines = help.lines().skip_while(|line| *line != "Commands:").skip(1);
+        lines.map_while(|line| line.split_whitespace().next()).filter(|name| *name != "help").count()
+    };
+    assert_eq!(["", "flow", "failover", "repair", "config"].map(listed), [13, 8, 6, 4, 7]);
+}
+
+#[test]
+fn a_visible_command_does_what_its_released_name_does() {
+    let terminal = with_sets(&[topic_set("west")]);
+    let effect = |line: &str| {
+        let out = terminal.expect(&line.replace("FLOW", "east--west"), 0, &[]);
+        (out, terminal.requests().pop().expect("a request"))
+    };
+    for (visible, released) in [
+        ("status flows", "flow list"),
+        ("status partitions --behind", "flow describe FLOW --behind"),
+        ("status east->west topics --state orphaned", "flow topics FLOW --state orphaned"),
+        ("status groups --group billing", "flow group FLOW billing"),
+        ("status readiness --now", "flow readiness FLOW --now"),
+        ("status active --topic orders", "flow active FLOW --topic orders"),
+        ("status settings", "flow config FLOW"),
+        ("status topic-configs", "flow configs FLOW"),
+        ("flow update rename_template=a--b paused=true", "flow update FLOW rename_template=a--b paused=true"),
+        ("flow update --add-topic orders", "flow topic add FLOW orders"),
+        ("flow update --remove-topic orders", "flow topic remove FLOW orders"),
+        ("flow update --limit 1MiB --topic orders", "flow limit FLOW 1MiB --topic orders"),
+        ("flow pause --topic orders --partition 1", "flow topic pause FLOW orders --partition 1"),
+        ("flow resume --topic orders", "flow topic resume FLOW orders"),
+        ("repair reset orders --to-latest --yes", "flow topic reset FLOW --yes orders --to-latest"),
+        ("repair prune a b --yes", "flow topic prune FLOW a b --yes"),
+        ("failover drill", "flow run-drill FLOW rehearse"),
+        ("failover drill isolate", "flow run-drill FLOW isolate"),
+        ("failover now --yes --quiet-for 1s", "flow failover FLOW --yes --quiet 1s"),
+        ("failover reverse --yes", "flow reverse FLOW --yes"),
+        ("failover approve", "flow approve FLOW"),
+        ("failover abort", "flow abort FLOW"),
+        ("failover report 12-promote", "flow report FLOW 12-promote"),
+        ("failover report --drill", "flow drill FLOW"),
+        ("tools worker list", "worker list"),
+    ] {
+        assert_eq!(effect(visible), effect(released), "{visible}");
+    }
+}
+
+#[test]
+fn an_ambiguous_command_changes_nothing() {
+    let terminal = with_sets(&[topic_set("west"), topic_set("north")]);
+    for (line, text) in [
+        ("flow pause", "east--north, east--west"),
+        ("failover abort", "east--north, east--west"),
+        ("flow delete --yes", "<FLOW>"),
+        ("flow pause east--west --partition 1", "--topic"),
+        ("flow pause east--west --topic a --for 1h", "--for"),
+        ("flow update east--west", "one kind of change"),
+        ("flow update east--west paused=true --limit 1", "one kind of change"),
+        ("flow update east--west --topic a paused=true", "for a single topic"),
+        ("flow update east--west --topic audit --unset on_refused", "shares `on_refused`"),
+        ("repair recopy east--west --yes", "name the topic"),
+        ("status topcis", "one of the sections"),
+        ("status east--west losses --topic a", "--topic needs"),
+        ("status east--west losses --check", "--check needs"),
+    ] {
+        terminal.expect(line, 2, &[text]);
+    }
+    assert!(terminal.requests().iter().all(|[line, ..]| line.starts_with("GET")));
+}
+
+#[test]
+fn after_a_move_the_flow_is_the_way_back() {
+    let mut set = topic_set("west");
+    set["copies"][0]["flow"] = json!("west--east");
+    let terminal = Terminal::new(move |request| match request {
+        "GET /v1/health" => health(std::slice::from_ref(&set)),
+        _ => json!({ "started_at_ms": if request.contains("west--east") { 2 } else { 1 } }),
+    });
+    for (line, route) in [("flow pause", "pause"), ("failover abort", "operation/abort")] {
+        terminal.expect(line, 0, &[]);
+        assert_eq!(
+            terminal.requests().pop().expect("a request")[0],
+            format!("POST /v1/flows/west--east/{route}")
+        );
+    }
+}
+
+#[test]
+fn the_update_of_one_topic_keeps_all_other_settings() {
+    let terminal = with_sets(&[topic_set("west")]);
+    let shared = json!({ "topics": ["a.*"], "on_refused": "stop" });
+    let own = json!({ "topics": ["audit"], "rate_limit_bytes": 9 });
+    for (change, tables) in [
+        ("audit on_refused=skip", json!([{ "topics": ["audit"], "on_refused": "skip" }, shared, own])),
+        (
+            "audit drop_headers=x,y",
+            json!([shared, { "topics": ["audit"], "rate_limit_bytes": 9, "drop_headers": ["x", "y"] }]),
+        ),
+        (
+            "pay.eu drop_if=[{tombstone=true}]",
+            json!([shared, own, { "topics": [r"pay\.eu"], "drop_if": [{ "tombstone": true }] }]),
+        ),
+        ("audit --unset rate_limit_bytes", json!([shared])),
+    ] {
+        terminal.expect(&format!("flow update --topic {change}"), 0, &[]);
+        let [_, head, body] = terminal.requests().pop().expect("a request");
+        assert!(head.to_lowercase().contains("if-match: \"7\""), "{head}");
+        assert_eq!(body, json!({ "topic_settings": tables }).to_string());
+    }
+}
+
+#[test]
+fn a_wait_prints_its_result_as_json() {
+    let now_ms = Cell::new(0);
+    let terminal = Terminal::new(move |request| match request {
+        "GET /v1/flows/east--west/partitions" => {
+            now_ms.set(now_ms.get() + 1_000);
+            json!({ "partitions": [{ "state": "running", "position": 5, "source_end": 5, "lag_measured_at_ms": now_ms.get() }] })
+        }
+        "GET /v1/flows/west--east" => json!({ "state": "paused", "target": "east", "inactive": {} }),
+        _ => json!({}),
+    });
+    for (flow, code, result, left) in [
+        ("east--west", 0, "caught_up", Some(0)),
+        ("west--east", 3, "stopped", None),
+        ("a--b", 7, "timed_out", None),
+    ] {
+        let text = terminal.expect(&format!("flow wait {flow} --timeout 1ms -o json"), code, &[]);
+        let printed: Value = serde_json::from_str(&text).expect("JSON");
+        assert_eq!((&printed["result"], printed["records_left"].as_i64()), (&json!(result), left));
+    }
+}
+
+#[test]
+fn a_plan_names_the_file_and_the_line_of_an_error() {
+    let terminal = with_sets(&[]);
+    terminal.write("new.toml", "\n[flows\n");
+    terminal.expect("config plan new.toml", 2, &["new.toml: invalid TOML at line 2"]);
+    terminal.write("new.yaml", "flows:\n  - source: east\n    topics:\n\n    target: west\n");
+    terminal.expect("config plan new.yaml", 2, &["new.yaml: a value is empty near line 3"]);
+}
+
+#[test]
+fn the_preview_of_a_deletion_says_that_topics_stay() {
+    let terminal =
+        Terminal::new(|_| json!({ "dry_run": true, "topics": { "removed": [{ "topic": "orders" }] } }));
+    terminal.expect("flow delete east--west --dry-run", 0, &["would stop copying", "records stay"]);
+}
+
+#[test]
+fn a_column_of_dates_is_not_named_after_milliseconds() {
+    let changes = json!([{ "key": "paused", "from": false, "to": true }]);
+    let terminal = Terminal::new(move |_| json!({ "entries": [{ "at_ms": 0, "changes": changes }] }));
+    terminal.expect("audit", 0, &["AT  ", "1970-01-01T00:00:00Z  paused: false -> true"]);
+}
