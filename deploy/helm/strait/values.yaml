@@ -1,4 +1,4 @@
-# The configuration, as `strait config template` prints it: --set-file config=strait.toml
+# The configuration, as `strait config explain --template` prints it: --set-file config=strait.toml
 config: ""
 # The format of `config`: toml, yaml, or mm2 for a properties file of MirrorMaker 2.
 configFormat: toml

@@ -110,7 +110,7 @@ impl Feed {
         format!(
             "the records that were first produced to the cluster {} would reach {remote_topic} twice: through {}, and through {}. \
              Exclude {topic} from {flow}, or give it another remote name. To replace {} instead, name for each partition the offset from which the target \
-             lacks records with `strait flow topic reset {flow} {topic} --partition N --to-offset OFFSET`",
+             lacks records with `strait repair reset {flow} {topic} --partition N --to-offset OFFSET`",
             self.origin_cluster_id,
             first_path.join(" and then "),
             self.path(route, source).join(" and then "),

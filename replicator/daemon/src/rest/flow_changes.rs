@@ -161,7 +161,7 @@ async fn limit_flow(
         control.flow(&flow).is_some_and(|desired| desired.flow.rate_limit_hours != RateLimitHours::default());
     if has_hours && limit.rate_limit_hours.is_none() {
         let warning = format!(
-            "the limits in rate_limit_hours still apply during their hours; `strait flow limit {flow} --all-hours` removes them"
+            "the limits in rate_limit_hours still apply during their hours; `strait flow update {flow} --all-hours` removes them"
         );
         change.warnings.push(warning);
     }

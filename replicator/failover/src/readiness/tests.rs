@@ -279,7 +279,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             Check::RemoteTopics,
             Failure,
             "topic audit is not copied: two topics",
-            "strait flow topics",
+            "strait status east--west topics",
             |facts| {
                 facts.not_copied = vec![("audit".to_owned(), "two topics would have its name".to_owned())];
             },
@@ -296,8 +296,10 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Lag, Warning, "would lose 1 h 0 min", "weigh the estimated loss", |facts| {
             (facts.copy.rpo_seconds, facts.source.outage) = (Some(3_600.0), Some(outage(false)));
         }),
-        (Check::Lag, Warning, "not known", "strait flow describe", |facts| facts.copy.rpo_seconds = None),
-        (Check::Partitions, Failure, "orders-0 is refused: too large", "strait flow topic skip", |facts| {
+        (Check::Lag, Warning, "not known", "strait status east--west partitions", |facts| {
+            facts.copy.rpo_seconds = None
+        }),
+        (Check::Partitions, Failure, "orders-0 is refused: too large", "strait repair skip", |facts| {
             facts.copy.partitions[0].state = StateName::Refused;
             facts.copy.partitions[0].detail = "too large".to_owned();
         }),
@@ -314,20 +316,26 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             (facts.copy.partitions[0].state, facts.copy.partitions[0].lag_seconds) =
                 (StateName::Waiting, Some(61.0));
         }),
-        (Check::Partitions, Failure, "no partition is copied", "strait flow topics", |facts| {
+        (Check::Partitions, Failure, "no partition is copied", "strait status east--west topics", |facts| {
             facts.copy.has_application_topics = false;
         }),
         (Check::Partitions, Failure, "finds none of its topics at east", "correct `topics`", |facts| {
             (facts.copy.has_application_topics, facts.copy.is_shared) = (false, true);
             facts.selection = Ok(SelectionFacts::default());
         }),
-        (Check::Partitions, Warning, "by this instance", "strait worker list", |facts| {
+        (Check::Partitions, Warning, "by this instance", "strait tools worker list", |facts| {
             (facts.copy.has_application_topics, facts.copy.is_shared) = (false, true);
         }),
-        (Check::Partitions, Failure, "the flow copies nothing: denied", "strait flow describe", |facts| {
-            (facts.copy.partitions[0].state, facts.copy.error) =
-                (StateName::Waiting, Some("denied".to_owned()));
-        }),
+        (
+            Check::Partitions,
+            Failure,
+            "the flow copies nothing: denied",
+            "strait status east--west partitions",
+            |facts| {
+                (facts.copy.partitions[0].state, facts.copy.error) =
+                    (StateName::Waiting, Some("denied".to_owned()));
+            },
+        ),
         (
             Check::RemoteTopics,
             Failure,
@@ -380,7 +388,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
         (Check::Groups, Warning, "it would skip records", "reset its offsets", |facts| {
             facts.groups.groups = vec![group(GroupState::AheadAtTarget)];
         }),
-        (Check::Groups, Failure, "were synced 26 s ago", "strait flow groups", |facts| {
+        (Check::Groups, Failure, "were synced 26 s ago", "strait status east--west groups", |facts| {
             facts.groups.synced_at_ms = NOW_MS - 26_000;
         }),
         (Check::Groups, Warning, "were synced 5 min 0 s ago: source", "process records twice", |facts| {
@@ -402,7 +410,7 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
             Check::Permissions,
             Failure,
             "ACLs of the source that are missing or differ at the target: 2",
-            "strait flow acls",
+            "strait status east--west acls",
             |facts| {
                 facts.synced[0].missing = 2;
             },
@@ -515,9 +523,15 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 facts.other_writers = Ok(vec![writer(5)]);
             },
         ),
-        (Check::SameOffsets, Failure, "have not been compared", "strait flow describe", |facts| {
-            keep_offsets(facts, None);
-        }),
+        (
+            Check::SameOffsets,
+            Failure,
+            "have not been compared",
+            "strait status east--west partitions",
+            |facts| {
+                keep_offsets(facts, None);
+            },
+        ),
         (
             Check::SameOffsets,
             Failure,
@@ -597,10 +611,10 @@ const FAULTS: &[(Check, Level, &str, &str, Fault)] = {
                 });
             },
         ),
-        (Check::Drill, Warning, "never rehearsed", "strait flow rehearse east--west", |facts| {
+        (Check::Drill, Warning, "never rehearsed", "strait failover drill east--west", |facts| {
             facts.drill = None
         }),
-        (Check::Drill, Warning, "91 d 0 h ago", "strait flow rehearse", |facts| {
+        (Check::Drill, Warning, "91 d 0 h ago", "strait failover drill", |facts| {
             facts.drill.as_mut().expect("one").ended_at_ms = NOW_MS - 91 * DAY_MS;
         }),
         (Check::Drill, Failure, "did not pass: a group is missing", "fix the causes", |facts| {
@@ -734,10 +748,10 @@ fn acls_that_an_operation_will_grant_are_not_a_failure() {
 fn a_failed_over_flow_names_the_next_step_and_never_advises_to_resume() {
     let mut facts = well();
     facts.copy.partitions[0].state = StateName::Paused;
-    facts.next_step_if_inactive = Some("run `strait flow reverse east--west`".to_owned());
+    facts.next_step_if_inactive = Some("run `strait failover reverse east--west`".to_owned());
     let readiness = Readiness::of(&facts);
     let fixes: Vec<&str> = readiness.checks.iter().map(|check| check.fix.as_str()).collect();
-    assert!(fixes.contains(&"run `strait flow reverse east--west`"), "{fixes:?}");
+    assert!(fixes.contains(&"run `strait failover reverse east--west`"), "{fixes:?}");
     assert!(fixes.iter().all(|fix| !fix.contains("resume")), "{fixes:?}");
     assert_eq!(readiness.loss.records, None);
 }
@@ -745,7 +759,7 @@ fn a_failed_over_flow_names_the_next_step_and_never_advises_to_resume() {
 #[test]
 fn a_topic_that_a_held_flow_has_yet_to_create_is_a_warning() {
     let mut facts = well();
-    facts.next_step_if_inactive = Some("run `strait flow reverse east--west`".to_owned());
+    facts.next_step_if_inactive = Some("run `strait failover reverse east--west`".to_owned());
     facts.target_topics.as_mut().expect("they are known").topics.clear();
     let checks = Readiness::of(&facts).checks;
     let found = checks.iter().find(|one| one.check == Check::RemoteTopics).expect("every check has a result");

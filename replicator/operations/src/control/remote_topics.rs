@@ -56,7 +56,7 @@ impl Control {
             .find(|one| one.topic == topic && one.state == TopicState::Orphaned);
         let missing = || {
             ControlError::NoTopic(format!(
-                "flow {id} has no orphaned topic `{topic}`; `strait flow topics {id} --state orphaned` lists them"
+                "flow {id} has no orphaned topic `{topic}`; `strait status {id} topics --state orphaned` lists them"
             ))
         };
         let remote = &orphan.ok_or_else(missing)?.remote_topic;
@@ -104,7 +104,7 @@ impl Control {
             |is_paused| self.edit(id, Edit::PauseTopics { names: vec![topic.to_owned()], is_paused }, &step);
         let pause = set_paused(true).await.map_err(|error| match error {
             ControlError::Target { .. } if !seemed_paused => ControlError::Unfinished(format!(
-                "the recopy has not begun: {error}. If the topic is paused now, run `strait flow topic resume {id} {topic}`"
+                "the recopy has not begun: {error}. If the topic is paused now, run `strait flow resume {id} --topic {topic}`"
             )),
             error => error,
         })?;
@@ -118,7 +118,7 @@ impl Control {
         if deleted.is_ok() {
             self.start_over(&sides, &source_topic, &remote, how).await.map_err(|error| {
                 ControlError::Unfinished(format!(
-                    "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow topic resume {id} {topic}`"
+                    "{remote} was deleted, but the new copy has not begun: {error}. The topic stays paused; run the recopy again, and then `strait flow resume {id} --topic {topic}`"
                 ))
             })?;
         }
@@ -129,7 +129,7 @@ impl Control {
                     |()| format!("{remote} was deleted"),
                 );
                 ControlError::Unfinished(format!(
-                    "{result}. The topic stays paused: {error}. Run `strait flow topic resume {id} {topic}`"
+                    "{result}. The topic stays paused: {error}. Run `strait flow resume {id} --topic {topic}`"
                 ))
             })?;
         }
@@ -177,7 +177,7 @@ impl Control {
         let Some(partition) = status.partitions.iter().find(|one| one.topic == topic && is_selected) else {
             if is_selected && !self.configuration().worker_group.is_empty() {
                 return conflict(&format!(
-                    "its copy is not running on this instance; send the request to a worker on which `strait flow describe {id}` lists the topic"
+                    "its copy is not running on this instance; send the request to a worker on which `strait status {id} partitions` lists the topic"
                 ));
             }
             return Err(ControlError::NoTopic(format!(

@@ -100,7 +100,7 @@ impl Control {
             return Ok(());
         };
         Err(ControlError::Conflict(format!(
-            "flow {} cannot be deleted during a {}; wait for its end, or run `strait flow abort {}`",
+            "flow {} cannot be deleted during a {}; wait for its end, or run `strait failover abort {}`",
             flow.id(),
             operation.kind.as_str(),
             operation.flow

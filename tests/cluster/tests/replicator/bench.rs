@@ -1,4 +1,4 @@
-//! `strait bench replicate` and `production` on real brokers give sane figures as JSON.
+//! `strait tools bench replicate` and `production` on real brokers give sane figures as JSON.
 
 use std::process::Command;
 

@@ -164,7 +164,7 @@ fn renew(applications: &mut [(Kind, String, Application)]) {
     }
 }
 
-/// Java's client follows `strait bootstrap`, or a list of both clusters: when a cluster dies, and when our broker sends it away.
+/// Java's client follows `strait tools bootstrap`, or a list of both clusters: when a cluster dies, and when our broker sends it away.
 #[test]
 fn clients_follow_the_active_cluster() {
     let world = World::enter();

@@ -47,7 +47,7 @@ fn the_copy_of_another_replicator_is_continued_or_held() -> Result<()> {
         assert_values(&mut strait, &west, &remotes[0], &all)?;
         assert_values(&mut strait, &west, &remotes[1], &[expected("other", 0..60), all.clone()].concat())?;
         let held = strait.wait_partition(FLOW, (&names[2], 0), "diverged", LIMIT)?;
-        let command = format!("strait flow topic reset {FLOW} {} --partition 0", names[2]);
+        let command = format!("strait repair reset {FLOW} {} --partition 0", names[2]);
         assert!(held["detail"].to_string().contains(&command), "{held}");
         strait.change(
             "POST",

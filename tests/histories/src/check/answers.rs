@@ -53,7 +53,7 @@ impl FlowStatus {
             self.inactive.as_ref().map(|inactive| &inactive.next_step).or(self.last_error.as_ref())?;
         let (command, pair) = (advice.split('`').nth(1)?, self.pair());
         let reverses =
-            [format!("strait flow reverse {pair}"), format!("strait move {pair} --to {}", self.target)];
+            [format!("strait failover reverse {pair}"), format!("strait move {pair} --to {}", self.target)];
         reverses.iter().any(|reverse| reverse == command).then_some((Operation::Reverse, pair))
     }
 }

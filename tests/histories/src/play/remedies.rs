@@ -209,14 +209,14 @@ impl Remedies {
             let words = flow
                 .last_error
                 .as_deref()
-                .and_then(|error| quoted_command(error, "strait topic alter "))
+                .and_then(|error| quoted_command(error, "strait tools topic alter "))
                 .unwrap_or_default();
             if let [topic, "--partitions", total, ..] = words[..]
                 && let Some(admin) = stage.world.admin(flow.target).cloned()
                 && self.attempt(format!("{} {topic} {total}", flow.target)) == Some(false)
             {
                 stage.tell(format_args!(
-                    "$ strait topic alter {topic} --partitions {total}   # at {}",
+                    "$ strait tools topic alter {topic} --partitions {total}   # at {}",
                     flow.target
                 ));
                 admin
@@ -275,7 +275,7 @@ impl Remedies {
             let is_second_path = is_second_path(&stage.facts(), flow, &partition);
             match (Topic::named(name), state) {
                 _ if is_second_path => {
-                    stage.tell(format_args!("$ strait flow topic remove {flow} {name}"));
+                    stage.tell(format_args!("$ strait flow update {flow} --remove-topic {name}"));
                     drop(stage.post(&format!("flows/{flow}/topics/{name}/remove"), Value::Null).await);
                     stage.facts().refused_paths.insert((flow, name.clone()));
                 }
@@ -307,7 +307,7 @@ impl Remedies {
                 (_, "shifted") => continue,
                 // No application reads such a topic, for example the heartbeats, so a reset excuses nothing.
                 (None, _) if partition.detail.contains("`--to-earliest` to copy all records") => {
-                    stage.tell(format_args!("$ strait flow topic reset {flow} {name} --to-earliest"));
+                    stage.tell(format_args!("$ strait repair reset {flow} {name} --to-earliest"));
                     drop(
                         stage
                             .post(&format!("flows/{flow}/topics/{name}/reset"), json!({ "to": "earliest" }))

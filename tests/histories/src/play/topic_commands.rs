@@ -62,7 +62,8 @@ pub(super) async fn change_topic(
     }
     // The manual says that a recopy which does not finish leaves the topic paused.
     let is_left_paused = answer.as_ref().is_err_and(|problem| {
-        problem.contains("`strait flow topic resume ") || command == Recopy && problem.starts_with("timeout")
+        (problem.contains("`strait flow resume ") && problem.contains(" --topic "))
+            || command == Recopy && problem.starts_with("timeout")
     });
     (answer, undo.or(is_left_paused.then_some(Resume)).map(|command| Command::Topic { flow, topic, command }))
 }

@@ -51,7 +51,7 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
         let detail = format!(
             "the target is missing {records} records before its offset {target_offset}: it refused them, but accepted \
              later records because it had expired the flow's producer id. The copy is complete below source offset {}. \
-             Run `strait flow topic reset` to that offset to copy the missing records; the later records are then copied \
+             Run `strait repair reset` to that offset to copy the missing records; the later records are then copied \
              a second time",
             position.source_offset
         );
@@ -64,7 +64,7 @@ pub(super) fn judge(position: &Position, basis: SequenceBasis, tail: &TargetEnd)
     if basis == SequenceBasis::Exact && tail.committed_end > position.target_offset {
         let detail = format!(
             "the target has lost the latest position of this partition, but not the records that were committed with it: its offsets {} \
-             to {} are copies from source offset {} on. Run `strait flow topic recopy`, or run `strait flow topic reset` with \
+             to {} are copies from source offset {} on. Run `strait repair recopy`, or run `strait repair reset` with \
              `--to-offset` and the first source offset that the target lacks, or with `--to-earliest` to copy all records",
             position.target_offset,
             tail.committed_end - 1,

@@ -44,7 +44,7 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) {
             Some(_) if !unmeasured.contains(topic) => {}
             _ => findings.warning(
                 format!("this instance does not know whether the changelog {topic} has kept up with the offsets of group {group}"),
-                format!("`strait flow describe {flow}` shows the lag, on the instance that copies the topic"),
+                format!("`strait status {flow} partitions` shows the lag, on the instance that copies the topic"),
             ),
         }
     }

@@ -16,7 +16,7 @@ pub(super) fn lag(facts: &Facts, findings: &mut Findings) -> String {
     let Some(behind) = facts.copy.rpo_seconds else {
         findings.warning(
             "the replication lag is not known".to_owned(),
-            format!("`strait flow describe {flow}` shows what its partitions wait for"),
+            format!("`strait status {flow} partitions` shows what its partitions wait for"),
         );
         return String::new();
     };
@@ -28,7 +28,7 @@ pub(super) fn lag(facts: &Facts, findings: &mut Findings) -> String {
     if behind > allowed {
         if facts.source.answers() {
             let fix = format!(
-                "wait until {flow} has caught up; `strait flow describe {flow} --behind` shows where it is behind"
+                "wait until {flow} has caught up; `strait status {flow} partitions --behind` shows where it is behind"
             );
             findings.failure(found.clone(), fix);
         } else {
@@ -69,7 +69,7 @@ fn copies_anything(facts: &Facts, findings: &mut Findings) {
     // A cluster that does not answer has a check of its own, and a dead source is what a failover is for.
     let own_error = copy.error.as_ref().filter(|_| facts.source.answers() && facts.target.answers());
     if let Some(error) = own_error.filter(|_| has_not_started) {
-        let fix = format!("remove the cause; `strait flow describe {flow}` shows the state of the flow");
+        let fix = format!("remove the cause; `strait status {flow} partitions` shows the state of the flow");
         return findings.failure(format!("the flow copies nothing: {error}"), fix);
     }
     if copy.has_application_topics {
@@ -90,9 +90,9 @@ fn copies_anything(facts: &Facts, findings: &mut Findings) {
     } else if copy.is_shared {
         let found =
             "no partition is copied by this instance, and it does not know those of the others".to_owned();
-        findings.warning(found, "ask an instance that copies; `strait worker list` shows the workers");
+        findings.warning(found, "ask an instance that copies; `strait tools worker list` shows the workers");
     } else {
-        let fix = format!("`strait flow topics {flow}` shows why each topic is or is not copied");
+        let fix = format!("`strait status {flow} topics` shows why each topic is or is not copied");
         findings.failure("no partition is copied".to_owned(), fix);
     }
 }
@@ -110,10 +110,13 @@ fn held_up(partition: &PartitionFacts, facts: &Facts) -> Option<(bool, String)> 
         | StateName::Skipped
         | StateName::BlockedByTransaction => None,
         StateName::Waiting => (partition.lag_seconds.is_some_and(|behind| behind > WAITING_SECONDS))
-            .then(|| (false, format!("`strait flow describe {flow}` shows what it waits for"))),
+            .then(|| (false, format!("`strait status {flow} partitions` shows what it waits for"))),
         StateName::Paused => Some((
             true,
-            format!("`strait flow resume {flow}`, or `strait flow topic resume {flow} {}`", partition.topic),
+            format!(
+                "`strait flow resume {flow}`, or `strait flow resume {flow} --topic {}`",
+                partition.topic
+            ),
         )),
         StateName::Unreachable | StateName::Unauthorized
             if !facts.source.answers() || !facts.target.answers() =>
@@ -125,7 +128,7 @@ fn held_up(partition: &PartitionFacts, facts: &Facts) -> Option<(bool, String)> 
         StateName::Refused => Some((
             true,
             format!(
-                "correct the configs of {} at the target, or `strait flow topic skip {flow} {0}`",
+                "correct the configs of {} at the target, or `strait repair skip {flow} {0}`",
                 partition.topic
             ),
         )),
@@ -133,7 +136,7 @@ fn held_up(partition: &PartitionFacts, facts: &Facts) -> Option<(bool, String)> 
             Some((
                 true,
                 format!(
-                    "review the loss with `strait flow losses {flow}`; to accept it and resume, set on_{} to `continue`",
+                    "review the loss with `strait status {flow} losses`; to accept it and resume, set on_{} to `continue`",
                     partition.state
                 ),
             ))

@@ -51,7 +51,7 @@ pub(super) fn verification(facts: &Facts, findings: &mut Findings) -> String {
 
 pub(super) fn drill(facts: &Facts, findings: &mut Findings) -> String {
     let command =
-        format!("`strait flow rehearse {}` rehearses a failover, which no client notices", facts.flow);
+        format!("`strait failover drill {}` rehearses a failover, which no client notices", facts.flow);
     let Some(last) = &facts.drill else {
         findings.warning("a failover was never rehearsed".to_owned(), command);
         return String::new();
@@ -59,7 +59,7 @@ pub(super) fn drill(facts: &Facts, findings: &mut Findings) -> String {
     let found = format!("the last drill ({}) was {} ago", last.mode, between(last.ended_at_ms, facts.now_ms));
     if !last.has_passed {
         let fix = format!(
-            "fix the causes that `strait flow drill {}` shows, and then repeat the drill: {command}",
+            "fix the causes that `strait failover report {} --drill` shows, and then repeat the drill: {command}",
             facts.flow
         );
         findings.failure(format!("{found} and did not pass: {}", last.reasons.join("; ")), fix);

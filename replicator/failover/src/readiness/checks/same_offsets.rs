@@ -9,15 +9,17 @@ pub(super) fn check(facts: &Facts, findings: &mut Findings) -> String {
     for SameOffsetsFacts { topic, partition, alignment } in partitions {
         let Some(alignment) = alignment else {
             let found = format!("the offsets of {topic}-{partition} have not been compared with the target");
-            findings
-                .failure(found, format!("`strait flow describe {flow}` shows what the partition waits for"));
+            findings.failure(
+                found,
+                format!("`strait status {flow} partitions` shows what the partition waits for"),
+            );
             continue;
         };
         for late in &alignment.late {
             let fix = format!(
-                "stop other producers from writing to the remote topic, and run `strait flow topic recopy {flow} {topic}`. \
+                "stop other producers from writing to the remote topic, and run `strait repair recopy {flow} {topic}`. \
                  Alternatively, if new records have equal offsets again and applications may read the affected records twice, \
-                 accept them with a `strait flow topic reset` to the current position"
+                 accept them with a `strait repair reset` to the current position"
             );
             findings.failure(
                 format!("{topic}-{partition} is shifted, so its offsets differ between the clusters: {late}"),

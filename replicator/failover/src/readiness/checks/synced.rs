@@ -10,13 +10,13 @@ use crate::readiness::text::{between, counted};
 const LATE_ROUNDS: i64 = 3;
 const LATE_MS: i64 = 10_000;
 const ASK_OTHER_INSTANCE: &str =
-    "ask the instance that runs the first shard; `strait worker list` shows the workers";
+    "ask the instance that runs the first shard; `strait tools worker list` shows the workers";
 
 pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
     let (known, flow) = (&facts.groups, &facts.flow);
     if !known.is_synced {
         let fix = format!(
-            "run `strait flow update {flow} sync_group_offsets=true`, or translate the offsets yourself with `strait offsets`"
+            "run `strait flow update {flow} sync_group_offsets=true`, or translate the offsets yourself with `strait tools offsets`"
         );
         findings.warning("offsets of groups are not committed at the target".to_owned(), fix);
         return String::new();
@@ -41,7 +41,7 @@ pub(super) fn groups(facts: &Facts, findings: &mut Findings) -> String {
             findings.failure(
                 found,
                 format!(
-                    "`strait flow groups {flow}` shows the error; after a failover, groups would \
+                    "`strait status {flow} groups` shows the error; after a failover, groups would \
                      reread everything that they consumed since the last sync"
                 ),
             );
@@ -81,15 +81,15 @@ fn judge(group: &GroupFacts, flow: &str, findings: &mut Findings) {
         ),
         GroupState::NoMapping => findings.failure(
             format!("group {id} has no offset at the target{because}"),
-            format!("commit an offset at the target with `strait group reset`, or add the group to groups_exclude of {flow}"),
+            format!("commit an offset at the target with `strait tools group reset`, or add the group to groups_exclude of {flow}"),
         ),
         GroupState::Failed => findings.failure(
             format!("offsets of group {id} can't be synced{because}"),
-            format!("`strait flow group {flow} {id}` shows each of the group's offsets"),
+            format!("`strait status {flow} groups --group {id}` shows each of the group's offsets"),
         ),
         GroupState::AheadAtTarget => findings.warning(
             format!("group {id} is ahead at the target{because}: it would skip records"),
-            "unless the group has really consumed at the target, reset its offsets there with `strait group reset`",
+            "unless the group has really consumed at the target, reset its offsets there with `strait tools group reset`",
         ),
         GroupState::OtherProtocol => findings.warning(
             format!("group {id} is not a consumer group at the target{because}"),
@@ -155,7 +155,7 @@ pub(super) fn permissions(facts: &Facts, findings: &mut Findings) -> String {
         findings.warning(found.to_owned(), ASK_OTHER_INSTANCE);
     }
     for synced in &facts.synced {
-        let (name, command) = (synced.name, format!("`strait flow {} {}`", synced.command, facts.flow));
+        let (name, command) = (synced.name, format!("`strait status {} {}`", facts.flow, synced.command));
         if synced.missing > 0 {
             let found =
                 format!("{name} of the source that are missing or differ at the target: {}", synced.missing);

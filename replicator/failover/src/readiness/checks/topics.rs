@@ -6,7 +6,7 @@ use crate::readiness::text::counted;
 
 pub(super) fn remote_topics(facts: &Facts, findings: &mut Findings) -> String {
     for (topic, reason) in &facts.not_copied {
-        let fix = format!("`strait flow topics {}` shows the reason", facts.flow);
+        let fix = format!("`strait status {} topics` shows the reason", facts.flow);
         findings.failure(format!("topic {topic} is not copied: {reason}"), fix);
     }
     match &facts.selection {
@@ -62,7 +62,9 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
         );
         findings.failure(
             found,
-            format!("grant Strait's principal Alter on {name}, or add partitions with `strait topic alter`"),
+            format!(
+                "grant Strait's principal Alter on {name}, or add partitions with `strait tools topic alter`"
+            ),
         );
     } else if remote.partitions.len() > topic.partitions {
         let found = format!(
@@ -72,7 +74,7 @@ fn compare(topic: &SourceTopic, remote: &TargetTopic, findings: &mut Findings) {
             topic.name,
             topic.partitions
         );
-        let fix = "if the order of a key's records matters, run `strait flow topic recopy`, which creates the remote topic again";
+        let fix = "if the order of a key's records matters, run `strait repair recopy`, which creates the remote topic again";
         findings.warning(found, fix);
     }
     let replicas = remote.partitions.iter().map(|partition| partition.replicas).min().unwrap_or_default();

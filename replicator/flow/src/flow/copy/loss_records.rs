@@ -81,7 +81,7 @@ impl CopyTask {
             error!(
                 code = "data_loss",
                 %flow, topic = %name.topic, partition = name.partition, %reason, first_offset, last_offset,
-                "data loss: the source records from first_offset to last_offset are missing at the target; see `strait flow losses`"
+                "data loss: the source records from first_offset to last_offset are missing at the target; see `strait status losses`"
             );
         }
         loss.record(&flow, &self.context.route.source_cluster_id, name, unix_ms())

@@ -259,7 +259,7 @@ impl Planner {
 
     fn reset_command(&self, name: &TopicPartition) -> String {
         format!(
-            "strait flow topic reset {} {} --partition {}",
+            "strait repair reset {} {} --partition {}",
             self.context.flow.id(),
             name.topic,
             name.partition

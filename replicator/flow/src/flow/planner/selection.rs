@@ -79,7 +79,7 @@ impl Selector {
         let topics: Vec<&str> = news.iter().take(NAMED_TOPICS).map(|topic| topic.topic.as_str()).collect();
         warn!(
             flow = %context.flow.id(), count = news.len(), topics = topics.join(", "), reason = first.reason,
-            "some source topics are not copied; see `strait flow topics`"
+            "some source topics are not copied; see `strait status topics`"
         );
     }
 }

@@ -137,7 +137,7 @@ impl Planner {
         let target = &self.context.flow.target;
         let reason = format!(
             "partitions {partitions} to {} are not copied, because this flow replicates back into the original topic {topic} \
-             at {target}, and Strait never adds partitions to an original topic. Add them with `strait topic alter {topic} \
+             at {target}, and Strait never adds partitions to an original topic. Add them with `strait tools topic alter {topic} \
              --partitions {needed} --bootstrap HOST:PORT`, using a broker of {target}",
             needed - 1
         );

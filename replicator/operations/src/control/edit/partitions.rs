@@ -143,7 +143,7 @@ impl Control {
             {
                 return Err(ControlError::Conflict(format!(
                     "{topic} is compacted and its clients have worked at both clusters, so a reset would replace newer values at {} with \
-                     older ones; use `strait flow topic recopy` instead",
+                     older ones; use `strait repair recopy` instead",
                     flow.target
                 )));
             }

@@ -248,7 +248,7 @@ impl FailoverOperations {
         let (id, Flow { source, target, .. }) = (flow.id(), flow);
         let is_split = record.is_some_and(|record| record.flow() == id && record.is_split());
         let problem = (is_split && self.lacks_copy(flow)).then(|| format!(
-"new records of topics that have moved to {target} have no copy; when {source} answers, run `strait flow reverse {id}` unless \
+"new records of topics that have moved to {target} have no copy; when {source} answers, run `strait failover reverse {id}` unless \
                  that operation has already begun{}", self.last_failed_reverse(&id)));
         self.context.status.update(&id, |status| {
             (status.inactive, status.holds_groups, status.moved_topics_problem) =
@@ -278,7 +278,7 @@ impl FailoverOperations {
             (false, ..) => format!("nothing to do; the next move to {source} resumes this flow"),
             (true, false, _) if is_reversing => {
                 format!(
-                    "Strait is bringing {source} up to date; `strait flow operation {id}` shows what it is waiting for"
+                    "Strait is bringing {source} up to date; `strait status {id} operation` shows what it is waiting for"
                 )
             }
             (true, true, true) if let Some(records @ 1..) = self.context.control.role(&id).unsent_records => {
@@ -291,7 +291,7 @@ impl FailoverOperations {
                 format!("to move clients to {source}, run `strait move {id} --to {source}`")
             }
             (true, true, false) => {
-                format!("to move clients back to {source}, run `strait flow failback {id}`")
+                format!("to move clients back to {source}, run `strait move {id} --to {source}`")
             }
             (true, false, true)
                 if self
@@ -309,7 +309,7 @@ impl FailoverOperations {
                 "Strait copies back to {source} when it returns; if it has a new cluster id, or that does not begin, run \
                  `strait move {id} --to {target}`"
             ),
-            (true, false, false) => format!("when {source} is back, run `strait flow reverse {id}`"),
+            (true, false, false) => format!("when {source} is back, run `strait failover reverse {id}`"),
         };
         let mut inactive = Inactive::new(is_failed_over, record.since_ms, next_step);
         inactive.lacks_copy = is_failed_over && self.lacks_copy(flow);

@@ -199,7 +199,7 @@ async fn check_partition_counts(back: &Leg) -> Result<(), NotDone> {
             && origins.is_copy_of(&topic, &back.target.cluster_id().unwrap_or_default(), &original)
         {
             return Err(NotDone::lasting(format!(
-                "{topic} has more partitions at {} than {original} at {home}; add them with `strait topic alter {original} \
+                "{topic} has more partitions at {} than {original} at {home}; add them with `strait tools topic alter {original} \
                  --partitions {needed} --bootstrap HOST:PORT`, using a broker of {home}",
                 back.flow.source
             )));

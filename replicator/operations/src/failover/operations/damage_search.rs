@@ -95,7 +95,7 @@ impl<'a> Search<'a> {
         let mut damage = clues.damage(lost_from).ok_or_else(|| {
             NotDone::lasting(format!(
                 "{}-{} has lost its records from offset {lost_from} on, and the offset map does not reach back that far; \
-                 to restore it completely, rebuild the source and run `strait flow reverse` again",
+                 to restore it completely, rebuild the source and run `strait failover reverse` again",
                 place.0, place.1
             ))
         })?;

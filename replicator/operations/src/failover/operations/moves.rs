@@ -130,7 +130,7 @@ impl FailoverOperations {
                 self.estimated_loss(&flow)
             ),
             (Objection::NotCopiedBack, _) => format!(
-                "some topics have failed over to {to} and are not copied back yet; run `strait flow reverse {flow}` first"
+                "some topics have failed over to {to} and are not copied back yet; run `strait failover reverse {flow}` first"
             ),
             (Objection::CannotCopyBack, _) => format!(
                 "clients already work at {to}, and Strait cannot copy back to {from} because it does not answer"

@@ -172,7 +172,7 @@ impl FailoverOperations {
             ));
             if !self.context.is_away(&known.source) && !asked.is_move {
                 warnings.push(format!(
-                    "{} still answers, so `strait flow promote {flow}` would lose nothing",
+                    "{} still answers, so a planned move with `strait move {flow}` would lose nothing",
                     known.source
                 ));
             }

@@ -286,7 +286,7 @@ impl Steps {
             // A reverse flow cannot recopy a topic, so it must not stop at the unequal offsets.
             let (advice, pads) = match self.context.control.is_derived(&flow) {
                 true => (String::new(), forward.flow.keeps_offsets(&topic)),
-                false => (format!("; to copy them, run `strait flow topic recopy {flow} {topic}`"), false),
+                false => (format!("; to copy them, run `strait repair recopy {flow} {topic}`"), false),
             };
             findings.note_gap(format!(
                 "{} was created again at {target}, so it lacks the older records that {source} still has{advice}",

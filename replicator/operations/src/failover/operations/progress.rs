@@ -393,7 +393,7 @@ impl Leg {
             return Ok(());
         }
         Err(NotDone::not_yet(format!(
-            "partitions at {} were truncated or created again, and their offsets may not have been copied: {}; see `strait flow describe {}`",
+            "partitions at {} were truncated or created again, and their offsets may not have been copied: {}; see `strait status {} partitions`",
             self.flow.source,
             named(&outdated),
             self.flow.id()

@@ -156,7 +156,7 @@ impl Steps {
         let passed = Vec::from_iter(passed.await?.into_iter().flatten());
         if let Some(lacking) = back.report_losses(&self.context, StateName::Truncated, passed).await? {
             findings.note_gap(format!("{} lacks records that an earlier failover had left unsent, even if they were replayed since. Strait does not copy \
-                 them behind newer records; `strait flow losses {}` lists their offsets: {lacking}", leg.flow.source, back.flow.id()));
+                 them behind newer records; `strait status {} losses` lists their offsets: {lacking}", leg.flow.source, back.flow.id()));
         }
         Ok(())
     }

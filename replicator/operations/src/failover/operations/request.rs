@@ -252,7 +252,7 @@ impl FailoverOperations {
         }
         context.control.write_document(&id, OPERATION, &operation).await.map_err(|error| match error {
             ControlError::Target { .. } => ControlError::Unfinished(format!(
-                "{error}; the operation may begin nevertheless, so check `strait flow operation {id}`"
+                "{error}; the operation may begin nevertheless, so check `strait status {id} operation`"
             )),
             error => error,
         })?;
@@ -437,10 +437,10 @@ impl FailoverOperations {
                 "some topics have already returned to {target}; to move the others, run `strait move {id} --to {target}`"
             ),
             Err(WrongTurn::SourceOutdated) => format!(
-                "single topics can return only while all topics are copied back; run `strait flow reverse {id}` first"
+                "single topics can return only while all topics are copied back; run `strait failover reverse {id}` first"
             ),
             Err(WrongTurn::AwaitsReverse) => format!(
-                "some topics have failed over and are not copied back yet; run `strait flow reverse {}` first",
+                "some topics have failed over and are not copied back yet; run `strait failover reverse {}` first",
                 if control.is_derived(&id) { &id } else { &reverse }
             ),
             Err(WrongTurn::TargetOutdated) => format!(
@@ -449,7 +449,7 @@ impl FailoverOperations {
             ),
             Err(WrongTurn::MovedByOpposite) => format!(
                 "clients came to {target} by an operation of {reverse}, so {id} has nothing to fail back; run `strait move {id} --to \
-                 {source}`, or for a drill `strait flow run-drill {reverse} switchover`"
+                 {source}`, or for a drill `strait failover drill {reverse} switchover`"
             ),
         };
         Err(OperationError::Undecided(advice))

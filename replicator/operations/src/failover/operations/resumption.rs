@@ -53,7 +53,7 @@ pub(super) async fn pass_returned(
         records.push((resting.place, passed));
     }
     if let Some(lost) = leg.report_losses(&steps.context, StateName::RetentionGap, losses).await? {
-        findings.note_gap(format!("{} has deleted offsets that {flow} had not copied; `strait flow losses {flow}` lists them: {lost}", leg.flow.source));
+        findings.note_gap(format!("{} has deleted offsets that {flow} had not copied; `strait status {flow} losses` lists them: {lost}", leg.flow.source));
     }
     leg.store_positions(records).await
 }

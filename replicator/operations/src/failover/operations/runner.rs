@@ -133,7 +133,7 @@ impl Runner {
                     flow,
                     step = name,
                     reason,
-                    "gave up on a step of the failover operation and skipped it; see `strait flow report`"
+                    "gave up on a step of the failover operation and skipped it; see `strait failover report`"
                 );
                 self.call_hooks(step).await?;
                 self.operation.give_up(reason, unix_ms());

@@ -52,7 +52,7 @@ pub(super) async fn settle(steps: &Steps, findings: &mut Findings) -> Tried {
             unchanged("all records reached the target, so there are none to drop, export or replay")
         }
         Settlement::Drop => unchanged(format!(
-            "{records} records will not be copied; `strait flow losses` lists them after the {}",
+            "{records} records will not be copied; `strait status losses` lists them after the {}",
             steps.asked.kind.as_str()
         )),
         Settlement::Export => {
@@ -133,7 +133,7 @@ pub(super) async fn record_passed(
         return Ok(());
     }
     findings.note(format!(
-        "some records from before an earlier failover stay at {} only; `strait flow losses {id}` lists them",
+        "some records from before an earlier failover stay at {} only; `strait status {id} losses` lists them",
         leg.flow.source
     ));
     skip(leg, passed).await
@@ -185,7 +185,7 @@ async fn replay(steps: &Steps, leg: &Leg, findings: &mut Findings) -> Tried {
         false => format!("{records} records were appended at {target}"),
         true => format!(
             "{records} records were appended at {target}, except those whose keys have \
-             newer values there, which `strait flow losses` lists"
+             newer values there, which `strait status losses` lists"
         ),
     })
 }
@@ -228,7 +228,7 @@ pub(super) async fn skip_outdated_back(
     if !ranges.is_empty() {
         let (id, target) = (back.flow.id(), &back.flow.target);
         findings.note(format!("some records from before an earlier failover are not copied, because their keys have newer values at {target}; \
-             `strait flow losses {id}` lists them"));
+             `strait status {id} losses` lists them"));
     }
     skip(&back, ranges).await
 }
@@ -292,7 +292,7 @@ pub(super) async fn skip_outdated_refill(
         return Ok(());
     }
     if !ranges.is_empty() {
-        findings.note(format!("the refill leaves out records whose keys have newer values at {source}; `strait flow losses {}` lists them", back.flow.id()));
+        findings.note(format!("the refill leaves out records whose keys have newer values at {source}; `strait status {} losses` lists them", back.flow.id()));
     }
     skip(back, ranges).await
 }
@@ -380,7 +380,7 @@ async fn outdated_ranges(
     Ok(ranges)
 }
 
-/// Enters ranges into the ledger, as `strait flow topic skip` does. The flow reads there what to leave out when it starts.
+/// Enters ranges into the ledger, as `strait repair skip` does. The flow reads there what to leave out when it starts.
 async fn skip(leg: &Leg, ranges: Vec<SkippedRange>) -> Result<(), NotDone> {
     leg.record_losses(StateName::Refused, ranges).await
 }

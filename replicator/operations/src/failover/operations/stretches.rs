@@ -76,7 +76,7 @@ pub(super) async fn account(
     {
         findings.note_gap(format!(
             "{target} had lost records when clients failed over to it. Their copies exist only at {source}, and Strait does not \
-             copy them back behind newer records; `strait flow losses {id}` lists their offsets: {lost}"));
+             copy them back behind newer records; `strait status {id} losses` lists their offsets: {lost}"));
     }
     if let Some(gone) = report(steps, leg, StateName::RetentionGap, &found, |one| one.gone.clone()).await? {
         findings.note_gap(format!("{source} has deleted offsets that were never copied, so their records are at neither cluster and cannot be counted: {gone}"));
@@ -88,7 +88,7 @@ pub(super) async fn account(
         .filter(|one| one.reason == StateName::Recreated.to_string());
     if let Some(one) = recreated.find(|one| found.contains_key(&(one.topic.clone(), one.partition))) {
         findings.note(format!("topics such as {} were created again at {source}, and this operation does not copy their earlier records back from {target}; \
-             `strait flow losses {id}` lists these topics", one.topic));
+             `strait status {id} losses` lists these topics", one.topic));
     }
     leg.store_positions(ended_refills).await?;
     Ok(found)

@@ -213,7 +213,7 @@ impl Sides {
             remote_topic: self.remote_topic(topic),
             progress: PartitionProgress::NotComparable,
             reason: format!(
-                "the flow has not started to copy it; `strait flow describe {}` says why",
+                "the flow has not started to copy it; `strait status {} partitions` says why",
                 self.flow.id()
             ),
             ..PartitionVerification::default()

@@ -1,4 +1,4 @@
-//! Each kind of drill between two brokers of ours without an authorizer, with applications that only know `strait bootstrap --flow`.
+//! Each kind of drill between two brokers of ours without an authorizer, with applications that only know `strait tools bootstrap --flow`.
 //! `STRAIT_REHEARSED_MINUTES` (0; by hand 30) is how long scheduled rehearsals run beside `STRAIT_FAILOVER_RATE` (2,000) records a second.
 
 use std::process::Command;

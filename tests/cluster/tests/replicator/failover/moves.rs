@@ -201,7 +201,7 @@ fn recreate_while_away(pair: &Pair) -> Result<()> {
     topic::create(&pair.west.kafka, "east.orders", PARTITIONS, &[])?;
     pair.west.write("east.orders", "b", 14, false)?;
     let (code, printed) = run_move(pair, "--to east")?;
-    ensure!(code == Some(3) && printed.contains("`strait flow topic recopy east--west orders`"), printed);
+    ensure!(code == Some(3) && printed.contains("`strait repair recopy east--west orders`"), printed);
     await_records(&pair.east, "orders", 24)
 }
 
@@ -267,7 +267,7 @@ fn only_a_topic_that_has_stayed_can_be_recopied() -> Result<()> {
 fn the_other_topics_follow_those_of_a_failover_only_after_its_reverse() -> Result<()> {
     let mut pair = Pair::start(Authorizer::None)?;
     pair.strait.operate("east--west", "failover", &json!({ "topics": ["payments"], "force": true }))?;
-    refuse(&pair, "west", "run `strait flow reverse east--west` first")?;
+    refuse(&pair, "west", "run `strait failover reverse east--west` first")?;
     pair.strait.operate("east--west", "reverse", &json!({}))?;
     pass(&pair, "west", "")
 }

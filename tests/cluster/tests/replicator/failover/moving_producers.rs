@@ -1,4 +1,4 @@
-//! Java producers that `strait bootstrap` moves keep their producer ids. Young clusters hand out the same small ids, so the target
+//! Java producers that `strait tools bootstrap` moves keep their producer ids. Young clusters hand out the same small ids, so the target
 //! would take a moved producer's batch for a repeat of a new producer's batch, and acknowledge it without writing it.
 
 use std::time::Duration;

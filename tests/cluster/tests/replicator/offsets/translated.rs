@@ -1,4 +1,4 @@
-//! `strait offsets translate`, `strait group sync`, `strait flow checkpoints|heartbeats` on a topic with transactions,
+//! `strait tools offsets translate`, `strait tools group sync`, `strait status checkpoints|heartbeats` on a topic with transactions,
 //! aborted ones among them.
 
 use std::collections::BTreeMap;
@@ -233,7 +233,7 @@ fn texts(owned: &[String]) -> Vec<&str> {
     owned.iter().map(String::as_str).collect()
 }
 
-/// Rows of `strait offsets translate`.
+/// Rows of `strait tools offsets translate`.
 pub(crate) fn translate(strait: &Strait, arguments: &[&str]) -> Vec<Value> {
     let answer = run(strait, &[&["offsets", "translate", FLOW, "--output=json"], arguments].concat());
     answer["offsets"].as_array().expect("rows").clone()

@@ -34,7 +34,7 @@ fn the_way_back_leaves_an_original_as_it_is() -> Result<()> {
     wait_for_orders(&mut strait, &east, 20)?;
     let has = |rows: &Value, text: &str| rows.to_string().contains(text);
     strait.wait_answer("/v1/flows/west--east/topics", |topics| {
-        has(topics, "strait topic alter orders --partitions 3")
+        has(topics, "strait tools topic alter orders --partitions 3")
     })?;
     strait.wait_answer("/v1/flows/west--east/configs", |configs| {
         has(configs, "never changes the configs of an original topic")

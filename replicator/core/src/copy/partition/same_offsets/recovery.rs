@@ -61,7 +61,7 @@ impl SameOffsets {
             // A marker of the flow's own can make up for an offset that the source lacks.
             return (!copied.map.has_equal_offsets()).then(|| {
                 "`offsets = \"same\"` is not possible: the remote partition ends at the same offset as its source, but has earlier records \
-                 at other offsets. `strait flow topic recopy` copies the topic again"
+                 at other offsets. `strait repair recopy` copies the topic again"
                     .to_owned()
             });
         }
@@ -69,7 +69,7 @@ impl SameOffsets {
         (!is_possible).then(|| {
             format!(
                 "`offsets = \"same\"` is not possible: the copy continues at source offset {source_offset}, but the remote partition \
-                 has offsets {} to {}. `strait flow topic recopy` copies the topic again",
+                 has offsets {} to {}. `strait repair recopy` copies the topic again",
                 self.remote.start,
                 tail.log_end - 1
             )
