@@ -14,6 +14,13 @@ const SEPARATOR: &str = "__";
 /// The variable behind each path that it set.
 pub(crate) type Origins = BTreeMap<String, String>;
 
+/// The parts of the key that a variable sets, if it sets one.
+pub(crate) fn key_of(variable: &str) -> Option<Vec<&str>> {
+    let rest = variable.strip_prefix(PREFIX)?;
+    (rest.contains(SEPARATOR) || keys::find(&rest.to_lowercase()).is_some())
+        .then(|| rest.split(SEPARATOR).collect())
+}
+
 /// Puts the values of variables into `root`, whose keys have their current names.
 pub(crate) fn apply(
     root: &mut Value,
@@ -22,9 +29,7 @@ pub(crate) fn apply(
 ) -> Origins {
     let mut origins = Origins::new();
     for (name, value) in variables {
-        let Some(rest) = name.strip_prefix(PREFIX) else { continue };
-        let parts: Vec<&str> = rest.split(SEPARATOR).collect();
-        if parts.len() > 1 || keys::find(&rest.to_lowercase()).is_some() {
+        if let Some(parts) = key_of(&name) {
             let path = set(root, &parts, value);
             if let Some(other) = origins.insert(path.clone(), name.clone()) {
                 let allowed = format!("only one of {other} and {name}");

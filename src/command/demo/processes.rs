@@ -162,6 +162,12 @@ fn spawn(arguments: &[String], log: &std::path::Path) -> anyhow::Result<Child> {
     let program = std::env::current_exe()?;
     let mut command = Command::new(&program);
     command.args(arguments).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+    // These are meant for a real daemon. The container image sets its address that way.
+    for (name, _) in
+        std::env::vars_os().filter(|(name, _)| name.to_str().and_then(crate::environment::key_of).is_some())
+    {
+        command.env_remove(name);
+    }
     // Of its own, so that Ctrl-C ends the demo, and the demo ends the others when it has seen that all was copied.
     command.process_group(0);
     command.spawn().with_context(|| format!("starting {}", program.display()))
