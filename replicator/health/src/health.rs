@@ -122,7 +122,8 @@ impl Protection {
                 Section::Operation,
             )
         };
-        let (producers_at, consumers_at) = clients(placement);
+        let (producers_at, consumers_at) =
+            if placement.may_be_elsewhere(facts) { (None, None) } else { clients(placement) };
         Self {
             flow: flow.id.clone(),
             source: flow.source.clone(),

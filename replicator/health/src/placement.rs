@@ -124,6 +124,22 @@ impl<'a> Placement<'a> {
             && self.own.flow.is_some_and(has_none)
     }
 
+    /// Whether it includes topics that this daemon cannot see, and whose clients may have left along another flow than those that it sees.
+    pub(crate) fn may_be_elsewhere(&self, facts: &Facts) -> bool {
+        let flow = self.flow;
+        let mut siblings = facts
+            .flows
+            .iter()
+            .filter(|other| other.source == flow.source && other.target != flow.target && !other.is_way_back);
+        let sees_all = !flow.runs_elsewhere && !flow.topics.is_empty();
+        !sees_all
+            && self.own.from == flow.source
+            && siblings.any(|other| {
+                !other.clients.single_topics.is_empty()
+                    || self.upstream.is_empty() && main_cluster(facts, other) != other.source
+            })
+    }
+
     /// From the active cluster on.
     pub(crate) fn path(&self) -> impl Iterator<Item = &Hop<'a>> {
         self.upstream.iter().chain([&self.own])
