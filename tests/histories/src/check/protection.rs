@@ -31,7 +31,10 @@ fn wrong_side(facts: &Facts, sets: &[Protection], flow: Pair) -> Option<String> 
             .find(|set| set.topics.as_ref().is_some_and(|names| names.contains(&topic.to_string())));
         let shown =
             named.or_else(|| of_flow.find(|set| set.topics.is_none())).and_then(|set| set.producers_at);
-        (shown != Some(state.producers_at)).then(|| {
+        // A worker does not see which topics the others copy.
+        let may_not_know =
+            shown.is_none() && facts.has(Circumstance::SeveralDaemons) && facts.has(Circumstance::Graph);
+        (shown != Some(state.producers_at) && !may_not_know).then(|| {
             format!(
                 "{flow} has the producers of {topic} at {shown:?}, and they work at {}",
                 state.producers_at
