@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::format::{UNKNOWN, name, plural, prose, time};
 use crate::link::{Section, flow as link};
-use crate::standing::all_banners;
+use crate::overview::reminder;
 use crate::state::badge;
 use crate::table::{Column, table};
 use crate::view::{Cluster, Overview};
@@ -22,7 +22,7 @@ pub(crate) fn content(overview: &Overview<'_>) -> Markup {
     clusters.sort_by_key(|cluster| (cluster.is_reached != Some(false), cluster.alias));
     html! {
         h1 { "Clusters" }
-        (all_banners(&overview.flows, overview.now_ms))
+        (reminder(overview))
         section id="clusters" aria-label="Clusters" {
             (table("Clusters", COLUMNS, clusters.into_iter().map(|cluster| row(cluster, overview)), None))
         }
@@ -38,7 +38,6 @@ fn row(cluster: &Cluster<'_>, overview: &Overview<'_>) -> [Markup; 5] {
         html! { (name(cluster.alias)) p class="note" { "Id: " (name(cluster.id.unwrap_or(UNKNOWN))) } },
         html! {
             (badge(state))
-            @if flows().any(|flow| flow.clients.at.as_deref() == Some(cluster.alias)) { p class="note" { "Clients work here." } }
             @if let Some((error, since_ms)) = cluster.error {
                 p class="note" { "Since " (time(since_ms, overview.now_ms)) ": " (prose(error)) }
             }

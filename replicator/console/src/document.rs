@@ -50,7 +50,7 @@ pub fn document(page: Option<&Page>, content: Option<(&Session, &str)>, source: 
                     @match content {
                         Some((_, content)) => (PreEscaped(content)),
                         None => noscript {
-                            p { "This server asks for a token, which this page can only send with JavaScript. The command " code { "strait flow list" } " shows the same." }
+                            p { "This server asks for a token, which this page can only send with JavaScript. The command " code { "strait status" } " shows the same." }
                         },
                     }
                 }
@@ -60,12 +60,12 @@ pub fn document(page: Option<&Page>, content: Option<(&Session, &str)>, source: 
                     div class="field" {
                         label for="token-text" { "Access token" }
                         input id="token-text" type="password" autocomplete="off" required;
-                        p class="note" { "It is kept in this tab until the tab is closed." }
+                        p class="note" { "The console's tabs share it until you sign out or close the last one." }
                     }
                     button class="primary" { "Continue" }
                 }
                 footer {
-                    "Times are in UTC. " a href="/metrics" { "Metrics" } " \u{b7} "
+                    "Times are in UTC. " a href="/metrics" download="strait-metrics.txt" { "Metrics" } " \u{b7} "
                     a href="/console/uplot/LICENSE" { "Licence of the chart library uPlot" }
                 }
             }

@@ -53,7 +53,7 @@ fn text(event: &Event) -> Markup {
             @let deed = match *kind {
                 "failover" => "failed over to",
                 "failback" => "failed back to",
-                "reverse" => "reversed the copy to",
+                "reverse" => "started the copy back to",
                 _ => "moved clients to",
             };
             @if *result == "aborted" {
@@ -91,6 +91,7 @@ fn deed(method: &str, path: &str) -> Option<String> {
         ("POST", ["flows", _, "limit"]) => "changed the rate limit",
         ("POST", ["flows", _, "groups:sync"]) => "synced the groups",
         ("POST", ["flows", _, "rehearse"]) => "rehearsed a failover",
+        ("POST", ["flows", _, "move"]) => "asked for a move",
         ("POST", ["flows", _, "drills"]) => "asked for a drill",
         ("POST", ["flows", _, "operation", "approve"]) => "approved the operation",
         ("POST", ["flows", _, "operation", "abort"]) => "asked to abort the operation",

@@ -6,8 +6,14 @@ use crate::format::{name, prose};
 use crate::link::{Section, encoded, flow as link};
 use crate::view::{FlowForm, FormKey, Input, Session};
 
-/// The sections at the beginning that are always open, because nearly every flow sets them.
-const OPEN_SECTIONS: usize = 2;
+/// The keys that a new flow asks for in plain words. All others are folded.
+const ESSENTIAL: [&str; 4] = ["source", "target", "topics", "rename"];
+const NAMINGS: [(&str, &str); 4] = [
+    ("default", "Prefix them with the source's alias"),
+    ("identity", "Keep the names"),
+    ("template", "Use a template (advanced)"),
+    ("regex", "Use a regular expression (advanced)"),
+];
 
 pub(crate) fn content(form: &FlowForm, session: &Session) -> Markup {
     let (title, method, route) = match &form.flow {
@@ -21,7 +27,14 @@ pub(crate) fn content(form: &FlowForm, session: &Session) -> Markup {
             p class="unscripted" { "This form needs JavaScript. " code { "strait flow create" } " and " code { "strait flow update" } " do the same." }
             form id="flow-form" class="flow-form scripted" data-method=(method) data-flow=[&form.flow] data-tag=[&form.tag]
                 data-path=(route.replace("{flow}", &encoded(form.flow.as_deref().unwrap_or_default()))) {
-                div class="card keys" { (sections(form)) }
+                div class="card keys" {
+                    @if form.flow.is_some() {
+                        (sections(form))
+                    } @else {
+                        (essentials(form))
+                        details class="advanced" { summary { "Advanced settings" } (sections(form)) }
+                    }
+                }
                 (preview(form.flow.is_none(), &back))
             }
         } @else {
@@ -30,18 +43,55 @@ pub(crate) fn content(form: &FlowForm, session: &Session) -> Markup {
     }
 }
 
+fn essentials(form: &FlowForm) -> Markup {
+    let aliases = match form.keys.iter().find(|key| key.name == "source").map(|key| &key.input) {
+        Some(Input::Choice(aliases)) => aliases.as_slice(),
+        _ => &[],
+    };
+    html! {
+        div class="essentials" {
+            @for (key, label, hint) in [("source", "Source", "The cluster at which clients work now."), ("target", "Target", "The cluster that gets the copy.")] {
+                div class="field" {
+                    label for={ "key-" (key) } { (label) }
+                    select id={ "key-" (key) } name=(key) data-kind="text" required aria-describedby={ (key) "-hint" } {
+                        option value="" selected { "Choose" }
+                        @for alias in aliases { option value=(alias) { (alias) } }
+                    }
+                    p class="note" id={ (key) "-hint" } { (hint) }
+                }
+            }
+            fieldset class="field wide" {
+                legend { "Topics" }
+                div class="picker" data-picker { p class="note" { "Choose both clusters to see the topics of the source." } }
+                label class="note" for="key-topics" { "Selected topics. You can also type regular expressions, one on each line." }
+                textarea id="key-topics" name="topics" data-kind="lines" rows="3" spellcheck="false" required {}
+            }
+            div class="field wide" {
+                label for="key-rename" { "Topic names at the target" }
+                select id="key-rename" name="rename" data-kind="text" aria-describedby="rename-hint" {
+                    @for (value, label) in NAMINGS { option value=(value) selected[value == "default"] { (label) } }
+                }
+                p class="note" id="rename-hint" {
+                    "Keep the names if clients should be able to move without changing their topics. Use the prefix if the target has, or collects, "
+                    "other topics with the same names."
+                }
+            }
+        }
+    }
+}
+
 fn sections(form: &FlowForm) -> Markup {
     let mut sections: Vec<(&str, Vec<&FormKey>)> = Vec::new();
-    for key in &form.keys {
+    for key in form.keys.iter().filter(|key| form.flow.is_some() || !ESSENTIAL.contains(&key.name)) {
         match sections.iter_mut().find(|(section, _)| *section == key.section) {
             Some((_, keys)) => keys.push(key),
             None => sections.push((key.section, vec![key])),
         }
     }
     html! {
-        @for (index, (section, keys)) in sections.iter().enumerate() {
+        @for (section, keys) in &sections {
             @let set = keys.iter().filter(|key| !key.is_default).count();
-            details open[index < OPEN_SECTIONS] {
+            details open[keys.iter().any(|key| key.name == "topics")] {
                 summary { (section) @if set > 0 { " " span class="count" { (set) " set" } } }
                 div class="fields" { @for key in keys { (field(key, form.flow.is_some())) } }
             }
@@ -119,7 +169,7 @@ fn preview(is_new: bool, back: &str) -> Markup {
             }
             p class="note" {
                 "The change is stored at the target, and overrides the configuration file. "
-                code { "strait config drift" } " lists such changes."
+                code { "strait config plan" } " lists such changes."
             }
         }
     }

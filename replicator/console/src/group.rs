@@ -4,17 +4,18 @@ use maud::{Markup, html};
 
 use crate::action::{self, toolbar};
 use crate::flow::breadcrumbs;
-use crate::format::{grouped, name, prose};
+use crate::format::{grouped, name, prose, records};
 use crate::link::{Section, group as link, topic as topic_link};
 use crate::list::{Listed, Query, Row};
-use crate::standing::banners;
+use crate::pair::{Pair, banner};
 use crate::state::{badge, words};
 use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Group, GroupOffset, Session};
 
-const COLUMNS: [Column; 5] = [
+const COLUMNS: [Column; 6] = [
     Column::text("Partition"),
     Column::number("Source offset"),
+    Column::number("Lag at the source"),
     Column::number("Translated offset"),
     Column::short("Translation"),
     Column::short("Sync"),
@@ -37,6 +38,7 @@ pub(crate) fn content(details: &FlowDetails<'_>, group: &Group, query: &Query, s
         [
             html! { a href=(topic_link(flow.id, &one.topic)) { (name(&one.topic)) } " " (one.partition) },
             cell(grouped(one.source_offset)),
+            cell(records(one.lag_records)),
             cell(one.target_offset.map_or_else(|| "none".to_owned(), grouped)),
             badge(one.translation),
             cell(words(one.sync.unwrap_or("not_synced"))),
@@ -48,7 +50,7 @@ pub(crate) fn content(details: &FlowDetails<'_>, group: &Group, query: &Query, s
             div { h1 { (name(&group.id)) } p class="summary" { (badge(group.state)) span { (prose(&group.reason)) } } }
             (toolbar("Group actions", &[action::flow::sync_group(flow.id, &group.id)], session))
         }
-        (banners(flow, details.now_ms))
+        (banner(Pair::of(&details.standing, flow).as_ref(), &path, session))
         section aria-labelledby="offsets" {
             h2 id="offsets" { "Offsets" }
             (listed.filter(&path, query, "Topics"))

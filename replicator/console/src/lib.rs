@@ -12,8 +12,8 @@ mod link;
 mod list;
 // Tables that can be sorted, and that fit a phone.
 mod table;
-// Where clients work, and what a failover would cost.
-mod standing;
+// The model of health, by pair of clusters.
+mod pair;
 // The data of charts.
 mod chart;
 // Clusters and flows as a picture.
@@ -22,7 +22,7 @@ mod map;
 mod action;
 // What happened, in sentences.
 mod events;
-// All flows.
+// All pairs.
 mod overview;
 // All clusters.
 mod clusters;

@@ -44,12 +44,22 @@ impl Section {
         Self::Losses,
         Self::Configs,
         Self::Acls,
-        Self::Verification,
-        Self::Readiness,
         Self::Failover,
+        Self::Readiness,
+        Self::Verification,
         Self::Events,
         Self::Settings,
     ];
+
+    /// The tab that has this section. Each tab is named after its first section.
+    pub(crate) fn tab(self) -> Self {
+        match self {
+            Self::Summary | Self::Events => Self::Summary,
+            Self::Topics | Self::Partitions | Self::Losses | Self::Configs | Self::Acls => Self::Topics,
+            Self::Failover | Self::Readiness | Self::Verification => Self::Failover,
+            Self::Groups | Self::Settings => self,
+        }
+    }
 
     pub(crate) fn title(self) -> &'static str {
         match self {

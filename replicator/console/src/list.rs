@@ -128,16 +128,16 @@ impl<'r, T: Row> Listed<'r, T> {
             |state: &str| Query { page: 1, state: state.to_owned(), ..query.clone() }.address(path);
         let chip = |state: &str, label: String, rows| {
             let is_current = query.state == state;
-            html! { a href=(of_state(state)) aria-current=[is_current.then_some("true")] { (label) " " span class="count" { (count(rows)) } } }
+            html! { a href=(of_state(state)) data-in-place aria-current=[is_current.then_some("true")] { (label) " " span class="count" { (count(rows)) } } }
         };
         html! {
-            div class="filters" {
+            div class="filters" id="filters" {
                 form class="filter" action=(path) role="search" {
                     input type="search" id="find" name="find" value=(query.find) autocomplete="off" spellcheck="false"
                         aria-label={ (noun) " whose name contains" } placeholder={ "Filter " (noun.to_lowercase()) " by name" };
                     @if !query.state.is_empty() { input type="hidden" name="state" value=(query.state); }
                     @if !query.sort.is_empty() { input type="hidden" name="sort" value=(query.sort); }
-                    button { "Find" }
+                    button class="unscripted" { "Find" }
                 }
                 @if states.len() > 1 || !query.state.is_empty() {
                     p class="chips" {
@@ -156,9 +156,9 @@ impl<'r, T: Row> Listed<'r, T> {
         html! {
             @if self.pages > 1 {
                 nav class="pager" aria-label="Pages" {
-                    @if self.page > 1 { a href=(to(self.page - 1)) rel="prev" { "Previous" } }
+                    @if self.page > 1 { a href=(to(self.page - 1)) data-in-place rel="prev" { "Previous" } }
                     span { (count(first)) " to " (count(first + self.rows.len() - 1)) " of " (count(self.matching)) }
-                    @if self.page < self.pages { a href=(to(self.page + 1)) rel="next" { "Next" } }
+                    @if self.page < self.pages { a href=(to(self.page + 1)) data-in-place rel="next" { "Next" } }
                 }
             }
         }

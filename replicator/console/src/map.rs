@@ -1,20 +1,20 @@
-//! Clusters and the flows between them as a picture. The list beside it has the same for those who do not see it.
+//! Clusters and the copies between them as a picture. The list beside it has the same for those who do not see it.
 
 use std::f64::consts::PI;
 
 use maud::{Markup, html};
+use strait_health::TopicCopy;
 
-use crate::format::{lag, per_second};
 use crate::link::{Section, flow as link};
+use crate::pair::Pair;
 use crate::state::{tone, words};
-use crate::view::{Cluster, Flow};
+use crate::view::Cluster;
 
-/// With more of them a picture tells less than the list.
-const MOST_CLUSTERS: usize = 6;
-const MOST_FLOWS: usize = 12;
-/// With more clusters the labels of flows would collide, so only their colours are shown.
-const MOST_CLUSTERS_WITH_LABELS: usize = 2;
+/// With fewer or more of them, a picture tells no more than the list.
+const CLUSTERS: std::ops::RangeInclusive<usize> = 3..=6;
+const MOST_PAIRS: usize = 12;
 
+const HEIGHT: f64 = 260.0;
 const WIDTH: f64 = 400.0;
 const NODE_WIDTH: f64 = 92.0;
 const NODE_HEIGHT: f64 = 36.0;
@@ -25,45 +25,39 @@ const ALIAS_LETTERS: usize = 11;
 
 type Point = (f64, f64);
 
-pub(crate) fn map(clusters: &[Cluster<'_>], flows: &[Flow<'_>]) -> Markup {
-    let is_used = |alias: &str| flows.iter().any(|flow| flow.source == alias || flow.target == alias);
+pub(crate) fn map(clusters: &[Cluster<'_>], pairs: &[Pair<'_>]) -> Markup {
+    let is_used = |alias: &str| pairs.iter().any(|pair| pair.clusters.contains(&alias));
     let clusters: Vec<&Cluster<'_>> = clusters.iter().filter(|cluster| is_used(cluster.alias)).collect();
-    if clusters.is_empty() || clusters.len() > MOST_CLUSTERS || flows.len() > MOST_FLOWS {
+    if !CLUSTERS.contains(&clusters.len()) || pairs.len() > MOST_PAIRS {
         return html! {};
     }
-    let height = if clusters.len() < 3 { 140.0 } else { 300.0 };
     let place = |alias: &str| {
         let index = clusters.iter().position(|cluster| cluster.alias == alias)?;
-        Some(place_of(index, clusters.len(), height))
+        Some(place_of(index, clusters.len()))
     };
-    let has_labels = clusters.len() <= MOST_CLUSTERS_WITH_LABELS;
-    let has_clients = |alias: &str| flows.iter().any(|flow| flow.clients.at.as_deref() == Some(alias));
     html! {
-        svg class="map" viewBox={ "0 0 " (WIDTH) " " (height) } aria-hidden="true" focusable="false" {
-            @for flow in flows {
-                @if let (Some(from), Some(to)) = (place(flow.source), place(flow.target)) {
-                    (edge(flow, from, to, has_labels))
+        svg class="map" viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } aria-hidden="true" focusable="false" {
+            @for pair in pairs {
+                @for copy in pair.sets.iter().filter_map(|set| set.copies.first()) {
+                    @if let (Some(from), Some(to)) = (place(pair.other(&copy.cluster)), place(&copy.cluster)) { (edge(pair, copy, from, to)) }
                 }
             }
             @for cluster in &clusters {
-                @if let Some(at) = place(cluster.alias) { (node(cluster, at, has_clients(cluster.alias))) }
+                @if let Some(at) = place(cluster.alias) { (node(cluster, at)) }
             }
         }
     }
 }
 
-/// Two are beside each other, more stand in a circle.
-fn place_of(index: usize, count: usize, height: f64) -> Point {
-    let radius = (WIDTH / 2.0 - NODE_WIDTH / 2.0 - 4.0, height / 2.0 - NODE_HEIGHT / 2.0 - 14.0);
-    // With three and more the first stands on top.
-    let turn = if count < 3 { PI } else { -PI / 2.0 };
-    let angle = turn + 2.0 * PI * index as f64 / count as f64;
-    (WIDTH / 2.0 + radius.0 * angle.cos(), height / 2.0 + radius.1 * angle.sin())
+/// They stand in a circle, the first on top.
+fn place_of(index: usize, count: usize) -> Point {
+    let radius = (WIDTH / 2.0 - NODE_WIDTH / 2.0 - 4.0, HEIGHT / 2.0 - NODE_HEIGHT / 2.0 - 14.0);
+    let angle = 2.0 * PI * index as f64 / count as f64 - PI / 2.0;
+    (WIDTH / 2.0 + radius.0 * angle.cos(), HEIGHT / 2.0 + radius.1 * angle.sin())
 }
 
-fn node(cluster: &Cluster<'_>, (x, y): Point, has_clients: bool) -> Markup {
+fn node(cluster: &Cluster<'_>, (x, y): Point) -> Markup {
     let (class, state) = match cluster.is_reached {
-        Some(true) if has_clients => ("node active", "clients here"),
         Some(true) => ("node", "up"),
         Some(false) => ("node bad", "down"),
         None => ("node off", "not asked yet"),
@@ -81,7 +75,8 @@ fn node(cluster: &Cluster<'_>, (x, y): Point, has_clients: bool) -> Markup {
     }
 }
 
-fn edge(flow: &Flow<'_>, from: Point, to: Point, has_label: bool) -> Markup {
+fn edge(pair: &Pair<'_>, copy: &TopicCopy, from: Point, to: Point) -> Markup {
+    let (flow, state) = (copy.flow.as_deref().unwrap_or(pair.id), <&str>::from(copy.state));
     let (across, down) = (to.0 - from.0, to.1 - from.1);
     let length = across.hypot(down).max(1.0);
     // To the left of the way.
@@ -90,7 +85,6 @@ fn edge(flow: &Flow<'_>, from: Point, to: Point, has_label: bool) -> Markup {
     let control = (middle.0 + side.0 * BEND, middle.1 + side.1 * BEND);
     let top = (middle.0 + side.0 * BEND / 2.0, middle.1 + side.1 * BEND / 2.0);
     let degrees = down.atan2(across).to_degrees();
-    let label = (top.0 + side.0 * 22.0, top.1 + side.1 * 22.0);
     let path = format!(
         "M{} {}Q{} {} {} {}",
         fixed(from.0),
@@ -101,14 +95,10 @@ fn edge(flow: &Flow<'_>, from: Point, to: Point, has_label: bool) -> Markup {
         fixed(to.1)
     );
     html! {
-        a class={ "edge " (tone(flow.state).class()) } href=(link(flow.id, Section::Summary)) tabindex="-1" {
-            title { (flow.id) ": " (words(flow.state)) }
+        a class={ "edge " (tone(state).class()) } href=(link(flow, Section::Summary)) tabindex="-1" {
+            title { (flow) ": " (words(state)) }
             path class="way" d=(path) {}
             path class="arrow" d="M-6 -6 6 0-6 6Z" transform={ "translate(" (fixed(top.0)) " " (fixed(top.1)) ") rotate(" (fixed(degrees)) ")" } {}
-            @if has_label {
-                text x=(fixed(label.0)) y=(fixed(label.1)) { (words(flow.state)) ", lag " (lag(flow.lag_seconds)) }
-                text class="note" x=(fixed(label.0)) y=(fixed(label.1 + 13.0)) { (per_second(flow.records_per_second)) }
-            }
         }
     }
 }
@@ -121,14 +111,10 @@ fn fixed(number: f64) -> String {
 mod tests {
     use super::*;
 
-    fn cluster(alias: &str) -> Cluster<'_> {
-        Cluster { alias, is_reached: Some(true), ..Cluster::default() }
-    }
-
     #[test]
     fn clusters_do_not_cover_each_other() {
-        for count in 2..=6 {
-            let places: Vec<Point> = (0..count).map(|index| place_of(index, count, 300.0)).collect();
+        for count in CLUSTERS {
+            let places: Vec<Point> = (0..count).map(|index| place_of(index, count)).collect();
             for (index, one) in places.iter().enumerate() {
                 assert!(one.0 >= NODE_WIDTH / 2.0 && one.0 <= WIDTH - NODE_WIDTH / 2.0, "{places:?}");
                 for other in &places[index + 1..] {
@@ -138,31 +124,5 @@ mod tests {
                 }
             }
         }
-    }
-
-    #[test]
-    fn flows_are_drawn_between_their_clusters() {
-        let clusters = [cluster("<east>"), cluster("a-cluster-with-a-long-name")];
-        let flow = Flow {
-            id: "e--w",
-            source: "<east>",
-            target: "a-cluster-with-a-long-name",
-            state: "running",
-            clients: crate::view::Clients { at: Some("<east>".to_owned()), ..Default::default() },
-            ..Flow::default()
-        };
-        let shown = map(&clusters, std::slice::from_ref(&flow)).into_string();
-        for part in [
-            "&lt;east&gt;",
-            ">a-cluster-w\u{2026}<",
-            "href=\"/console/flows/e--w\"",
-            "running, lag unknown",
-            "edge good",
-            "node active",
-        ] {
-            assert!(shown.contains(part), "{part}: {shown}");
-        }
-        let many: Vec<Cluster<'_>> = (0..13).map(|_| cluster("<east>")).collect();
-        assert_eq!(map(&many, &[flow]).into_string(), "");
     }
 }

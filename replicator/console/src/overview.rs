@@ -1,74 +1,65 @@
-//! All flows: a row for each, the map, and what happened last.
+//! All pairs of clusters: a row for each, the map, and what happened last.
+
+use std::cmp::Reverse;
 
 use maud::{Markup, html};
+use strait_health::Verdict;
 
 use crate::events;
-use crate::format::{count, lag, name, per_second, prose};
-use crate::link::{Page, Section, flow as link, to};
+use crate::format::count;
+use crate::link::{Page, to};
 use crate::list::{Listed, Query, Row, SortValue};
 use crate::map::map;
-use crate::standing;
-use crate::state::{Tone, tone};
-use crate::table::{Column, cell, table};
-use crate::view::{Flow, Overview, Session};
+use crate::pair::{Extent, Pair, card};
+use crate::view::{Overview, Session};
 
 /// Events that are shown; those of a flow are on its page.
 const EVENTS: usize = 8;
-/// With fewer flows, all are seen at a glance and nobody needs a filter.
-const FLOWS_FOR_FILTER: usize = 10;
+/// With fewer pairs, all are seen at a glance and nobody needs a filter.
+const PAIRS_FOR_FILTER: usize = 6;
+/// Values of `sort`, with their names.
+const ORDERS: [(&str, &str); 3] = [("", "Worst first"), ("name", "By name"), ("-loss", "By loss")];
 
-const COLUMNS: [Column; 7] = [
-    Column::text("Flow").sorted_by("name"),
-    Column::text("State").sorted_by("state"),
-    Column::short("Clients work at").sorted_by("clients"),
-    Column::short("Failover").sorted_by("ready"),
-    Column::short("A failover would lose").sorted_by("loss"),
-    Column::number("Lag").sorted_by("lag"),
-    Column::number("Rate").sorted_by("rate"),
-];
-
-impl Row for Flow<'_> {
+impl Row for Pair<'_> {
     fn name(&self) -> &str {
         self.id
     }
 
     fn state(&self) -> &str {
-        self.state
+        self.verdict().into()
     }
 
     fn sort_value(&self, key: &str) -> Option<SortValue<'_>> {
-        let readiness = self.readiness.as_ref().filter(|_| standing::can_be_failed_over(self));
-        match key {
-            "clients" => self.clients.at.as_deref().map(SortValue::Text),
-            "ready" => Some(SortValue::Number(f64::from(u8::from(readiness?.is_ready)))),
-            "loss" => Some(SortValue::Number(readiness?.loss_records? as f64)),
-            "lag" => self.lag_seconds.map(SortValue::Number),
-            "rate" => Some(SortValue::Number(self.records_per_second)),
-            _ => None,
-        }
+        let records: Option<f64> =
+            self.sets.iter().map(|set| set.loss.records.map(|records| records as f64)).sum();
+        records.filter(|_| key == "loss").map(SortValue::Number)
     }
 }
 
 pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session) -> Markup {
-    let mut flows = overview.flows.clone();
-    flows.sort_by_key(|flow| (!needs_attention(flow), tone(flow.state), flow.id));
-    let (path, listed) = (to(&Page::Overview), Listed::new(&flows, query));
-    let picture = map(&overview.clusters, &overview.flows);
+    let mut pairs = Pair::all(&overview.standing);
+    pairs.sort_by_key(|pair| (Reverse(pair.verdict()), pair.id));
+    let (path, listed) = (to(&Page::Overview), Listed::new(&pairs, query));
+    let picture = map(&overview.clusters, &pairs);
     html! {
         div class="heading" {
-            div { h1 { "Flows" } (summary(&flows)) }
+            div { h1 { "Flows" } p class="summary" role="status" { (summary(&pairs)) } }
             @if (session.may_call)("POST", "/v1/flows") { a class="button scripted" href=(to(&Page::NewFlow)) { "New flow" } }
         }
-        (standing::all_banners(&overview.flows, overview.now_ms))
-        (unreached(overview))
-        @if flows.is_empty() {
-            p class="empty" { "There is no flow yet. Create one here, or add it to the configuration file." }
-        } @else {
-            section id="flows" aria-label="Flows" {
-                @if flows.len() >= FLOWS_FOR_FILTER || query.is_filter() { (listed.filter(&path, query, "Flows")) }
-                (table("Flows", COLUMNS, listed.rows.iter().copied().map(row), Some((&path, query))))
-                (listed.pager(&path, query))
+        @if pairs.len() >= PAIRS_FOR_FILTER || query.is_filter() {
+            div class="heading" id="pair-filter" {
+                (listed.filter(&path, query, "Flows"))
+                nav class="chips" aria-label="Order" {
+                    @for (sort, label) in ORDERS {
+                        @let sorted = Query { sort: sort.to_owned(), page: 1, ..query.clone() };
+                        a href=(sorted.address(&path)) data-in-place aria-current=[(query.sort == sort).then_some("true")] { (label) }
+                    }
+                }
             }
+        }
+        div id="pairs" {
+            @for pair in &listed.rows { (card(pair, Extent::Row, &path, session)) }
+            (listed.pager(&path, query))
         }
         div class="overview" {
             @if !picture.0.is_empty() { div class="picture card" { (picture) } }
@@ -80,47 +71,27 @@ pub(crate) fn content(overview: &Overview<'_>, query: &Query, session: &Session)
     }
 }
 
-fn needs_attention(flow: &Flow<'_>) -> bool {
-    tone(flow.state) <= Tone::Warning || standing::is_not_ready(flow)
-}
-
-/// Read aloud when it changes.
-fn summary(flows: &[Flow<'_>]) -> Markup {
-    let urgent = flows.iter().filter(|flow| needs_attention(flow)).count();
+/// Leads from the other pages to this one while a pair has a problem.
+pub(crate) fn reminder(overview: &Overview<'_>) -> Markup {
     html! {
-        p class="summary" role="status" {
-            @match (flows.len(), urgent) {
-                (0, _) => "No flows",
-                (1, 0) => "The flow needs no attention",
-                (1, _) => "The flow needs attention",
-                (all, 0) => { "None of " (count(all)) " flows needs attention" }
-                (all, 1) => { "1 of " (count(all)) " flows needs attention" }
-                (all, urgent) => { (count(urgent)) " of " (count(all)) " flows need attention" }
-            }
+        @if !overview.standing.health.problems().is_empty() {
+            p class="banner" { a href=(to(&Page::Overview)) { (summary(&Pair::all(&overview.standing))) } }
         }
     }
 }
 
-fn unreached(overview: &Overview<'_>) -> Markup {
-    let unreached = overview.clusters.iter().filter(|cluster| cluster.is_reached == Some(false));
-    let unreached: Vec<&str> = unreached.map(|cluster| cluster.alias).collect();
-    html! {
-        @if !unreached.is_empty() {
-            p class="banner danger" {
-                a href=(to(&Page::Clusters)) { "Clusters" } " that do not answer: " strong { (name(&unreached.join(", "))) }
-            }
-        }
+fn summary(pairs: &[Pair<'_>]) -> String {
+    let urgent = pairs.iter().filter(|pair| !pair.problems().is_empty()).count();
+    let protected = pairs.iter().filter(|pair| pair.verdict() == Verdict::Protected).count();
+    let share = |part: usize| format!("{} of {} pairs", count(part), count(pairs.len()));
+    match (pairs.len(), urgent, protected) {
+        (0, ..) => "There is no flow yet, so nothing is protected".to_owned(),
+        (1, 0, 1) => "The pair is protected".to_owned(),
+        (1, 0, _) => "No problem is known".to_owned(),
+        (1, ..) => "The pair needs attention".to_owned(),
+        (_, 0, 1) => format!("{} is protected", share(1)),
+        (_, 0, _) => format!("{} are protected", share(protected)),
+        (_, 1, _) => format!("{} needs attention", share(1)),
+        _ => format!("{} need attention", share(urgent)),
     }
-}
-
-fn row(flow: &Flow<'_>) -> [Markup; 7] {
-    [
-        html! { a href=(link(flow.id, Section::Summary)) { (name(flow.source)) " \u{2192} " (name(flow.target)) } },
-        html! { (standing::state(flow)) @if let Some(error) = flow.errors.first() { p class="note brief" { (prose(error.error)) } } },
-        name(standing::clients_at(flow)),
-        standing::verdict(flow),
-        cell(standing::loss(flow)),
-        cell(lag(flow.lag_seconds)),
-        cell(per_second(flow.records_per_second)),
-    ]
 }

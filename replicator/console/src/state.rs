@@ -52,6 +52,10 @@ fn known(state: &str) -> Known {
     let (tone, meaning, advice) = match state {
         "running" => (Tone::Good, "Copying.", ""),
         "copied" | "synced" | "ok" | "ready" | "passed" | "done" => (Tone::Good, "", ""),
+        "protected" | "current" => (Tone::Good, "", ""),
+        "moving" | "in_progress" => (Tone::Busy, "", ""),
+        "at_risk" | "behind" => (Tone::Warning, "", ""),
+        "unprotected" | "stopped" => (Tone::Bad, "", ""),
         "up" | "written" | "exact" => (Tone::Good, "", ""),
         "down" | "missing" | "differs" => (Tone::Bad, "", ""),
         "unwanted" | "rough" => (Tone::Warning, "", ""),
@@ -126,15 +130,11 @@ fn known(state: &str) -> Known {
             "Verify the topic to find keys that only the target has.",
         ),
         "standby" => (Tone::Off, "Another instance runs the flow.", ""),
-        "failed_over" => (
-            Tone::Warning,
-            "Clients work at the target, so this flow has nothing to copy. Do not resume it.",
-            "On the Failover page, choose Reverse once the source is back, and Fail back to move clients home.",
-        ),
-        "inactive" => {
-            (Tone::Off, "Clients work at this flow's target. The next promote or failover resumes it.", "")
+        "failed_over" | "inactive" => {
+            (Tone::Off, "Clients work at this flow's target, so it has nothing to copy.", "")
         }
-        "paused" => (Tone::Warning, "Paused by a person.", "Resume it when the pause is no longer needed."),
+        "held" => (Tone::Off, "A move keeps this flow from copying.", ""),
+        "paused" => (Tone::Warning, "", ""),
         "failed" | "conflict" | "failure" | "not_ready" => (Tone::Bad, "", ""),
         "warning" | "aborted" | "aborting" | "awaiting_approval" | "incomplete" => (Tone::Warning, "", ""),
         "ahead_at_target" | "no_mapping" | "no_offset" | "not_copied" => (Tone::Warning, "", ""),

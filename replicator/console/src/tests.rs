@@ -1,9 +1,10 @@
 //! Whole pages: names stay text in all of them, and they stay small.
 
+use crate::pair::tests::{facts, standing};
 use crate::view::{
-    Acl, Check, Clients, Cluster, Config, Difference, Event, EventKind, Failover, Flow, FlowDetails,
-    FlowError, FlowForm, FormKey, Group, GroupOffset, Input, Loss, NotCopied, Overview, Partition, Point,
-    Progress, Readiness, Replay, Report, ReportStep, Session, Setting, TopicRate, Verification, Worker,
+    Acl, Check, Cluster, Config, Difference, Event, EventKind, Failover, Flow, FlowDetails, FlowError,
+    FlowForm, FormKey, Group, GroupOffset, Input, Loss, NotCopied, Overview, Partition, Point, Readiness,
+    Replay, Report, ReportStep, Session, Setting, Standing, TopicRate, Verification, Worker,
 };
 use crate::{Page, Query, Section, clusters, document, flow, form, group, overview, topic, workers};
 
@@ -11,7 +12,7 @@ const NOW_MS: i64 = 1_798_115_465_000;
 /// Ends an attribute and a tag of any kind, and begins another.
 const HOSTILE: &str = "'\"></code></script><img src=x onerror=alert(1)>";
 
-fn session(may_change: bool) -> Session {
+pub(crate) fn session(may_change: bool) -> Session {
     let (name, instance) = (HOSTILE.to_owned(), HOSTILE.to_owned());
     Session { name, role: "viewer", instance, version: "1", may_call: Box::new(move |_, _| may_change) }
 }
@@ -31,20 +32,15 @@ fn event(kind: EventKind) -> Event {
     Event { at_ms: NOW_MS, flow: HOSTILE.to_owned(), kind }
 }
 
+fn hostile_standing() -> Standing {
+    let mut facts = facts(HOSTILE, "west");
+    facts.outages.insert(HOSTILE.to_owned(), HOSTILE.to_owned());
+    facts.flows[0].clients.single_topics.insert(HOSTILE.to_owned());
+    Standing { bootstrap: [(HOSTILE.to_owned(), HOSTILE.to_owned())].into(), ..standing(&facts) }
+}
+
 fn hostile_flow() -> Flow<'static> {
-    let text = || HOSTILE.to_owned();
     Flow {
-        readiness: Some(Readiness {
-            checks: vec![Check {
-                name: text(),
-                level: "failure",
-                found: text(),
-                fix: format!("`{HOSTILE}`"),
-            }],
-            replay: vec![Replay { group: text(), records: None, reason: text() }],
-            ..Readiness::default()
-        }),
-        clients: Clients { at: Some(text()), moved_topics: vec![text()], ..Clients::default() },
         id: HOSTILE,
         source: HOSTILE,
         target: HOSTILE,
@@ -81,11 +77,19 @@ fn hostile() -> FlowDetails<'static> {
     };
     FlowDetails {
         now_ms: NOW_MS,
+        opposite: Some(text()),
+        standing: hostile_standing(),
+        readiness: Some(Readiness {
+            checks: vec![Check {
+                name: text(),
+                level: "failure",
+                found: text(),
+                fix: format!("`{HOSTILE}`"),
+            }],
+            replay: vec![Replay { group: text(), records: None, reason: text() }],
+            ..Readiness::default()
+        }),
         failover: Failover {
-            producers_at: Some(text()),
-            consumers_at: text(),
-            source_bootstrap: vec![text()],
-            target_bootstrap: vec![text()],
             current: Some(report.clone()),
             can_abort: true,
             operations: vec![report.clone()],
@@ -129,7 +133,6 @@ fn hostile() -> FlowDetails<'static> {
             };
             2
         ]),
-        group_count: 1,
         groups_error: Some(HOSTILE),
         losses: vec![Loss {
             topic: HOSTILE,
@@ -182,6 +185,7 @@ fn names_stay_text_in_every_page() {
             ..Cluster::default()
         }],
         flows: vec![hostile_flow()],
+        standing: hostile_standing(),
         events: details.events.clone(),
     };
     let session = session(true);
@@ -231,7 +235,7 @@ fn pages_of_many_partitions_are_small_and_begin_with_what_needs_attention() {
     for section in Section::ALL {
         let page = flow(&details, section, &Query::default(), &session(true));
         assert!(page.len() < 60_000, "{section:?}: {} bytes", page.len());
-        if matches!(section, Section::Summary | Section::Topics | Section::Partitions) {
+        if matches!(section, Section::Topics | Section::Partitions) {
             let first = page.split("<tbody>").nth(1).expect("a table").split("</tr>").next().expect("a row");
             assert!(first.contains("topic-0777") && first.contains("refused"), "{section:?}: {first}");
         }
@@ -286,66 +290,10 @@ fn the_summary_counts_stopped_partitions_and_tells_an_error_once() {
 }
 
 #[test]
-fn a_running_operation_has_a_progress_bar() {
-    let progress = Progress {
-        kind: "promote",
-        state: "running",
-        step: Some("sync_groups"),
-        steps_done: 4,
-        steps: 9,
-        ..Progress::default()
-    };
-    let flows = vec![Flow {
-        clients: Clients { operation: Some(progress), ..Clients::default() },
-        ..Flow::default()
-    }];
-    let page = clusters(&Overview { flows, ..Overview::default() });
-    assert!(page.contains(r#"<progress value="4" max="9""#) && page.contains("Now: sync groups."), "{page}");
-}
-
-#[test]
-fn the_overview_says_where_clients_work_and_what_a_failover_would_cost() {
-    let flow = |id, state, readiness| Flow {
-        id,
-        source: "east",
-        target: "west",
-        state,
-        readiness,
-        ..Flow::default()
-    };
-    let page = |flows| {
-        overview(
-            &Overview { now_ms: NOW_MS, flows, ..Overview::default() },
-            &Query::default(),
-            &session(true),
-        )
-    };
-
-    let behind = Readiness { loss_records: Some(1_200), loss_seconds: Some(90.0), ..Readiness::default() };
-    let shown = page(vec![flow("unknown", "running", None), flow("behind", "running", Some(behind))]);
-    assert!(shown.contains("1 of 2 flows needs attention"), "{shown}");
-    let rows: Vec<&str> = shown.split("<tr>").skip(2).collect();
-    assert!(
-        rows[0].contains("not ready") && rows[0].contains("1,200 records of the last 1 min 30 s"),
-        "{shown}"
-    );
-    assert!(rows[1].contains(r#"data-title="A failover would lose">unknown<"#), "{shown}");
-
-    let level = || Some(Readiness { loss_records: Some(0), ..Readiness::default() });
-    assert!(page(vec![flow("silent", "unreachable", level())]).contains(">nothing that Strait has seen<"));
-    assert!(
-        page(vec![Flow { lag_records: Some(0), ..flow("level", "running", level()) }]).contains(">nothing<")
-    );
-
-    let clients = Clients {
-        next_step: "run `reverse`".to_owned(),
-        split_brain_at_ms: Some(NOW_MS),
-        ..Clients::default()
-    };
-    let shown = page(vec![Flow { clients, ..flow("moved", "failed_over", Some(Readiness::default())) }]);
-    assert!(
-        shown.contains("Next step: run <code>reverse</code>.") && shown.contains("Split brain"),
-        "{shown}"
-    );
-    assert!(!shown.contains("not ready"), "{shown}");
+fn only_a_flow_that_a_person_has_paused_can_be_resumed() {
+    for state in ["paused", "held", "failed_over", "inactive"] {
+        let details = FlowDetails { flow: Flow { state, ..Flow::default() }, ..FlowDetails::default() };
+        let page = flow(&details, Section::Summary, &Query::default(), &session(true));
+        assert_eq!(page.contains("Resume"), state == "paused", "{state}");
+    }
 }

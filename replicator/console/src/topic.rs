@@ -8,7 +8,7 @@ use crate::flow::{breadcrumbs, partitions, topics};
 use crate::format::{lag, name, prose, records};
 use crate::link::{Section, topic as link};
 use crate::list::{Listed, Query};
-use crate::standing::banners;
+use crate::pair::{Pair, banner};
 use crate::state::{badge, explanation};
 use crate::view::{FlowDetails, Partition, Session};
 
@@ -26,6 +26,12 @@ pub(crate) fn content(
     partitions::sort(&mut partitions);
     let path = link(flow.id, wanted);
     let listed = Listed::new(&partitions, query);
+    let actions = match topic.state {
+        _ if flow.is_held() => Vec::new(),
+        "orphaned" => vec![action::topic::prune(flow.id, wanted)],
+        _ if partitions.is_empty() => Vec::new(),
+        _ => action::topic::all(flow.id, wanted, &partitions),
+    };
     Some(html! {
         (breadcrumbs(flow, Section::Topics))
         div class="heading" {
@@ -33,9 +39,9 @@ pub(crate) fn content(
                 h1 { (name(wanted)) }
                 p class="summary" { (badge(topic.state)) " " span { "Remote topic: " (name(topic.remote_topic)) } }
             }
-            @if !partitions.is_empty() { (toolbar("Topic actions", &action::topic::all(flow.id, wanted, &partitions), session)) }
+            (toolbar("Topic actions", &actions, session))
         }
-        (banners(flow, details.now_ms))
+        (banner(Pair::of(&details.standing, flow).as_ref(), &path, session))
         @if partitions.is_empty() {
             p class="error" { (prose(topic.reason)) }
         } @else {

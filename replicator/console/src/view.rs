@@ -1,5 +1,9 @@
 //! What pages are made of: plain values, filled by the daemon. Times are milliseconds since 1970; what is not known is None.
 
+use std::collections::BTreeMap;
+
+use strait_health::Health;
+
 /// Who looks at a page, and which daemon shows it.
 pub struct Session {
     /// The name of the caller's token or certificate.
@@ -19,6 +23,7 @@ pub struct Overview<'a> {
     pub now_ms: i64,
     pub clusters: Vec<Cluster<'a>>,
     pub flows: Vec<Flow<'a>>,
+    pub standing: Standing,
     /// Of all flows, the newest last.
     pub events: Vec<Event>,
 }
@@ -65,32 +70,28 @@ pub struct Flow<'a> {
     pub errors: Vec<FlowError<'a>>,
     /// The oldest first.
     pub history: Vec<Point>,
-    /// None before the first evaluation.
-    pub readiness: Option<Readiness>,
-    pub clients: Clients,
 }
 
-/// Where the clients of a flow work.
+impl Flow<'_> {
+    /// Whether a move keeps it from copying. That is no pause, and nobody should resume it.
+    pub fn is_held(&self) -> bool {
+        ["failed_over", "inactive", "held"].contains(&self.state)
+    }
+}
+
+/// The model of health, and what pages show beside it.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Clients {
-    /// The cluster that accepts their writes, or `neither side` for a moment of an operation.
-    pub at: Option<String>,
-    pub since_ms: i64,
-    /// What to do after a failover; empty otherwise.
-    pub next_step: String,
-    /// Topics whose clients work at the target while the others stay.
-    pub moved_topics: Vec<String>,
-    pub split_brain_at_ms: Option<i64>,
-    /// The operation that has not ended.
-    pub operation: Option<Progress>,
+pub struct Standing {
+    pub health: Health,
+    /// The operations that have not ended, by their flows.
+    pub progress: BTreeMap<String, Progress>,
+    /// The bootstrap servers of each cluster.
+    pub bootstrap: BTreeMap<String, String>,
 }
 
 /// How far an operation is.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
-    pub kind: &'static str,
-    pub state: &'static str,
     pub requested_by: String,
     pub started_at_ms: i64,
     /// The step that runs.
@@ -104,6 +105,11 @@ pub struct Progress {
 pub struct FlowDetails<'a> {
     pub now_ms: i64,
     pub flow: Flow<'a>,
+    /// The id of the flow in the other direction.
+    pub opposite: Option<String>,
+    pub standing: Standing,
+    /// None before the first evaluation, and on pages that do not show it.
+    pub readiness: Option<Readiness>,
     pub partitions: Vec<Partition<'a>>,
     pub not_copied: Vec<NotCopied<'a>>,
     pub topic_rates: Vec<TopicRate>,
@@ -111,7 +117,6 @@ pub struct FlowDetails<'a> {
     pub topic_history: Vec<Point>,
     /// Empty on pages that do not show them.
     pub groups: Vec<Group>,
-    pub group_count: usize,
     /// Why groups could not be read or synced.
     pub groups_error: Option<&'a str>,
     /// Another instance syncs groups, configs and ACLs, so what is known of them here is stale.
@@ -133,14 +138,9 @@ pub struct FlowDetails<'a> {
     pub failover: Failover,
 }
 
-/// Where clients work, and what operations and drills did.
+/// What operations and drills did.
 #[derive(Clone, Debug, Default)]
 pub struct Failover {
-    /// The cluster that takes writes; none for a moment of an operation.
-    pub producers_at: Option<String>,
-    pub consumers_at: String,
-    pub source_bootstrap: Vec<String>,
-    pub target_bootstrap: Vec<String>,
     /// The operation that has not ended.
     pub current: Option<Report>,
     pub can_abort: bool,
@@ -177,9 +177,6 @@ pub struct Readiness {
     pub is_ready: bool,
     pub evaluated_at_ms: i64,
     pub checks: Vec<Check>,
-    /// What would be lost.
-    pub loss_records: Option<i64>,
-    pub loss_seconds: Option<f64>,
     /// Until a planned failover has copied everything.
     pub drain_seconds: Option<f64>,
     /// The worst first.
@@ -260,6 +257,8 @@ pub struct Group {
     pub state: &'static str,
     pub reason: String,
     pub partition_count: usize,
+    /// The offsets at the source that it has yet to read.
+    pub lag_records: Option<i64>,
     /// Empty except on the group's own page.
     pub offsets: Vec<GroupOffset>,
 }
@@ -271,6 +270,7 @@ pub struct GroupOffset {
     pub partition: i32,
     pub source_offset: i64,
     pub target_offset: Option<i64>,
+    pub lag_records: Option<i64>,
     pub translation: &'static str,
     /// What the last sync did with it.
     pub sync: Option<&'static str>,

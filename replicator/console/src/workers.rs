@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::action::{buttons, of_worker};
 use crate::format::{count, name, plural, prose};
-use crate::standing::all_banners;
+use crate::overview::reminder;
 use crate::state::badge;
 use crate::table::{Column, cell, table};
 use crate::view::{Overview, Session, Worker};
@@ -25,7 +25,7 @@ pub(crate) fn content(
 ) -> Markup {
     html! {
         h1 { "Workers" }
-        (all_banners(&overview.flows, overview.now_ms))
+        (reminder(overview))
         section id="workers" aria-label="Workers" {
             @match workers {
                 Err(error) => p class="error" { "The workers are not known: " (prose(error)) },

@@ -11,6 +11,8 @@ mod history;
 mod reports;
 // What other routes tell.
 mod rest_values;
+// What the preview of a move adds to its dry run.
+mod stakes;
 // Verifications as pages take them.
 mod verifications;
 // The status as pages take it.
@@ -23,13 +25,14 @@ use axum::extract::{Extension, Query, State};
 use axum::http::{HeaderName, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use strait_console::view::{Flow, FlowDetails, Overview, Session};
+use strait_console::view::{FlowDetails, Overview, Session, Standing};
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 use strait_http::{Caller, Need};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::failover::Failover;
 
+use crate::health::HealthSource;
 use history::SharedHistory;
 
 /// Where documents and their files are, and where content alone is.
@@ -41,6 +44,7 @@ const CONTENTS: &str = "/v1/console";
 pub(crate) struct Daemon {
     pub(crate) status: DaemonStatus,
     pub(crate) failover: Failover,
+    pub(crate) health: HealthSource,
     pub(crate) instance: String,
     /// Documents then have no data, so that everybody may load them.
     pub(crate) needs_token: bool,
@@ -66,6 +70,7 @@ pub(crate) fn beside(rest: Router, daemon: Daemon) -> Router {
         .route("/console/", get(document))
         .route("/console/{*page}", get(document))
         .route("/v1/console/", get(content))
+        .route("/v1/console/stakes/{flow}", get(stakes::of_move))
         .route("/v1/console/{*page}", get(content));
     rest.merge(pages.with_state(console))
 }
@@ -201,7 +206,7 @@ impl Console {
             }
             Page::Flow { flow, section } => {
                 let flow = find(flow)?;
-                let details = self.section(&flow, *section, &clusters).await;
+                let details = self.section(&flow, *section).await;
                 Ok(strait_console::flow(&details, *section, query, session))
             }
             Page::Topic { flow, topic } => {
@@ -215,41 +220,39 @@ impl Console {
                 let found =
                     status.groups.status_of(group).ok_or_else(|| format!("group {group} in flow {flow}"))?;
                 let details = self.details(&status, None);
-                Ok(strait_console::group(&details, &views::group_with_offsets(found), query, session))
+                Ok(strait_console::group(
+                    &details,
+                    &views::group_with_offsets(&status, found),
+                    query,
+                    session,
+                ))
             }
         }
     }
 
     fn overview<'a>(&self, flows: &'a [FlowStatus], clusters: &'a [ClusterStatus]) -> Overview<'a> {
         let histories = flows.iter().map(|flow| self.history.of_flow(&flow.id, None));
-        let mut overview = views::overview(flows, clusters, histories);
-        for (shown, status) in overview.flows.iter_mut().zip(flows) {
-            self.add_standing(shown, status);
-        }
-        overview
+        Overview { standing: self.standing(flows), ..views::overview(flows, clusters, histories) }
     }
 
     /// What all pages of a flow show.
     fn details<'a>(&self, status: &'a FlowStatus, topic: Option<&str>) -> FlowDetails<'a> {
         let mut details = views::details(status, self.history.of_flow(&status.id, topic));
-        self.add_standing(&mut details.flow, status);
+        let flows = self.daemon.status.flows();
+        let opposite = flows.iter().find(|flow| flow.source == status.target && flow.target == status.source);
+        (details.opposite, details.standing) = (opposite.map(|flow| flow.id.clone()), self.standing(&flows));
+        if self.daemon.health.control.role(&status.id).is_held {
+            views::show_as_held(&mut details);
+        }
         details
     }
 
     /// The same with what only this section shows, because those lists can be long.
-    async fn section<'a>(
-        &self,
-        status: &'a FlowStatus,
-        section: Section,
-        clusters: &[ClusterStatus],
-    ) -> FlowDetails<'a> {
+    async fn section<'a>(&self, status: &'a FlowStatus, section: Section) -> FlowDetails<'a> {
         let failover = &self.daemon.failover;
         let mut details = self.details(status, None);
         details.settings =
             rest_values::settings(&self.rest, &status.id).await.map(rest_values::Settings::shown);
-        if matches!(section, Section::Summary | Section::Groups) {
-            details.groups = status.groups.statuses().map(views::group).collect();
-        }
         match section {
             Section::Summary | Section::Events => {
                 let calls = rest_values::calls(&self.rest).await.events(details.now_ms);
@@ -266,19 +269,25 @@ impl Console {
             Section::Configs => details.configs = views::configs(status),
             Section::Acls => details.acls = views::acls(status),
             Section::Verification => details.verifications = verifications::of_flow(failover, &status.id),
-            Section::Failover => details.failover = reports::of_flow(failover, status, clusters),
-            Section::Topics
-            | Section::Partitions
-            | Section::Groups
-            | Section::Readiness
-            | Section::Settings => {}
+            Section::Failover => details.failover = reports::of_flow(failover, status),
+            Section::Groups => details.groups = views::groups(status),
+            Section::Readiness => {
+                details.readiness = failover.readiness.latest(&status.id).map(views::readiness)
+            }
+            Section::Topics | Section::Partitions | Section::Settings => {}
         }
         details
     }
 
-    /// Adds where clients work, and the newest readiness: a page does not wait for clusters.
-    fn add_standing(&self, shown: &mut Flow<'_>, status: &FlowStatus) {
-        shown.readiness = self.daemon.failover.readiness.latest(&status.id).map(views::readiness);
-        shown.clients = reports::clients(&self.daemon.failover, status);
+    fn standing(&self, flows: &[FlowStatus]) -> Standing {
+        let clusters = self.daemon.status.cluster_statuses().into_iter();
+        Standing {
+            health: self.daemon.health.judge(flows),
+            progress: flows
+                .iter()
+                .filter_map(|flow| reports::progress(&self.daemon.failover, flow))
+                .collect(),
+            bootstrap: clusters.map(|cluster| (cluster.alias, cluster.addresses.join(", "))).collect(),
+        }
     }
 }

@@ -149,6 +149,7 @@ pub(crate) fn router(sources: Sources, registry: prometheus::Registry) -> Router
     let shown = console::Daemon {
         status: status.clone(),
         failover: sources.failover.clone(),
+        health: HealthSource::from_ref(&sources),
         instance: sources.audit.instance().to_owned(),
         needs_token,
         need: access::need,

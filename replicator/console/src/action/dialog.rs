@@ -7,9 +7,6 @@ use super::{Action, Risk};
 use crate::format::name;
 use crate::view::Session;
 
-/// Options that are a fixed part of a command, unlike names that merely begin with a hyphen.
-const OPTIONS: [&str; 3] = ["--undo", "--pause", "--resume"];
-
 /// Actions as a named group, which says so if the role allows none of them.
 pub(crate) fn toolbar(label: &str, actions: &[Action], session: &Session) -> Markup {
     html! {
@@ -31,8 +28,8 @@ pub(crate) fn buttons(actions: &[Action], session: &Session) -> Markup {
         @if !allowed.is_empty() {
             div class="buttons scripted" {
                 @for action in &allowed {
-                    button type="button" id={ "open-" (action.id) } data-dialog=(action.id) aria-haspopup="dialog"
-                        class=[(action.risk == Risk::Loss).then_some("danger")] { (action.verb) }
+                    button.danger[action.risk == Risk::Loss].primary[action.is_next_step] type="button" id={ "open-" (action.id) } data-dialog=(action.id) aria-haspopup="dialog"
+                        { (name(&action.verb)) }
                 }
             }
             details class="unscripted" {
@@ -48,6 +45,9 @@ fn dialog(action: &Action) -> Markup {
     let named = |part: &str| format!("{}-{part}", action.id);
     let (is_risky, previews_at_once) = (action.risk > Risk::Low, action.risk >= Risk::Move);
     let result = html! { div class="result" data-result role="status" {} };
+    let inputs = |are_folded: bool| {
+        html! { @for field in action.fields.iter().filter(|field| field.is_folded == are_folded) { (field.input(&action.id)) } }
+    };
     let equivalents = html! {
         h3 { "Command line" }
         (command(action))
@@ -58,21 +58,25 @@ fn dialog(action: &Action) -> Markup {
     let act = html! { button type="submit" value="do" class=(class) disabled[is_risky] { (action.verb) } };
     let preview = html! {
         @if action.has_dry_run {
-            button type="submit" value="preview" formnovalidate[previews_at_once] { "Show what it would do" }
+            button type="submit" value="preview" formnovalidate[previews_at_once] { "Preview" }
         }
     };
     html! {
         dialog id=(action.id) class=[(action.risk == Risk::Loss).then_some("danger")] aria-labelledby=(named("title")) {
             form method="dialog" data-method=(action.method) data-path=(action.path) data-body=(action.fixed_body)
-                data-risky[is_risky] data-previews-at-once[previews_at_once] {
-                h2 id=(named("title")) { (action.verb) ": " (name(&action.object)) }
+                data-loses[action.risk == Risk::Loss] data-risky[is_risky] data-previews-at-once[previews_at_once] {
+                h2 id=(named("title")) tabindex="-1" { (name(&action.verb)) ": " (name(&action.object)) }
                 p { (name(&action.effect)) @if action.risk == Risk::Records { " Look first at what it would do." } }
                 @if previews_at_once { (result) }
-                @for field in &action.fields { (field.input(&action.id)) }
-                @if action.risk == Risk::Loss {
-                    div class="field" {
-                        label for=(named("confirm")) { "To confirm, type " strong { (name(&action.object)) } }
-                        input id=(named("confirm")) data-expects=(action.object) autocomplete="off" spellcheck="false";
+                @if action.fields.iter().any(|field| field.is_folded) {
+                    details data-options { summary { "Options" } (inputs(true)) }
+                }
+                (inputs(false))
+                // dialogs.js hides it from a move that accepts no loss.
+                @if previews_at_once {
+                    div class="field" data-confirmation {
+                        label for=(named("confirm")) { "To confirm, type " strong { (name(&action.confirmation)) } }
+                        input id=(named("confirm")) data-expects=(action.confirmation) autocomplete="off" autocapitalize="off" spellcheck="false";
                     }
                 }
                 @if previews_at_once {
@@ -93,12 +97,13 @@ fn dialog(action: &Action) -> Markup {
 /// A name that begins like an option stands behind all options.
 fn command(action: &Action) -> Markup {
     let (behind, words): (Vec<&String>, Vec<&String>) =
-        action.command.iter().partition(|word| word.starts_with('-') && !OPTIONS.contains(&word.as_str()));
+        action.command.iter().partition(|word| word.starts_with('-'));
     html! {
         div class="command" {
             pre tabindex="0" role="region" aria-label={ "Command line: " (action.verb) } { code {
                 "strait"
                 @for word in words { " " (quoted(word)) }
+                (action.fixed_options)
                 @for field in &action.fields { (field.words()) }
                 @for word in behind { " -- " (quoted(word)) }
             } }
@@ -150,20 +155,23 @@ mod tests {
         actions.extend(in_state("paused").into_iter().take(1));
         actions.extend([flow::sync_groups("a--b"), of_worker("w1", true, 0)]);
         actions.extend(topic::all("a--b", "orders", &[refused]));
-        actions.extend(topic::all("a--b", "-x", &[]).into_iter().take(1));
+        actions.extend(topic::all("a--b", "-x", &[]).into_iter().take(2));
         assert_eq!(
             actions.iter().map(text).collect::<Vec<_>>(),
             [
                 "strait flow pause a--b --for DURATION --reason REASON",
                 "strait flow restart a--b --reason REASON",
-                "strait flow limit a--b 1000 --reason REASON",
+                "strait flow update a--b --limit 1000 --reason REASON",
                 "strait flow resume a--b --reason REASON",
-                "strait group sync a--b",
-                "strait worker drain w1 --undo",
-                "strait flow topic pause a--b orders --partition PARTITIONS --reason REASON",
-                "strait flow topic reset a--b orders --to-earliest --partition PARTITIONS --reason REASON",
-                "strait flow topic skip a--b orders --partition 3 --first-offset FIRST-OFFSET --last-offset LAST-OFFSET --reason REASON",
-                "strait flow topic pause a--b --partition PARTITIONS --reason REASON -- -x",
+                "strait tools group sync a--b",
+                "strait tools worker drain w1 --undo",
+                "strait flow pause a--b --topic orders --partition PARTITIONS --reason REASON",
+                "strait repair reset a--b orders --to-earliest --partition PARTITIONS --reason REASON",
+                "strait repair skip a--b orders --partition 3 --first-offset FIRST-OFFSET --last-offset LAST-OFFSET --reason REASON",
+                "strait repair recopy a--b orders --reason REASON",
+                "strait flow update a--b --remove-topic orders --reason REASON",
+                "strait flow pause a--b --topic=-x --partition PARTITIONS --reason REASON",
+                "strait repair reset a--b --to-earliest --partition PARTITIONS --reason REASON -- -x",
             ]
         );
     }

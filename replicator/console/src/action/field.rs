@@ -14,11 +14,21 @@ pub(super) struct Field {
     pub(super) is_required: bool,
     /// It is sent in the query, and not in the body.
     pub(super) is_parameter: bool,
+    /// It is among the options that are rarely needed.
+    pub(super) is_folded: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Text,
+    /// Text that the action has chosen.
+    Fixed,
+    /// A checkbox, and whether it is checked at first.
+    Flag(bool),
+    /// Topics between commas, for each of which the call is made. They begin as those that are selected on the page.
+    SelectedTopics,
+    /// The same, picked from the topics that the flow does not copy.
+    OtherTopics,
     /// Names between commas.
     Names,
     Number,
@@ -37,7 +47,9 @@ pub(super) enum Kind {
 impl Kind {
     fn name(self) -> &'static str {
         match self {
-            Self::Text | Self::Choice(_) => "text",
+            Self::Text | Self::Fixed | Self::Choice(_) => "text",
+            Self::Flag(_) => "flag",
+            Self::SelectedTopics | Self::OtherTopics => "topics",
             Self::Names => "names",
             Self::Number => "number",
             Self::Numbers => "numbers",
@@ -49,7 +61,8 @@ impl Kind {
 
     fn pattern(self) -> Option<&'static str> {
         match self {
-            Self::Text | Self::Names | Self::Choice(_) => None,
+            Self::Text | Self::Fixed | Self::Flag(_) | Self::Names | Self::Choice(_) => None,
+            Self::SelectedTopics | Self::OtherTopics => Some(r" *[\w.\-]+( *, *[\w.\-]+)* *"),
             Self::Number => Some("[0-9]{1,18}"),
             Self::Numbers => Some("[0-9]{1,9}( *, *[0-9]{1,9})*"),
             Self::Minutes => Some("[0-9]{1,6}"),
@@ -79,6 +92,7 @@ impl Field {
             value: String::new(),
             is_required: false,
             is_parameter: false,
+            is_folded: false,
         }
     }
 
@@ -91,11 +105,24 @@ impl Field {
         Self { is_required: true, value: value.to_owned(), ..self }
     }
 
+    pub(super) fn folded(self) -> Self {
+        Self { is_folded: true, ..self }
+    }
+
     pub(super) fn input(&self, action: &str) -> Markup {
-        if let Kind::Choice(choices) = self.kind {
-            return html! {
+        match self.kind {
+            Kind::Fixed => {
+                html! { input type="hidden" name=(self.name) value=(self.value) data-kind=(self.kind.name()) data-option=(self.option); }
+            }
+            Kind::Flag(is_checked) => html! {
+                label class="choice" {
+                    input type="checkbox" name=(self.name) checked[is_checked] data-kind=(self.kind.name()) data-option=(self.option);
+                    span { (self.label) " " code class="note" { (self.option) } }
+                }
+            },
+            Kind::Choice(choices) => html! {
                 fieldset class="field" {
-                    legend { (self.label) }
+                    legend { (self.label) " " code class="note" { (self.option) } }
                     @for (value, label) in choices {
                         label class="choice" {
                             input type="radio" name=(self.name) value=(value) data-kind=(self.kind.name()) data-option=(self.option);
@@ -104,17 +131,22 @@ impl Field {
                     }
                     p class="note" { (self.hint) }
                 }
-            };
+            },
+            _ => self.text_input(action),
         }
+    }
+
+    fn text_input(&self, action: &str) -> Markup {
         let id = format!("{action}-{}", self.name);
         let hint = format!("{id}-hint");
         let is_number = matches!(self.kind, Kind::Number | Kind::Minutes);
         html! {
+            @if self.kind == Kind::OtherTopics { div class="picker" data-picker {} }
             div class="field" {
                 label for=(id) { (self.label) @if !self.is_required { span class="note" { " (optional)" } } }
                 input id=(id) name=(self.name) value=(self.value) data-kind=(self.kind.name()) data-option=(self.option)
                     data-parameter[self.is_parameter] pattern=[self.kind.pattern()] required[self.is_required]
-                    inputmode=[is_number.then_some("numeric")] maxlength="500" autocomplete="off" spellcheck="false"
+                    inputmode=[is_number.then_some("numeric")] maxlength=[(self.kind == Kind::Text).then_some(500)] autocomplete="off" spellcheck="false"
                     aria-describedby=[(!self.hint.is_empty()).then_some(&hint)];
                 @if !self.hint.is_empty() { p class="note" id=(hint) { (self.hint) } }
             }
@@ -128,14 +160,21 @@ impl Field {
             _ => self.name.replace('_', "-").to_uppercase(),
         };
         let text = match (self.option, self.value.as_str()) {
+            (option, _) if self.kind == Kind::Flag(true) => format!(" {option}"),
+            _ if self.is_folded => String::new(),
             ("", "") => format!(" {placeholder}"),
             ("", value) => format!(" {}", quoted(value)),
             ("--to-", _) => " --to-earliest".to_owned(),
             (option, "") => format!(" {option} {placeholder}"),
-            (option, value) => format!(" {option} {}", quoted(value)),
+            (name, value) => option(name, value),
         };
         html! { span data-words=(self.name) { (text) } }
     }
+}
+
+/// A value that begins like an option is joined to its own.
+pub(super) fn option(name: &str, value: &str) -> String {
+    format!(" {name}{}{}", if value.starts_with('-') { "=" } else { " " }, quoted(value))
 }
 
 /// A word as a shell reads it. What no command can be given is left out.

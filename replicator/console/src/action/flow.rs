@@ -1,36 +1,34 @@
 //! Actions on a flow, its groups and its verifications.
 
-use super::field::{Field, Kind};
+use super::field::{Field, Kind, option};
 use super::{Action, Risk};
 use crate::view::{Flow, Verification};
 
 /// What can be done with a flow in its present state. `limit` is its rate limit, if that is known.
 pub(crate) fn controls(flow: &Flow<'_>, limit: Option<&str>) -> Vec<Action> {
     let id = flow.id;
-    let mut actions = vec![match flow.state {
-        "failed_over" | "inactive" => Action::of_flow(
-            id,
-            "resume",
-            "Resume",
-            "Warning: clients work at this flow's target, and resuming does not move them. Records that the source accepted \
-             before a failover are then copied, and you can no longer choose to drop or export them. To move clients back, \
-             use Fail back.",
-        ),
-        "paused" => Action::of_flow(id, "resume", "Resume", "The flow copies from where it stopped."),
-        _ => pause(id),
-    }];
+    let mut actions = match flow.state {
+        _ if flow.is_held() => Vec::new(),
+        "paused" => vec![resume(id)],
+        _ => vec![pause(id)],
+    };
     // A flow that is stopped here does not start again by a restart.
-    if !["fenced", "paused", "failed_over", "inactive"].contains(&flow.state) {
+    if !flow.is_held() && !["fenced", "paused"].contains(&flow.state) {
         let effect = "The flow reconnects and resumes exactly where it stopped.";
         actions.push(Action::of_flow(id, "restart", "Restart", effect));
     }
     let hint = "0 is no limit, and 1000000 is 1 MB/s.";
-    let bytes = Field::new("rate_limit_bytes", "Bytes per second", hint, Kind::Number, "");
+    let bytes = Field::new("rate_limit_bytes", "Bytes per second", hint, Kind::Number, "--limit");
     actions.push(Action {
         fields: vec![bytes.required(limit.unwrap_or_default()), Field::reason(false)],
+        command: ["flow", "update", id].map(str::to_owned).to_vec(),
         ..Action::of_flow(id, "limit", "Limit rate", "Limits how fast the flow reads from its source.")
     });
     actions
+}
+
+pub(super) fn resume(flow: &str) -> Action {
+    Action::of_flow(flow, "resume", "Resume", "The flow copies from where it stopped.")
 }
 
 fn pause(flow: &str) -> Action {
@@ -53,14 +51,19 @@ pub(crate) fn delete(flow: &str) -> Action {
 
 pub(crate) fn sync_groups(flow: &str) -> Action {
     let effect = "Commits the translated offsets of all groups at the target now. An offset is never moved back there.";
-    Action::new("Sync groups", effect, ("/v1/flows/{flow}/groups:sync", &[flow]), &["group", "sync", flow])
+    Action::new(
+        "Sync groups",
+        effect,
+        ("/v1/flows/{flow}/groups:sync", &[flow]),
+        &["tools", "group", "sync", flow],
+    )
 }
 
 pub(crate) fn sync_group(flow: &str, group: &str) -> Action {
     let effect =
         "Commits the group's translated offsets at the target now. An offset is never moved back there.";
     let call = ("/v1/flows/{flow}/groups/{group}/sync", &[flow, group][..]);
-    Action::new("Sync group", effect, call, &["group", "sync", flow, group])
+    Action::new("Sync group", effect, call, &["tools", "group", "sync", flow, group])
 }
 
 /// Starts a verification, or pauses or resumes the newest one.
@@ -68,9 +71,8 @@ pub(crate) fn of_verification(flow: &str, newest: Option<&Verification>) -> Vec<
     let change = |verb, name: &str, effect| {
         let id = newest.map_or("", |newest| newest.id.as_str());
         let route = format!("/v1/flows/{{flow}}/verifications/{{verification}}/{name}");
-        let option = format!("--{name}");
-        let command = ["flow", "verify", flow, option.as_str(), id];
-        Action { has_dry_run: false, ..Action::new(verb, effect, (&route, &[flow, id]), &command) }
+        let action = Action::new(verb, effect, (&route, &[flow, id]), &["flow", "verify", flow]);
+        Action { has_dry_run: false, fixed_options: option(&format!("--{name}"), id), ..action }
     };
     let effect =
         "Compares source and target record by record. It reads both clusters while the flow keeps copying.";

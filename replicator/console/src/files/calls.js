@@ -1,15 +1,10 @@
-// Calls of the REST API, with the token of this tab.
+// Calls of the REST API, with the user's token.
+
+import { token } from './token.js';
 
 const ANSWER_MS = 30000;
 /** Looks at work that takes longer, one each second. After the last one it is left to continue in the background. */
 const MOST_LOOKS = 30;
-const TOKEN = 'strait-token';
-
-export const token = {
-  get: () => sessionStorage.getItem(TOKEN),
-  set: (text) => sessionStorage.setItem(TOKEN, text),
-  forget: () => sessionStorage.removeItem(TOKEN),
-};
 
 /** Asks the server, with the token if there is one. */
 export function ask(path, options = {}) {
@@ -30,7 +25,7 @@ export async function problemOf(response) {
 }
 
 /** Sends a change or its dry run. The result has `ended_at_ms: null` if the work continues. */
-export async function send({ method, path, body, tag }) {
+export async function send({ method, path, body, tag = '' }) {
   const headers = { 'Content-Type': 'application/json', ...(tag && { 'If-Match': tag }) };
   const response = await ask(path, { method, body, headers });
   if (!response.ok) throw new Error(await problemOf(response));

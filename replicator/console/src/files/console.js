@@ -1,10 +1,12 @@
 // Starts the console, and passes each event to the module that handles it.
 
-import { download, token } from './calls.js';
+import { download } from './calls.js';
 import { copy } from './commands.js';
 import { onDialogInput, openDialog, submitDialog } from './dialogs.js';
 import { onFormInput, submitForm } from './form.js';
-import { announce, byId, refresh, start } from './page.js';
+import { announce, byId, filter, refresh, start } from './page.js';
+import { onSelect } from './selection.js';
+import { shareToken, signOut, token } from './token.js';
 
 document.documentElement.classList.add('has-script');
 
@@ -12,10 +14,13 @@ function onButton(button) {
   if (button.dataset.dialog) openDialog(byId(button.dataset.dialog));
   else if ('close' in button.dataset) button.closest('dialog').close();
   else if ('copy' in button.dataset) copy(button);
-  else if (button.id === 'sign-out') {
-    token.forget();
-    location.reload();
-  }
+  else if (button.id === 'sign-out') signOut();
+}
+
+function onSignIn() {
+  byId('token').reset();
+  byId('token').hidden = true;
+  refresh();
 }
 
 function onLink(link, event) {
@@ -36,26 +41,27 @@ document.addEventListener('click', (event) => {
 });
 
 document.addEventListener('input', ({ target }) => {
-  if (target.form?.matches('#flow-form')) onFormInput(target.form);
+  if (target.form?.matches('#flow-form')) onFormInput(target.form, target);
+  else if (target.form?.matches('[role=search]')) filter(target.form);
+  else if (target.matches('[data-select], #select-all')) onSelect(target);
   else if (target.closest('dialog')) onDialogInput(target.form, target);
 });
 
 document.addEventListener('submit', (event) => {
   const form = event.target;
-  if (form.matches('[role=search]')) return;
   event.preventDefault();
   const isDry = event.submitter?.value === 'preview';
   if (form.matches('#flow-form')) submitForm(form, isDry);
   else if (form.closest('dialog')) submitDialog(form, isDry);
+  else if (form.matches('[role=search]')) filter(form);
   else {
     token.set(byId('token-text').value.trim());
-    form.reset();
-    form.hidden = true;
-    refresh();
+    onSignIn();
   }
 });
 
 // A browser can't point at a wrong value in a folded section.
 document.addEventListener('invalid', ({ target }) => target.closest('details')?.setAttribute('open', ''), true);
 document.addEventListener('visibilitychange', refresh);
+shareToken(onSignIn);
 start();

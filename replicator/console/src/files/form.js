@@ -1,9 +1,10 @@
 // The form that creates or edits a flow. It sends only the keys that were changed, and only what was previewed.
 
-import { report, reportPreview } from './answers.js';
+import { linesOf, report, reportPreview } from './answers.js';
 import { failureOf, send } from './calls.js';
 import { option, quoted } from './commands.js';
 import { byId } from './page.js';
+import { loadPicker } from './picker.js';
 
 /** The keys that make up a flow's id. */
 const ENDS = ['source', 'target'];
@@ -51,8 +52,15 @@ function commandOf(form) {
   return `strait flow ${verb} ${quoted(flow)}${words.join('')}${reason() ? option('--reason', reason()) : ''}`;
 }
 
+function listTopics(form) {
+  const [source, target] = ENDS.map((end) => form.elements[end].value);
+  const change = { method: 'POST', path: form.dataset.path, settings: { source, target } };
+  if (source && target) loadPicker(form.querySelector('[data-picker]'), form.elements.topics, change);
+}
+
 /** Follows what is typed: the command, and whether the preview still holds. */
-export function onFormInput(form) {
+export function onFormInput(form, input) {
+  if (ENDS.includes(input?.name)) listTopics(form);
   for (const box of form.querySelectorAll('[data-unset]')) byId(`key-${box.dataset.unset}`).disabled = box.checked;
   for (const field of fields(form)) if (field.dataset.kind === 'json') checkJson(field);
   form.querySelector('[data-command]').textContent = commandOf(form);
@@ -77,7 +85,7 @@ export async function submitForm(form, isDry) {
       location.assign(`/console/flows/${encodeURIComponent(answer.flow)}${form.dataset.flow ? '/settings' : ''}`);
       return;
     }
-    reportPreview(result, answer);
+    reportPreview(result, linesOf(answer));
     if (body !== '{}') form.dataset.previewed = body;
   } catch (error) {
     report(result, failureOf(error, isDry), [], 'error');

@@ -1,12 +1,16 @@
 // Refreshes the page in place, and asks for a token when the server wants one.
 
 import { report } from './answers.js';
-import { ask, problemOf, token } from './calls.js';
+import { ask, problemOf } from './calls.js';
 import { drawCharts } from './charts.js';
+import { showSelection } from './selection.js';
+import { token } from './token.js';
 
 const REFRESH_MS = 5000;
 /** While a progress bar is shown. */
 const FAST_REFRESH_MS = 1000;
+/** A list is filtered when no key has been pressed for this long. */
+const TYPING_MS = 150;
 /** How long the page says that an action was done. */
 const DONE_MS = 20000;
 
@@ -30,6 +34,8 @@ function update(old, next) {
 
 function updateChildren(old, next) {
   const named = new Map([...old.children].filter((child) => child.id).map((child) => [child.id, child]));
+  const staying = new Set([...next.children].map((child) => child.id));
+  for (const [id, child] of named) if (!staying.has(id)) child.remove();
   let at = old.firstChild;
   for (const child of [...next.childNodes]) {
     const known = child.id ? named.get(child.id) : at;
@@ -60,6 +66,7 @@ function show(html) {
   const title = content.querySelector('h1')?.textContent;
   if (title) document.title = `${title} \u00b7 Strait`;
   drawCharts();
+  showSelection();
 }
 
 function say(id, text) {
@@ -104,6 +111,15 @@ export async function refresh() {
   }
 }
 
+/** Filters a list by what its form has now. */
+export function filter(form) {
+  const query = new URLSearchParams([...new FormData(form)].filter(([, value]) => value));
+  history.replaceState(null, '', query.size ? `?${query}` : location.pathname);
+  clearTimeout(timer);
+  newest += 1;
+  timer = setTimeout(refresh, TYPING_MS);
+}
+
 let doneTimer;
 
 /** Says for a while what was done. */
@@ -115,6 +131,7 @@ export function announce(heading, lines, tone) {
 
 export function start() {
   drawCharts();
+  showSelection();
   if (content.querySelector('h1')) timer = setTimeout(refresh, REFRESH_MS);
   else refresh();
 }

@@ -1,11 +1,11 @@
-//! Where clients work, the operation that runs, and reports of operations and drills.
+//! The operation that runs, and reports of operations and drills.
 
 use maud::{Markup, html};
 
-use crate::action::{self, toolbar};
+use crate::action::{buttons, drill, moves, toolbar};
 use crate::format::{grouped, name, prose, time};
 use crate::link::encoded;
-use crate::standing;
+use crate::pair::Pair;
 use crate::state::{badge, words};
 use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Report, ReportStep, Session};
@@ -13,22 +13,16 @@ use crate::view::{FlowDetails, Report, ReportStep, Session};
 const STEPS: [Column; 4] =
     [Column::text("Step"), Column::short("Result"), Column::number("Took"), Column::text("Found")];
 
-pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, pair: Option<&Pair<'_>>, session: &Session) -> Markup {
     let (flow, failover, now_ms) = (&details.flow, &details.failover, details.now_ms);
-    let operations = toolbar("Operation actions", &action::failover::operations(flow, failover), session);
-    let drills = toolbar("Drill actions", &action::failover::drills(flow, failover), session);
+    let operations =
+        toolbar("Operation actions", failover.can_abort.then(|| moves::abort(flow.id)).as_slice(), session);
+    let drills =
+        toolbar("Drill actions", &pair.map(|pair| drill::all(flow, pair)).unwrap_or_default(), session);
+    let forced = buttons(&pair.map(moves::forced_failovers).unwrap_or_default(), session);
     html! {
-        dl class="numbers card" {
-            div { dt { "Producers write at" } dd { (name(failover.producers_at.as_deref().unwrap_or("neither side"))) } }
-            div { dt { "Consumers read at" } dd { (name(&failover.consumers_at)) } }
-            div { dt { "Failover" } dd { (standing::verdict(flow)) } }
-            div { dt { "A failover would lose" } dd { (standing::loss(flow)) } }
-        }
         section id="operations" aria-labelledby="operations-title" {
             div class="heading" { h2 id="operations-title" { "Operations" } (operations) }
-            @if flow.state == "inactive" {
-                p class="note" { "This is the reverse flow. Use the flow in the other direction to move clients." }
-            }
             @if let Some(current) = &failover.current {
                 div id="current" role="group" aria-label="Current operation" { p { (title(current, now_ms)) } (body(current)) }
             } @else if failover.operations.is_empty() {
@@ -40,6 +34,13 @@ pub(super) fn content(details: &FlowDetails<'_>, session: &Session) -> Markup {
             div class="heading" { h2 id="drills-title" { "Drills" } (drills) }
             @if failover.drills.is_empty() { p class="empty" { "No drills yet." } }
             (reports(details, "drills", &failover.drills))
+        }
+        @if !forced.0.is_empty() {
+            section id="forced" aria-labelledby="forced-title" {
+                h2 id="forced-title" { "If a cluster answers but is unusable" }
+                p { "As long as the active cluster answers Strait, every move waits for its last records. A forced failover does not wait, and leaves them behind." }
+                (forced)
+            }
         }
     }
 }

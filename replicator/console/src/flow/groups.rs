@@ -3,16 +3,17 @@
 use maud::{Markup, html};
 
 use crate::action::{self, toolbar};
-use crate::format::{count, name, prose};
+use crate::format::{count, name, prose, records};
 use crate::link::group as group_link;
-use crate::list::{Listed, Query, Row};
+use crate::list::{Listed, Query, Row, SortValue};
 use crate::state::{badge_with_reason, tone};
 use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Group, Session};
 
-const COLUMNS: [Column; 3] = [
+const COLUMNS: [Column; 4] = [
     Column::text("Group").sorted_by("name"),
     Column::text("State").sorted_by("state"),
+    Column::number("Lag at the source").sorted_by("lag"),
     Column::number("Partitions"),
 ];
 
@@ -24,6 +25,10 @@ impl Row for Group {
     fn state(&self) -> &str {
         self.state
     }
+
+    fn sort_value(&self, key: &str) -> Option<SortValue<'_>> {
+        self.lag_records.filter(|_| key == "lag").map(|records| SortValue::Number(records as f64))
+    }
 }
 
 pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Markup {
@@ -34,6 +39,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
         [
             html! { a href=(group_link(details.flow.id, &group.id)) { (name(&group.id)) } },
             badge_with_reason(group.state, &group.reason),
+            cell(records(group.lag_records)),
             cell(count(group.partition_count)),
         ]
     });
@@ -49,7 +55,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, sess
                 (listed.filter(path, query, "Groups"))
                 (table("Consumer groups", COLUMNS, rows, Some((path, query))))
                 (listed.pager(path, query))
-            } @else if details.groups_error.is_none() && !details.is_synced_elsewhere {
+            } @else if details.groups_error.is_none() && !details.is_synced_elsewhere && !details.flow.is_held() {
                 p class="empty" { "No groups have committed offsets of copied topics." }
             }
         }

@@ -34,7 +34,7 @@ pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> M
         section aria-labelledby="losses" {
             h2 id="losses" { "Losses" }
             @if details.losses.is_empty() {
-                p class="empty" { "No losses: every source offset was copied, or still will be." }
+                p class="empty" { "The ledger of this flow lists no losses." }
             } @else {
                 p { "Source offsets that will never be copied, the newest first." }
                 (listed.filter(path, query, "Topics"))

@@ -14,7 +14,7 @@ mod configs;
 mod acls;
 // Both sides compared.
 mod verification;
-// Whether it can fail over, and what that would cost.
+// Whether it can fail over.
 mod readiness;
 // Operations and drills.
 mod failover;
@@ -25,12 +25,12 @@ mod summary;
 
 use maud::{Markup, html};
 
-use crate::action::{self, toolbar};
 use crate::events;
 use crate::format::{count, name};
 use crate::link::{Section, flow as link};
 use crate::list::Query;
-use crate::standing::{self, banners};
+use crate::pair::{Extent, Pair, banner, card};
+use crate::state::{badge, explanation};
 use crate::view::{Flow, FlowDetails, Session};
 
 pub(crate) fn content(
@@ -41,18 +41,24 @@ pub(crate) fn content(
 ) -> Markup {
     let flow = &details.flow;
     let path = link(flow.id, section);
-    let limit = details.settings.iter().flatten().find(|setting| setting.key == "rate_limit_bytes");
-    let controls = action::flow::controls(flow, limit.map(|limit| limit.value.as_str()));
+    let pair = Pair::of(&details.standing, flow);
     html! {
-        div class="heading" {
-            div { h1 { (title(flow)) } p class="summary" role="status" { (standing::state(flow)) } }
-            (toolbar("Flow actions", &controls, session))
+        div class="heading flow" {
+            h1 { (title(flow)) }
+            p class="verdict" role="status" { (badge(pair.as_ref().map_or("unknown", |pair| pair.verdict().into()))) }
+            @if let Some(opposite) = &details.opposite {
+                a class="opposite" href=(link(opposite, section)) { "Other direction" }
+            }
         }
-        (banners(flow, details.now_ms))
-        (sections(details, section))
+        (tabs(details, section))
+        @match &pair {
+            Some(pair) if matches!(section, Section::Summary | Section::Failover) => (card(pair, Extent::Page, &path, session)),
+            _ => (banner(pair.as_ref(), &path, session)),
+        }
+        @if flow.is_held() && section != Section::Failover { (explanation(flow.state)) }
         @match section {
-            Section::Summary => (summary::content(details, &path, query)),
-            Section::Topics => (topics::content(details, &path, query)),
+            Section::Summary => (summary::content(details, &path, query, session)),
+            Section::Topics => (topics::content(details, &path, query, session)),
             Section::Partitions => (partitions::content(details, &path, query)),
             Section::Groups => (groups::content(details, &path, query, session)),
             Section::Losses => (losses::content(details, &path, query)),
@@ -60,7 +66,7 @@ pub(crate) fn content(
             Section::Acls => (acls::content(details, &path, query)),
             Section::Verification => (verification::content(details, session)),
             Section::Readiness => (readiness::content(details)),
-            Section::Failover => (failover::content(details, session)),
+            Section::Failover => (failover::content(details, pair.as_ref(), session)),
             Section::Events => {
                 section aria-labelledby="events" {
                     h2 id="events" { "Events" }
@@ -85,19 +91,22 @@ pub(crate) fn breadcrumbs(flow: &Flow<'_>, section: Section) -> Markup {
     }
 }
 
-fn sections(details: &FlowDetails<'_>, current: Section) -> Markup {
-    let rows = |section| match section {
-        Section::Partitions => Some(details.partitions.len()),
-        Section::Groups => Some(details.group_count),
-        Section::Losses => Some(details.losses.len()),
-        _ => None,
-    };
+/// The five tabs, and the sections of the current one. The summary has its own link to the events.
+fn tabs(details: &FlowDetails<'_>, current: Section) -> Markup {
+    let (id, tab) = (details.flow.id, current.tab());
     html! {
         nav class="sections" aria-label="Flow" {
-            @for section in Section::ALL {
-                a href=(link(details.flow.id, section)) aria-current=[(section == current).then_some("page")] {
-                    (section.title())
-                    @if let Some(rows) = rows(section).filter(|rows| *rows > 0) { " " span class="count" { (count(rows)) } }
+            @for section in Section::ALL.into_iter().filter(|section| section.tab() == *section) {
+                a href=(link(id, section)) aria-current=[(section == tab).then_some("true")] { (section.title()) }
+            }
+        }
+        @if matches!(tab, Section::Topics | Section::Failover) {
+            nav class="chips" aria-label="Section" {
+                @for section in Section::ALL.into_iter().filter(|section| section.tab() == tab) {
+                    a href=(link(id, section)) aria-current=[(section == current).then_some("page")] {
+                        @if section == Section::Failover { "Moves" } @else { (section.title()) }
+                        @if section == Section::Losses && !details.losses.is_empty() { " " span class="count" { (count(details.losses.len())) } }
+                    }
                 }
             }
         }

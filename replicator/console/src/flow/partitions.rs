@@ -7,12 +7,9 @@ use maud::{Markup, html};
 use crate::format::{lag, name, records};
 use crate::link::topic as topic_link;
 use crate::list::{Listed, Query, Row, SortValue};
-use crate::state::{Tone, badge_with_reason, tone};
+use crate::state::{badge_with_reason, tone};
 use crate::table::{Column, cell, table};
 use crate::view::{FlowDetails, Partition};
-
-/// With more lag than this a partition needs attention whatever its state.
-const MOST_SECONDS: f64 = 60.0;
 
 const COLUMNS: [Column; 6] = [
     Column::text("Partition").sorted_by("name"),
@@ -51,11 +48,6 @@ pub(crate) fn sort(partitions: &mut [Partition<'_>]) {
             .then_with(|| one.topic.cmp(other.topic))
             .then_with(|| name(one).cmp(&name(other)))
     });
-}
-
-pub(crate) fn needs_attention(partition: &Partition<'_>) -> bool {
-    tone(partition.state) <= Tone::Warning
-        || partition.lag_seconds.is_some_and(|seconds| seconds > MOST_SECONDS)
 }
 
 pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {

@@ -1,10 +1,9 @@
-//! Whether a flow can fail over now, and what that would cost.
+//! Whether a flow can fail over now.
 
 use maud::{Markup, html};
 
-use crate::format::{UNKNOWN, duration, lag, name, prose, records, time};
+use crate::format::{UNKNOWN, duration, name, prose, records, time};
 use crate::link::group as group_link;
-use crate::standing::can_be_failed_over;
 use crate::state::{badge, tone, words};
 use crate::table::{Column, cell, table};
 use crate::view::{Check, FlowDetails, Readiness, Replay};
@@ -15,11 +14,11 @@ const REPLAY: [Column; 3] = [Column::text("Group"), Column::number("Records"), C
 const ROWS: usize = 50;
 
 pub(super) fn content(details: &FlowDetails<'_>) -> Markup {
-    if !can_be_failed_over(&details.flow) {
-        let text = "Clients work at this flow's target, so there is nothing to fail over.";
+    if details.flow.is_held() {
+        let text = "Strait checks only a flow that is copying.";
         return html! { section { p class="empty" { (text) } } };
     }
-    let Some(readiness) = &details.flow.readiness else {
+    let Some(readiness) = &details.readiness else {
         return html! { section { p class="empty" { "Not evaluated yet." } } };
     };
     html! {
@@ -47,9 +46,7 @@ fn verdict(readiness: &Readiness) -> Markup {
 fn numbers(readiness: &Readiness) -> Markup {
     html! {
         dl class="numbers card" {
-            div { dt { "Failover" } dd { (verdict(readiness)) } }
-            div { dt { "Records that would be lost" } dd { (records(readiness.loss_records)) } }
-            div { dt { "Age of the oldest" } dd { (lag(readiness.loss_seconds)) } }
+            div { dt { "A planned move" } dd { (verdict(readiness)) } }
             div { dt { "Until all is copied" } dd { (readiness.drain_seconds.map_or_else(|| UNKNOWN.to_owned(), duration)) } }
         }
     }

@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 
+use crate::action::{self, buttons};
 use crate::format::{UNKNOWN, count, lag, name, per_second, records};
 use crate::link::topic as topic_link;
 use crate::list::{Listed, Query, Row, SortValue};
 use crate::state::{badge_with_reason, tone};
 use crate::table::{Column, cell, table};
-use crate::view::{FlowDetails, Partition};
+use crate::view::{FlowDetails, Partition, Session};
 
 const COLUMNS: [Column; 6] = [
     Column::text("Topic").sorted_by("name"),
@@ -101,25 +102,45 @@ pub(crate) fn rate(topic: &Topic<'_>) -> String {
     topic.records_per_second.map_or_else(|| UNKNOWN.to_owned(), per_second)
 }
 
-pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query) -> Markup {
+pub(super) fn content(details: &FlowDetails<'_>, path: &str, query: &Query, session: &Session) -> Markup {
+    let flow = &details.flow;
+    let can_select = !flow.is_held() && (session.may_call)("POST", "/v1/flows/{flow}/topics/{topic}/pause");
     let topics = of(details);
     let listed = Listed::new(&topics, query);
     html! {
         section aria-labelledby="topics" {
-            h2 id="topics" { "Topics" }
+            div class="heading" {
+                h2 id="topics" { "Topics" }
+                @if !flow.is_held() { (buttons(&[action::topic::add(flow.id)], session)) }
+            }
             (listed.filter(path, query, "Topics"))
+            @if can_select {
+                div id="selection" class="selection scripted" role="group" aria-label="Selected topics" {
+                    label class="choice" { input type="checkbox" id="select-all"; "Select all on this page" }
+                    span id="selected" class="note" role="status" data-drawn {}
+                    (buttons(&action::topic::of_selection(flow.id), session))
+                }
+            }
             @if listed.rows.is_empty() { p class="empty" { "No topics." } } @else {
-                (table("Topics", COLUMNS, listed.rows.iter().map(|topic| row(topic, details.flow.id)), Some((path, query))))
+                (table("Topics", COLUMNS, listed.rows.iter().map(|topic| row(topic, flow.id, can_select)), Some((path, query))))
             }
             (listed.pager(path, query))
         }
     }
 }
 
-fn row(topic: &Topic<'_>, flow: &str) -> [Markup; 6] {
+fn row(topic: &Topic<'_>, flow: &str, can_select: bool) -> [Markup; 6] {
     let if_copied = |text: String| if topic.partition_count > 0 { cell(text) } else { Markup::default() };
     [
-        html! { a href=(topic_link(flow, topic.name)) { (name(topic.name)) } p class="note" { (name(topic.remote_topic)) } },
+        html! {
+            div class="choice" {
+                @if can_select { input type="checkbox" class="scripted" data-select=(topic.name) aria-label={ "Select " (topic.name) }; }
+                div {
+                    a href=(topic_link(flow, topic.name)) { (name(topic.name)) }
+                    @if topic.remote_topic != topic.name { p class="note" { (name(topic.remote_topic)) } }
+                }
+            }
+        },
         badge_with_reason(topic.state, topic.reason),
         if_copied(lag(topic.lag_seconds)),
         if_copied(records(topic.lag_records)),

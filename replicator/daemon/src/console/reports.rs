@@ -4,39 +4,28 @@ use strait_console::view::{self, Event, EventKind, Progress, ReportStep};
 use strait_failover::operation::{Operation, OperationState, Side, StepRecord};
 use strait_failover::report::{Drill, DrillStep, Outcome, Report};
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::status::{ClusterStatus, FlowStatus};
+use strait_replicator_flow::status::FlowStatus;
 use strait_replicator_operations::failover::Failover;
 
 use super::history::HOUR_MS;
 
-pub(super) fn clients(failover: &Failover, flow: &FlowStatus) -> view::Clients {
-    let mut clients = view::Clients::default();
-    let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
-    clients.operation = current.as_ref().map(progress);
-    clients.next_step = flow.inactive.as_ref().map(|inactive| inactive.next_step.clone()).unwrap_or_default();
-    if let Ok(active) = failover.operations.active(&flow.id, None) {
-        clients.at = Some(active.cluster.unwrap_or_else(|| "neither side".to_owned()));
-        clients.since_ms = active.since_ms;
-        // Only one flow of the pair shows these.
-        if active.moved_by.as_ref() == Some(&flow.id) {
-            clients.split_brain_at_ms = active.split_brain_at_ms;
-            clients.moved_topics = active.moved_topics.into_iter().collect();
-        }
-    }
-    clients
+/// The operation of the flow's pair that has not ended.
+fn unfinished(failover: &Failover, flow: &FlowStatus) -> Option<Operation> {
+    failover.operations.current(&flow.id).filter(|current| !current.state.has_ended())
 }
 
-fn progress(operation: &Operation) -> Progress {
-    let (Operation { kind, steps: begun, .. }, steps) = (operation, operation.planned_steps());
-    Progress {
-        kind: kind.as_str(),
-        state: operation.state.as_str(),
+/// The flow of that operation, and how far it is.
+pub(super) fn progress(failover: &Failover, flow: &FlowStatus) -> Option<(String, Progress)> {
+    let operation = unfinished(failover, flow)?;
+    let (begun, steps) = (&operation.steps, operation.planned_steps());
+    let progress = Progress {
         requested_by: operation.requested_by.clone(),
         started_at_ms: operation.started_at_ms,
         step: begun.last().filter(|last| last.ended_at_ms.is_none()).map(|last| last.step.as_str()),
         steps_done: begun.iter().filter(|one| one.ended_at_ms.is_some()).count(),
         steps: steps.len(),
-    }
+    };
+    Some((operation.flow, progress))
 }
 
 /// The flow's operations that have ended in the last hour.
@@ -64,21 +53,9 @@ pub(super) fn events(failover: &Failover, flow: &FlowStatus) -> Vec<Event> {
     events.collect()
 }
 
-pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus, clusters: &[ClusterStatus]) -> view::Failover {
-    let bootstrap = |alias: &str| {
-        let cluster = clusters.iter().find(|cluster| cluster.alias == alias);
-        cluster.map(|cluster| cluster.addresses.clone()).unwrap_or_default()
-    };
-    let active = failover.operations.active(&flow.id, None).ok();
-    let unknown = || "not known".to_owned();
-    let current = failover.operations.latest(&flow.id).filter(|latest| !latest.state.has_ended());
+pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus) -> view::Failover {
+    let current = unfinished(failover, flow);
     view::Failover {
-        producers_at: active.as_ref().map_or_else(|| Some(unknown()), |active| active.cluster.clone()),
-        consumers_at: active.map_or_else(unknown, |active| {
-            if active.groups_side == "source" { &flow.source } else { &flow.target }.clone()
-        }),
-        source_bootstrap: bootstrap(&flow.source),
-        target_bootstrap: bootstrap(&flow.target),
         can_abort: current.as_ref().is_some_and(|current| current.can_abort().is_ok()),
         current: current.as_ref().map(operation),
         operations: failover.operations.reports(&flow.id).into_iter().flatten().map(report).collect(),
@@ -87,13 +64,16 @@ pub(super) fn of_flow(failover: &Failover, flow: &FlowStatus, clusters: &[Cluste
 }
 
 fn operation(operation: &Operation) -> view::Report {
+    // For a flow, `running` means that all is well.
+    let state =
+        if operation.state == OperationState::Running { "in_progress" } else { operation.state.as_str() };
     let step = |begun: &StepRecord| ReportStep {
         name: begun.step.as_str().to_owned(),
         state: match begun.ended_at_ms {
             _ if begun.is_undone => "taken_back",
             _ if begun.is_incomplete => "incomplete",
             Some(_) => "done",
-            None => operation.state.as_str(),
+            None => state,
         },
         took_ms: begun.ended_at_ms.map(|end| end - begun.started_at_ms),
         found: if begun.ended_at_ms.is_some() { &begun.found } else { &operation.waits_for }.clone(),
@@ -101,7 +81,7 @@ fn operation(operation: &Operation) -> view::Report {
     view::Report {
         id: operation.id.clone(),
         kind: operation.kind.as_str().to_owned(),
-        state: operation.state.as_str(),
+        state,
         started_at_ms: operation.started_at_ms,
         summary: vec![("Asked for by", operation.requested_by.clone()), ("Reason", operation.reason.clone())],
         steps: operation.steps.iter().map(step).collect(),

@@ -1,13 +1,17 @@
 //! The daemon's status as pages take it.
 
+use std::collections::HashMap;
+
 use strait_console::view::{
-    Acl, Check, Clients, Cluster, Config, Flow, FlowDetails, FlowError, Group, GroupOffset, Loss, NotCopied,
-    Overview, Partition, Replay,
+    Acl, Check, Cluster, Config, Flow, FlowDetails, FlowError, Group, GroupOffset, Loss, NotCopied, Overview,
+    Partition, Replay,
 };
 use strait_failover::readiness::Readiness;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::status::{BrokerStatus, ClusterStatus, FlowStatus, GroupStatus, PartitionStatus};
+use strait_replicator_flow::status::{
+    BrokerStatus, ClusterStatus, FlowStatus, GroupPartitionStatus, GroupStatus, PartitionStatus,
+};
 
 use super::history::{FlowHistory, is_problem};
 
@@ -63,7 +67,6 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
         not_copied: not_copied.collect(),
         topic_rates: std::mem::take(&mut history.topic_rates),
         topic_history: std::mem::take(&mut history.topic),
-        group_count: status.groups.states().count(),
         groups_error: status.groups_error(),
         losses: losses.collect(),
         events: std::mem::take(&mut history.events),
@@ -80,22 +83,60 @@ fn shown_partitions(status: &FlowStatus) -> impl Iterator<Item = &PartitionStatu
     status.partitions.iter().filter(|one| !is_canary_topic(&one.topic) || is_problem(one.state))
 }
 
-pub(super) fn group(status: GroupStatus) -> Group {
-    let (state, partition_count) = (status.state.as_str(), status.partitions.len());
-    Group { id: status.id, state, reason: status.reason, partition_count, offsets: Vec::new() }
+/// The status calls a flow that a move holds paused, and counts the copies at its source as lag.
+pub(super) fn show_as_held(details: &mut FlowDetails<'_>) {
+    if details.flow.state == "paused" {
+        details.flow.state = "held";
+    }
+    for partition in details.partitions.iter_mut().filter(|partition| partition.state == "paused") {
+        (partition.state, partition.detail, partition.lag_records, partition.lag_seconds) =
+            ("held", "", None, None);
+    }
 }
 
-pub(super) fn group_with_offsets(status: GroupStatus) -> Group {
+/// The ends of the source's partitions that are being measured.
+struct Ends<'a>(HashMap<(&'a str, i32), i64>);
+
+impl<'a> Ends<'a> {
+    fn of(flow: &'a FlowStatus) -> Self {
+        let measured = flow.partitions.iter().filter(|one| one.lag_records.is_some());
+        Self(
+            measured.filter_map(|one| Some(((one.topic.as_str(), one.partition), one.source_end?))).collect(),
+        )
+    }
+
+    fn lag(&self, place: &GroupPartitionStatus) -> Option<i64> {
+        self.0
+            .get(&(&*place.topic, place.partition))
+            .map(|end| end.saturating_sub(place.source_offset).max(0))
+    }
+}
+
+pub(super) fn groups(flow: &FlowStatus) -> Vec<Group> {
+    let ends = Ends::of(flow);
+    flow.groups.statuses().map(|status| group(status, &ends)).collect()
+}
+
+fn group(status: GroupStatus, ends: &Ends<'_>) -> Group {
+    let (state, partition_count) = (status.state.as_str(), status.partitions.len());
+    let lags = status.partitions.iter().map(|place| ends.lag(place));
+    let lag_records = lags.reduce(|sum, lag| Some(sum?.saturating_add(lag?))).flatten();
+    Group { id: status.id, state, reason: status.reason, partition_count, lag_records, offsets: Vec::new() }
+}
+
+pub(super) fn group_with_offsets(flow: &FlowStatus, status: GroupStatus) -> Group {
+    let ends = Ends::of(flow);
     let offsets = status.partitions.iter().map(|one| GroupOffset {
         topic: one.topic.to_string(),
         partition: one.partition,
         source_offset: one.source_offset,
         target_offset: one.target_offset,
+        lag_records: ends.lag(one),
         translation: one.translation,
         sync: one.sync,
     });
     let offsets = offsets.collect();
-    Group { offsets, ..group(status) }
+    Group { offsets, ..group(status, &ends) }
 }
 
 pub(super) fn configs(status: &FlowStatus) -> Vec<Config<'_>> {
@@ -142,8 +183,6 @@ fn flow(status: &FlowStatus, history: FlowHistory) -> Flow<'_> {
             .count(),
         errors: errors.collect(),
         history: history.flow,
-        readiness: None,
-        clients: Clients::default(),
     }
 }
 
@@ -162,8 +201,6 @@ pub(super) fn readiness(found: Readiness) -> strait_console::view::Readiness {
         is_ready: found.is_ready,
         evaluated_at_ms: found.evaluated_at_ms,
         checks: checks.collect(),
-        loss_records: found.loss.records,
-        loss_seconds: found.loss.seconds,
         drain_seconds: found.drain_seconds,
         replay: replay.collect(),
     }
