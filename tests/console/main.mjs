@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { failoverAndBack } from './failover.mjs';
 import { oneFlow } from './flow.mjs';
+import { incident } from './incident.mjs';
 import { inspect } from './inspection.mjs';
 import { manyFlows } from './many.mjs';
 
@@ -18,11 +19,12 @@ const axe = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 
 const FILES = 'replicator/console/src/files';
 const LIMIT_MS = 40000;
-const PARTS = { flow: oneFlow, failover: failoverAndBack, many: manyFlows };
+const PARTS = { flow: oneFlow, incident, failover: failoverAndBack, many: manyFlows };
 const screens = [
   { name: 'phone', viewport: { width: 390, height: 844 }, colorScheme: 'dark' },
   { name: 'wide', viewport: { width: 1440, height: 900 }, colorScheme: 'light' },
-];
+].filter(({ name }) => name === (process.env.STRAIT_CONSOLE_SCREEN ?? name));
+assert.ok(screens.length > 0, 'the screens are phone and wide');
 
 const counts = { ok: 0, failed: 0 };
 let browser;

@@ -4,15 +4,32 @@ import { readFileSync } from 'node:fs';
 
 export const heading = (page, name) => page.getByRole('heading', { name, exact: true }).waitFor();
 
+export const press = (place, name) => place.getByRole('button', { name, exact: true }).click();
+export const pairOf = (page) => page.getByRole('article', { name: 'east and west' });
+
+/** Fills in a new flow from east to west that keeps the names of these topics. */
+export async function pickTopics(page, topics) {
+  await page.getByRole('link', { name: 'New flow' }).click();
+  await page.waitForURL(/new$/);
+  await page.getByLabel('Source', { exact: true }).selectOption('east');
+  await page.getByLabel('Target', { exact: true }).selectOption('west');
+  for (const name of topics) await page.getByRole('checkbox', { name, exact: true }).check();
+  await page.getByLabel('Topic names at the target').selectOption('Keep the names');
+}
+
 export async function openFlow(page) {
-  await page.getByRole('rowheader', { name: /east . west/ }).getByRole('link').click();
+  await pairOf(page).getByRole('heading').getByRole('link').click();
   await page.getByRole('navigation', { name: 'Flow' }).waitFor();
 }
 
-export async function section(page, name) {
-  await page.getByRole('navigation', { name: 'Flow' }).getByRole('link', { name }).click();
-  await page.locator('[aria-current=page]', { hasText: name }).waitFor();
-  await page.waitForLoadState();
+/** Opens a tab, and then one of its sections if that is named. */
+export async function section(page, ...names) {
+  for (const [level, name] of names.entries()) {
+    const links = page.getByRole('navigation', { name: ['Flow', 'Section'][level] });
+    await links.getByRole('link', { name }).click();
+    await links.locator('[aria-current]', { hasText: name }).waitFor();
+    await page.waitForLoadState();
+  }
 }
 
 export async function signIn(page, token) {
@@ -28,8 +45,10 @@ export async function downloaded(page, link) {
   return readFileSync(await download.path(), 'utf8');
 }
 
-/** Opens an action's dialog, fills it in, and gives it and the calls that it sends. */
-export async function action(page, name, fields) {
+/** Opens the dialog of an action on a page or in a part of it, fills it in, and gives it and the calls that it sends. */
+export async function action(place, name, fields) {
+  const page = place.page?.() ?? place;
+  await page.waitForLoadState();
   const calls = [];
   const keep = (request) => {
     if (request.method() === 'GET') return;
@@ -37,14 +56,14 @@ export async function action(page, name, fields) {
     calls.push({ call: `${request.method()} ${url.pathname}`, query: Object.fromEntries(url.searchParams), body: request.postData() });
   };
   page.on('request', keep);
-  await page.getByRole('button', { name, exact: true }).first().click();
+  await place.getByRole('button', { name, exact: true }).first().click();
   const dialog = page.getByRole('dialog');
   for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text);
   const command = await dialog.locator('.command code').textContent();
   const shown = await dialog.locator('[data-call]').textContent();
   return {
     dialog, command: command.trim(), shown, calls,
-    preview: () => dialog.getByRole('button', { name: 'Show what it would do' }).click(),
+    preview: () => dialog.getByRole('button', { name: 'Preview' }).click(),
     async confirm() {
       await dialog.getByRole('button', { name, exact: true }).click();
       await dialog.waitFor({ state: 'hidden' });

@@ -14,6 +14,10 @@ export const HOSTILE_GROUP = `it's <b>"$(id)"</b>`;
 export const TOKENS = { alice: 'the-token-of-an-admin', bob: 'the-token-of-an-operator', carol: 'the-token-of-a-viewer' };
 const ROLES = { alice: 'admin', bob: 'operator', carol: 'viewer' };
 
+let port = Number(process.env.STRAIT_FIRST_PORT ?? 0);
+/** A broker also takes the port after its own. */
+const nextAddress = () => `127.0.0.1:${port && (port += 2) - 2}`;
+
 /** Starts a process and waits until its log has the address on which it listens. */
 function start(processes, folder, listening, ...words) {
   const child = spawn(PROGRAM, words, { cwd: folder, env: { ...process.env, NO_COLOR: '1', STRAIT_CACHE_DIR: join(folder, `cache-${processes.length}`) }, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -56,7 +60,7 @@ export async function inWorld(act) {
   const tokens = join(folder, 'tokens');
   writeFileSync(tokens, Object.entries(TOKENS).map(([name, token]) => `${name} ${ROLES[name]} ${token}\n`).join(''), { mode: 0o600 });
   const brokers = new Map();
-  const broker = (name, listen = '127.0.0.1:0') => {
+  const broker = (name, listen = nextAddress()) => {
     const address = start(processes, folder, /listening name="PLAINTEXT" address="([^"]+)"/, 'broker', '--data', name, '--listen', listen);
     brokers.set(name, processes.at(-1));
     return address;
@@ -64,7 +68,7 @@ export async function inWorld(act) {
   const kill = (name) => new Promise((resolve) => brokers.get(name).once('exit', resolve).kill('SIGKILL'));
   const daemon = async (name, { clusters, flows, hasTokens = false, more = '' }) => {
     const lines = [
-      `instance_id = "${name}"\n${more}\n[http]\nlisten = "127.0.0.1:0"`,
+      `instance_id = "${name}"\n${more}\n[http]\nlisten = "${nextAddress()}"`,
       hasTokens ? `tokens_file = "${tokens}"` : '',
       ...Object.entries(clusters).map(([alias, address]) => `[clusters.${alias}]\nbootstrap = ["${address}"]`),
       ...flows.map(([source, target, settings]) => `[[flows]]\nsource = "${source}"\ntarget = "${target}"\n${settings}`),
