@@ -1,6 +1,7 @@
 // What holds for pages whatever they show.
 
 import assert from 'node:assert/strict';
+import { downloaded, openFlow, pairOf } from './steps.mjs';
 import { TOKENS } from './world.mjs';
 
 const FLOW = '/console/flows/east--west';
@@ -11,7 +12,7 @@ export async function readableWithoutScript(open) {
   await page.goto(FLOW);
   await page.getByRole('figure', { name: 'Lag in records' }).getByText(/^Latest/).waitFor();
   assert.equal(await page.getByRole('button', { name: 'Pause' }).count(), 0);
-  await page.getByText('Command lines', { exact: true }).click();
+  await page.getByRole('group', { name: 'Flow actions' }).getByText('Command lines', { exact: true }).click();
   await page.getByText('strait flow pause east--west').first().waitFor();
   await context.close();
 }
@@ -41,7 +42,7 @@ export async function keepsItsPlace(open) {
   await context.close();
 }
 
-/** Where data needs a token, a page without data asks for it once. */
+/** Where data needs a token, a page without data asks for it once for all tabs. */
 export async function askedForToken(open, { addressWithTokens }) {
   const { context, page } = await open({ baseURL: addressWithTokens });
   assert.doesNotMatch(await (await context.request.get('/console/flows/east--west')).text(), /refused|orders|standby/);
@@ -53,13 +54,17 @@ export async function askedForToken(open, { addressWithTokens }) {
   await page.getByRole('alert').getByText(/token/).waitFor();
   await token.fill(TOKENS.carol);
   await page.keyboard.press('Enter');
-  await page.getByRole('rowheader', { name: /east . west/ }).getByRole('link').click();
-  await page.getByRole('navigation', { name: 'Flow' }).waitFor();
+  await openFlow(page);
   assert.ok(await token.isHidden());
   await page.getByRole('banner').getByText(/carol \(viewer\) closed . version [0-9]/).waitFor();
   await page.getByText("The role viewer can't change anything here.").waitFor();
   assert.equal(await page.getByRole('main').getByRole('button').count(), 0);
-  await page.getByRole('button', { name: 'Sign out' }).click();
+  assert.match(await downloaded(page, page.getByRole('link', { name: 'Metrics' })), /^strait_/m);
+  const otherTab = await context.newPage();
+  await otherTab.goto('/');
+  await pairOf(otherTab).waitFor();
+  await otherTab.getByRole('button', { name: 'Sign out' }).click();
+  await otherTab.getByLabel('Access token').waitFor();
   await token.waitFor();
   await context.close();
 }

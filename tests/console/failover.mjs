@@ -2,25 +2,20 @@
 // second person's approval, and fail back.
 
 import assert from 'node:assert/strict';
-import { action, downloaded, heading, openFlow, section, signIn } from './steps.mjs';
+import { action, downloaded, heading, pairOf, pickTopics, press, section, signIn } from './steps.mjs';
 import { TOKENS, fillOrders, inWorld, prepareRefusal, strait } from './world.mjs';
 
 const field = (page, key) => page.getByLabel(key, { exact: true });
-const press = (page, name) => page.getByRole('button', { name, exact: true }).click();
 const preview = (page) => page.getByRole('region', { name: 'Preview' });
 
 async function createFlow(page, look) {
-  await page.getByRole('link', { name: 'New flow' }).click();
-  await field(page, 'source').selectOption('east');
-  await field(page, 'target').selectOption('west');
-  await field(page, 'topics').fill('orders(');
+  await pickTopics(page, []);
+  await page.getByLabel('Selected topics').fill('orders(');
   await press(page, 'Preview');
   await preview(page).getByText(/^No preview: .*topics/).waitFor();
-  await field(page, 'topics').fill('orders\ninvoices');
-  for (const [title, key, value] of [['Remote topic names', 'rename', 'identity'], ['Failover', 'operations_need_approval', 'true']]) {
-    await page.locator('summary', { hasText: title }).click();
-    await field(page, key).selectOption(value);
-  }
+  await page.getByLabel('Selected topics').fill('orders\ninvoices');
+  for (const title of ['Advanced settings', 'Failover']) await page.locator('summary', { hasText: title }).click();
+  await field(page, 'operations_need_approval').selectOption('true');
   assert.ok(await page.getByRole('button', { name: 'Create flow' }).isDisabled(), 'the preview comes first');
   await press(page, 'Preview');
   await preview(page).getByText('orders is copied as orders').waitFor();
@@ -54,8 +49,7 @@ async function editFlow(page, look) {
 
 async function findStuckPartition(page) {
   await page.goto('/');
-  await page.getByText('1 partition stopped').waitFor();
-  await openFlow(page);
+  await pairOf(page).getByRole('group', { name: 'Next step' }).getByRole('link', { name: 'Show partitions' }).click();
   await page.getByRole('row', { name: /invoices 0 refused.*needs a batch of/ }).getByRole('link').click();
   await heading(page, 'invoices');
   const skip = await action(page, 'Skip a record', { Reason: 'too large' });
@@ -64,10 +58,12 @@ async function findStuckPartition(page) {
   await page.getByRole('row', { name: /^0 running/ }).waitFor();
 }
 
-/** The second person finds the operation by the banner on the first page. */
+/** The second person finds the operation as the next step on the first page. */
 async function approve(page, kind, look) {
   await page.goto('/');
-  await page.getByText(`A ${kind} of east--west is awaiting approval. alice asked`).getByRole('link').click();
+  await page.getByText(`A ${kind} is awaiting approval. alice asked`).getByRole('link').click();
+  await heading(page, 'Operations');
+  await look(`approve-${kind}`, page);
   const approval = await action(page, 'Approve', {});
   await approval.confirm();
   if (kind === 'failback') {
@@ -97,16 +93,16 @@ async function story({ open, look: lookAt }, screen, { broker, kill, daemon }) {
 
   await kill('east');
   await section(page, 'Summary');
-  await page.getByRole('status').getByText('unreachable').waitFor();
+  await page.getByRole('definition').getByText('unreachable').waitFor();
   await look('source-down');
   await section(page, 'Failover');
-  const failover = await action(page, 'Fail over', { Reason: 'east is lost', 'To confirm': 'east--west' });
-  await failover.dialog.getByText(/^Records that would be lost/).waitFor();
+  const failover = await action(page, 'Force a failover to west', { Reason: 'east is lost', 'To confirm': 'east--west' });
+  await failover.dialog.getByText(/^This move would lose/).waitFor();
   await look('fail-over');
   await failover.confirm();
   await approve(bob.page, 'failover', look);
   await page.goto('/');
-  await page.getByText(/has failed over. Clients have worked at west/).waitFor();
+  await pairOf(page).getByRole('group', { name: 'west' }).getByText('clients work here').waitFor();
   await page.getByText('alice failed over to west').waitFor();
   await look('failed-over');
   strait(west, 'written at west', 'produce', 'orders');
@@ -115,7 +111,14 @@ async function story({ open, look: lookAt }, screen, { broker, kill, daemon }) {
   await page.goto('/console/clusters');
   await page.getByRole('row', { name: /^east .* up / }).waitFor();
   await page.goto('/console/flows/east--west/failover');
-  const failback = await action(page, 'Fail back', { Reason: 'east is back' });
+  const copyBack = await action(page, 'Copy back', {});
+  await copyBack.dialog.getByText('Clients stay at west.').waitFor();
+  await look('copy-back');
+  await copyBack.confirm();
+  await approve(bob.page, 'reverse', look);
+  await pairOf(page).filter({ hasNotText: /not yet checked|can't fail over|reverse is/ }).getByText('current copy').waitFor();
+  const failback = await action(page, 'Move to east', { Reason: 'east is back' });
+  await failback.dialog.getByText('Options', { exact: true }).click();
   await failback.dialog.getByLabel('Replay them').check();
   await failback.confirm();
   await approve(bob.page, 'failback', look);
@@ -124,7 +127,8 @@ async function story({ open, look: lookAt }, screen, { broker, kill, daemon }) {
   assert.match(await downloaded(bob.page, report.getByRole('link', { name: 'Markdown' })), /east is back/);
   await page.goto('/');
   await page.getByText('alice failed back to east').waitFor();
-  await page.getByRole('row', { name: /^east . west running/ }).getByText('east', { exact: true }).waitFor();
+  await pairOf(page).getByRole('group', { name: 'east' }).getByText('clients work here').waitFor();
+  await pairOf(page).getByText('current copy').waitFor();
   await look('failed-back');
   const records = strait(east, null, 'consume', 'orders', '--from', 'beginning', '--max-messages', '301');
   assert.match(records, /written at west/);

@@ -23,9 +23,11 @@ export const oneFlow = ({ check, open, look, screens, waitForText }) =>
   inWorld(async ({ broker, daemon }) => {
     const [east, west] = await Promise.all([broker('east'), broker('west')]);
     fillOrders(east, ['billing', HOSTILE_GROUP]);
-    // No task resets this topic, so that its verification can pass.
-    strait(east, null, 'topic', 'create', 'payments', '--partitions', '1');
-    strait(east, 'payment\n'.repeat(300), 'produce', 'payments');
+    // No task resets payments, so that its verification can pass.
+    for (const topic of ['payments', 'shipments']) {
+      strait(east, null, 'topic', 'create', topic, '--partitions', '1');
+      strait(east, 'record\n'.repeat(300), 'produce', topic);
+    }
     const refuseRecord = prepareRefusal(east, west, 'east.invoices');
     const flows = [['east', 'west', 'refresh_interval_ms = 1000\noperations_need_approval = true']];
     const address = await daemon('open', { clusters: { east, west }, flows });
@@ -61,6 +63,6 @@ export const oneFlow = ({ check, open, look, screens, waitForText }) =>
     }
     const addressWithTokens = await daemon('closed', { clusters: { east, west }, flows, hasTokens: true });
     for (const behaviour of [readableWithoutScript, keepsItsPlace, askedForToken]) {
-      await check(behaviour.name, () => behaviour((options) => open({ ...screens[1], ...options }, address), { addressWithTokens }));
+      await check(behaviour.name, () => behaviour((options) => open({ ...screens.at(-1), ...options }, address), { addressWithTokens }));
     }
   });

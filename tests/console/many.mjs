@@ -8,7 +8,7 @@ const SOURCES = ['berlin', 'lisbon', 'madrid', 'oslo', 'production-eu-central-1-
 const TARGETS = ['dr-east', 'dr-west', 'analytics', 'archive', 'lab'];
 const LONG_TOPIC = 'com.example.payments.settlement_requests.v2.partitionedbymerchantandcurrency';
 
-const column = (page, title) => page.locator(`#flows td[data-title="${title}"]`).allInnerTexts();
+const verdicts = (page) => page.locator('#pairs .verdict').allInnerTexts();
 
 export const manyFlows = ({ check, open, look, screens, waitForText }) =>
   inWorld(async ({ broker, kill, daemon }) => {
@@ -26,8 +26,8 @@ export const manyFlows = ({ check, open, look, screens, waitForText }) =>
     const settings = (to) => `topics = ["${topicOf(to)}"]\nshards = 1\nheartbeat_interval_ms = 0\ncheckpoints = false\noffset_syncs = "off"`;
     const flows = SOURCES.flatMap((from) => TARGETS.map((to) => [from, to, `${settings(to)}\npaused = ${from === 'oslo' && to === 'lab'}`]));
     const address = await daemon('first', { clusters, flows });
-    await waitForText(address, '/?state=running', 'berlin--lab');
-    await waitForText(address, '/?state=unreachable', 'retired--lab');
+    await waitForText(address, '/flows/berlin--lab', 'current copy');
+    await waitForText(address, '/?state=unprotected', 'pair-retired--lab');
 
     const shared = { clusters: { source, target }, flows: [['source', 'target', 'topics = ["for-.*"]\nshards = 4']], more: 'worker_group = "strait"' };
     const [worker] = await Promise.all(['worker-1', 'worker-2'].map((name) => daemon(name, shared)));
@@ -47,7 +47,7 @@ export const manyFlows = ({ check, open, look, screens, waitForText }) =>
       }
       await check(`${screen.name}: drain a worker and undo it`, async () => {
         const drain = await action(page, 'Drain', {});
-        assert.equal(drain.command, 'strait worker drain worker-1');
+        assert.equal(drain.command, 'strait tools worker drain worker-1');
         await drain.confirm();
         await page.getByRole('row', { name: /^worker-1 .* drained/ }).waitFor();
         await (await action(page, 'Undo drain', {})).confirm();
@@ -55,17 +55,14 @@ export const manyFlows = ({ check, open, look, screens, waitForText }) =>
       });
       await check(`${screen.name}: sort and filter 30 flows`, async () => {
         await page.goto('/');
-        assert.equal((await column(page, 'State')).length, 30);
-        for (const order of ['ascending', 'descending']) {
-          await page.getByRole('columnheader', { name: 'State' }).getByRole('link').click();
-          await page.locator(`[aria-sort=${order}]`).waitFor();
-          const states = await column(page, 'State');
-          assert.match(states.at(order === 'ascending' ? 0 : -1), /^unreachable/);
-        }
-        await page.getByRole('searchbox').fill('oslo');
-        await page.keyboard.press('Enter');
-        await page.waitForURL(/find=oslo/);
-        assert.equal((await column(page, 'State')).length, TARGETS.length);
+        assert.equal((await verdicts(page)).length, 30);
+        assert.equal((await verdicts(page))[0], 'unprotected');
+        await page.getByRole('link', { name: 'By name' }).click();
+        await page.getByRole('article').first().getByRole('heading', { name: 'berlin and analytics' }).waitFor();
+        await page.getByRole('searchbox').pressSequentially('oslo');
+        await page.getByRole('article').nth(TARGETS.length).waitFor({ state: 'detached' });
+        assert.match(page.url(), /find=oslo/);
+        assert.equal((await verdicts(page)).length, TARGETS.length);
       });
       await context.close();
     }
