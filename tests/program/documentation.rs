@@ -20,6 +20,7 @@ const NO_METRICS: &[&str] = &[
     "strait_failover",
     "strait_replicator_flow",
     "strait_replicator_operations",
+    "strait_health",
     "strait_http",
     "strait_client",
     "strait_wire",

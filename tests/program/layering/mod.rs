@@ -8,7 +8,17 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 
 /// Each crate of ours and those of ours that it may use.
 const ARROWS: &[(&str, &[&str])] = &[
-    ("strait", &["strait-broker", "strait-replicator", "strait-bench", "strait-client", "strait-http"]),
+    (
+        "strait",
+        &[
+            "strait-broker",
+            "strait-replicator",
+            "strait-bench",
+            "strait-client",
+            "strait-health",
+            "strait-http",
+        ],
+    ),
     ("strait-wire-derive", &[]),
     ("strait-wire", &["strait-wire-derive"]),
     ("strait-client", &["strait-wire"]),
