@@ -50,6 +50,9 @@ impl KeptHistory {
 pub(super) fn restore(context: &FailoverContext, id: &str, kept: &Mutex<KeptHistory>) {
     let runs_here = context.status.has_partitions(id);
     if runs_here && lock(kept).is_written_here {
+        // A pause discards what the copy knew, and the RPO would then count from the start of this process.
+        let proven_at_ms = lock(kept).samples.proven_at_ms();
+        context.status.update(id, |flow| flow.proven_at_ms = flow.proven_at_ms.max(proven_at_ms));
         return;
     }
     let hours = context.control.intact_documents(id, NAME).into_values();
