@@ -5,7 +5,9 @@ use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
 use strait_replicator_flow::flow::{FlowRegistry, GroupQuestion, Groups};
-use strait_replicator_flow::status::{DaemonStatus, GroupPartitionStatus, GroupState, GroupStatus};
+use strait_replicator_flow::status::{
+    DaemonStatus, FlowStatus, GroupPartitionStatus, GroupState, GroupStatus,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -45,6 +47,18 @@ struct GroupList {
     next_page_token: Option<String>,
 }
 
+/// The last sync may have come before the flow had begun to copy the group's topics.
+fn explained(flow: &FlowStatus, mut group: GroupStatus) -> GroupStatus {
+    let is_copied = |read: &GroupPartitionStatus| flow.partitions.iter().any(|one| one.topic == *read.topic);
+    if group.state.as_str() == "not_copied"
+        && (flow.state.as_str() == "waiting" || group.partitions.first().is_some_and(is_copied))
+    {
+        "the copy of its partitions had not begun at the last sync, so wait for the next one"
+            .clone_into(&mut group.reason);
+    }
+    group
+}
+
 /// Lists the groups of a flow
 #[utoipa::path(
     get, path = "/v1/flows/{flow}/groups", tag = "groups", params(OfGroups, Paging),
@@ -57,7 +71,7 @@ async fn list_groups(
     Query(paging): Query<Paging>,
 ) -> Result<Json<GroupList>, Problem> {
     let flow = find(&status, &flow)?;
-    let groups = flow.groups.statuses().filter(|one| {
+    let groups = flow.groups.statuses().map(|group| explained(&flow, group)).filter(|one| {
         let has_topic = |topic: &String| one.partitions.iter().any(|place| *place.topic == **topic);
         is_asked(asked.group.as_deref(), &one.id)
             && is_asked(asked.state.as_deref(), one.state.as_str())
@@ -86,7 +100,8 @@ async fn get_group(
     State(status): State<DaemonStatus>,
     Path((flow, name)): Path<(String, String)>,
 ) -> Result<Json<Group>, Problem> {
-    let group = find(&status, &flow)?.groups.status_of(&name);
+    let flow = find(&status, &flow)?;
+    let group = flow.groups.status_of(&name).map(|group| explained(&flow, group));
     let mut group = group.ok_or_else(|| Problem::not_found("group", &name))?;
     let partitions = std::mem::take(&mut group.partitions);
     Ok(Json(Group { group, partitions }))
