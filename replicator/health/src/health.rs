@@ -189,7 +189,7 @@ fn notes(placement: &Placement<'_>) -> Vec<String> {
     let (hop, mut notes) = (&placement.own, Vec::new());
     if let Some(records @ 1..) = hop.opposite.and_then(|left| left.clients.unsent_records) {
         notes.push(format!(
-            "{} has {} that {} lacks. Decide on them with `--unsent` when you move clients there.",
+            "{} has {} that {} lacks. The next move there needs `--unsent`.",
             hop.to,
             counted(records, "record"),
             hop.from
