@@ -45,6 +45,19 @@ impl FlowChoice {
         })
     }
 
+    /// For a command that would do harm in the other direction, such as a failover that is repeated. It has a default only while
+    /// clients are known to work at the source.
+    pub(super) fn unmoved(&self, daemon: &DaemonArguments) -> Result<&str, Failure> {
+        self.or_else(|| {
+let sets = daemon.health()?.topic_sets;
+let (flow, flows) = (only(sets.iter().map(|set| &set.flow))?, daemon.read(&["v1", "flows"])?);
+let has_failed_over = flows["flows"].as_array().into_iter().flatten().any(|one| one["inactive"]["is_failed_over"] == true);
+if has_failed_over || sets.iter().any(|set| set.producers_at.as_ref() != Some(&set.source)) {
+let back = format!("{}--{}", sets[0].target, sets[0].source);
+return Err(Failure::WrongInput(format!("error: name the flow, {flow} or {back}, because clients have moved or Strait cannot tell where they work"))); }
+Ok(flow) })
+    }
+
     /// By default, the direction that has had the latest operation.
     pub(super) fn last_moved(&self, daemon: &DaemonArguments) -> Result<&str, Failure> {
         self.with_newest(daemon, &["operation"])

@@ -26,7 +26,7 @@ impl Topic {
                 "error: name the topic; if its name contains `--`, name the flow before it".to_owned(),
             ));
         };
-        Ok(ChosenTopic { flow: flow.copying(daemon)?.to_owned(), topic, change: &self.change })
+        Ok(ChosenTopic { flow: flow.unmoved(daemon)?.to_owned(), topic, change: &self.change })
     }
 }
 

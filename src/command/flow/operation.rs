@@ -269,7 +269,7 @@ impl Begun {
     fn flow_for(&self, daemon: &DaemonArguments, kind: &str) -> Result<&str, Failure> {
         match kind {
             "reverse" | "failback" => self.flow.last_moved(daemon),
-            _ => self.flow.copying(daemon),
+            _ => self.flow.unmoved(daemon),
         }
     }
 

@@ -115,7 +115,7 @@ impl Action {
             Self::Prune { flow, topics, change, yes } => {
                 let mut flow = flow.clone();
                 let topics = Vec::from_iter(flow.take_other_word().into_iter().chain(topics.iter().cloned()));
-                Deletion { daemon, flow: flow.copying(daemon)?, change, yes: *yes }.prune(output, &topics)
+                Deletion { daemon, flow: flow.unmoved(daemon)?, change, yes: *yes }.prune(output, &topics)
             }
             Self::Reset { of, only, to, yes } => {
                 let of = of.choose(daemon)?;
@@ -139,7 +139,7 @@ impl Action {
                 } else {
                     of.check_refused(daemon, *partition)?;
                 }
-                let question = format!("never copy these records of {}:{partition}", of.topic);
+                let question = format!("never copy these records of {}:{partition} in {}", of.topic, of.flow);
                 of.shift(daemon, output, ("skip", &body), (*yes, &question))?;
                 wait_topic(daemon, wait, of.partitions(&[*partition]), |state| state != "refused")
             }
