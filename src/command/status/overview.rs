@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use strait_health::{Health, NextStep, Protection};
+use strait_health::{Health, NextStep, Protection, Verdict};
 
 use super::details::{self, FLOWS, list, time, word};
 use crate::command::daemon::{DaemonArguments, rows_of, shown_state};
@@ -111,7 +111,12 @@ impl Overview {
     fn text(&self) -> String {
         let attention = self.attention();
         let mut lines = vec![
-            if attention.is_empty() { "Nothing needs attention." } else { "Needs attention:" }.to_owned(),
+            match (attention.is_empty(), self.sets().any(|set| set.verdict == Verdict::Unknown)) {
+                (true, false) => "Nothing needs attention.",
+                (true, true) => "Nothing needs attention, as far as this daemon knows.",
+                (false, _) => "Needs attention:",
+            }
+            .to_owned(),
         ];
         lines.extend(attention.iter().map(|problem| format!("  - {problem}")));
         if let Some(step) = self.next_step() {
