@@ -11,7 +11,7 @@ hooks:
   scripts: {}
   # URLs that receive each event in a POST request.
   urls: []
-  # Keys of Secrets that each hold a confidential URL:
+  # Keys of Secrets that each hold a confidential URL. It stays out of the pod's spec, but shows in the node's process list:
   # - { name: chat, key: url }
   urlSecrets: []
 
