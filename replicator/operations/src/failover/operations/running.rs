@@ -89,6 +89,7 @@ impl Steps {
         let (asked, flow) = (&self.asked, self.configured_flow()?);
         if !asked.is_emergency()
             || !self.was_two_way()?
+            || self.copied_by(&flow).await?.is_empty()
             || self.reverse_for(&flow).await?.way_back != WayBack::Inverse
         {
             return Ok(());
