@@ -287,10 +287,7 @@ impl FailoverOperations {
                  `strait move {id} --to {source} --unsent drop`, `export` or `replay`"
                 )
             }
-            (true, true, true) => {
-                format!("to move clients to {source}, run `strait move {id} --to {source}`")
-            }
-            (true, true, false) => {
+            (true, true, _) => {
                 format!("to move clients back to {source}, run `strait move {id} --to {source}`")
             }
             (true, false, true)

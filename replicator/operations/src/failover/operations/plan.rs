@@ -172,8 +172,7 @@ impl FailoverOperations {
             ));
             if !self.context.is_away(&known.source) && !asked.is_move {
                 warnings.push(format!(
-                    "{} still answers, so a planned move with `strait move {flow}` would lose nothing",
-                    known.source
+                    "{} still answers, so a planned move with `strait move {flow} --to {}` would lose nothing", known.source, known.target
                 ));
             }
         }
