@@ -53,7 +53,7 @@ impl Setup {
         let plan = Plan::one_flow(
             &east.kafka.application_address().unwrap_or_default(),
             &west.kafka.open_address(),
-            "ord.*|pay.*",
+            "(ord|pay).*",
         );
         let strait = Strait::start(&folder, &plan.with("refresh_interval_ms = 200").with(LOGIN))?;
         let mut setup = Self { strait, east, west, _world: world };

@@ -144,7 +144,9 @@ fn the_pair_remembers_its_active_side() -> Result<()> {
     println!("the flow has no lag, names the next step, and still translates offsets");
     pair.west.write("east.orders", "b", 4, false)?;
     let flow = pair.strait.wait_answer("/v1/flows/east--west", |flow| {
-        flow["inactive"]["next_step"].as_str().is_some_and(|step| step.contains("failback"))
+        flow["inactive"]["next_step"]
+            .as_str()
+            .is_some_and(|step| step.contains("`strait move east--west --to east`"))
     })?;
     assert_eq!((&flow["state"], &flow["lag_records"]), (&json!("paused"), &Value::Null));
     let asked = json!({ "offsets": [{ "topic": "orders", "partition": 1, "offset": 3 }] });
