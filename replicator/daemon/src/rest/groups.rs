@@ -1,5 +1,7 @@
 //! Groups of a flow, and `groups:sync`: translated offsets committed at the target now, or, as a dry run, what would be.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use serde::{Deserialize, Serialize};
@@ -48,15 +50,17 @@ struct GroupList {
 }
 
 /// The last sync may have come before the flow had begun to copy the group's topics.
-fn explained(flow: &FlowStatus, mut group: GroupStatus) -> GroupStatus {
-    let is_copied = |read: &GroupPartitionStatus| flow.partitions.iter().any(|one| one.topic == *read.topic);
-    if group.state.as_str() == "not_copied"
-        && (flow.state.as_str() == "waiting" || group.partitions.first().is_some_and(is_copied))
-    {
-        "the copy of its partitions had not begun at the last sync, so wait for the next one"
-            .clone_into(&mut group.reason);
+fn explaining(flow: &FlowStatus) -> impl Fn(GroupStatus) -> GroupStatus {
+    let copied = BTreeSet::from_iter(flow.partitions.iter().map(|one| one.topic.as_str()));
+    move |mut group| {
+        let may_be_copied = flow.state.as_str() == "waiting"
+            || group.partitions.iter().any(|read| copied.contains(&*read.topic));
+        if group.state.as_str() == "not_copied" && may_be_copied {
+            "the copy of its partitions had not begun at the last sync, so wait for the next one"
+                .clone_into(&mut group.reason);
+        }
+        group
     }
-    group
 }
 
 /// Lists the groups of a flow
@@ -71,7 +75,7 @@ async fn list_groups(
     Query(paging): Query<Paging>,
 ) -> Result<Json<GroupList>, Problem> {
     let flow = find(&status, &flow)?;
-    let groups = flow.groups.statuses().map(|group| explained(&flow, group)).filter(|one| {
+    let groups = flow.groups.statuses().map(explaining(&flow)).filter(|one| {
         let has_topic = |topic: &String| one.partitions.iter().any(|place| *place.topic == **topic);
         is_asked(asked.group.as_deref(), &one.id)
             && is_asked(asked.state.as_deref(), one.state.as_str())
@@ -101,7 +105,7 @@ async fn get_group(
     Path((flow, name)): Path<(String, String)>,
 ) -> Result<Json<Group>, Problem> {
     let flow = find(&status, &flow)?;
-    let group = flow.groups.status_of(&name).map(|group| explained(&flow, group));
+    let group = flow.groups.status_of(&name).map(explaining(&flow));
     let mut group = group.ok_or_else(|| Problem::not_found("group", &name))?;
     let partitions = std::mem::take(&mut group.partitions);
     Ok(Json(Group { group, partitions }))
