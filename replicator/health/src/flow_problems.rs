@@ -22,6 +22,7 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
             .flat_map(|flow| losses(flow).chain(idle_patterns(flow))),
     );
     let Some(flow) = hop.flow.filter(|_| !hop.is_missing()) else { return problems };
+    problems.extend(topics(flow));
     let is_moving = flow.operation.as_ref().is_some_and(RunningOperation::moves_clients);
     if flow.is_paused() && (is_moving || flow.paused_until_ms > Some(facts.now_ms - OVERDUE_MS)) {
         return problems;
@@ -43,7 +44,7 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
         problems.push(Problem::new(Code::FlowPaused, &flow.id, "", message, NextStep::resume(&flow.id)));
         return problems;
     }
-    problems.extend(partitions(flow, hop).chain(topics(flow)).chain(error(flow)).chain(syncs(flow)));
+    problems.extend(partitions(flow, hop).chain(error(flow)).chain(syncs(flow)));
     if flow.operation.is_none() && !flow.is_copied_by_another() {
         problems.extend(flow.failed_checks.iter().flatten().map(|check| failed_check(flow, check)));
     }
