@@ -2,13 +2,23 @@
 // The access token. Open tabs hand it to each other, so that it needs no storage that outlasts them.
 
 const KEY = 'strait-token';
+// It changes with each sign-out, for a tab that was discarded or showed another site at the time.
+const SIGNED_OUT = 'strait-signed-out';
 const tabs = new BroadcastChannel(KEY);
 
+const lastSignOut = () => localStorage.getItem(SIGNED_OUT) ?? '';
+
+/** @param {string} text */
+function keep(text) {
+  sessionStorage.setItem(SIGNED_OUT, lastSignOut());
+  sessionStorage.setItem(KEY, text);
+}
+
 export const token = {
-  get: () => sessionStorage.getItem(KEY),
+  get: () => ((sessionStorage.getItem(SIGNED_OUT) ?? '') === lastSignOut() ? sessionStorage.getItem(KEY) : null),
   /** @param {string} text */
   set(text) {
-    sessionStorage.setItem(KEY, text);
+    keep(text);
     tabs.postMessage({ kind: 'token', text });
   },
   /** Only this tab forgets it. */
@@ -22,6 +32,7 @@ function leave() {
 
 /** Signs out in all tabs. */
 export function signOut() {
+  localStorage.setItem(SIGNED_OUT, String(Date.now()));
   tabs.postMessage({ kind: 'sign-out' });
   leave();
 }
@@ -36,7 +47,7 @@ export function shareToken(onSignIn) {
     if (data.kind === 'sign-out') leave();
     else if (data.kind === 'question' && own) tabs.postMessage({ kind: 'token', text: own });
     else if (data.kind === 'token' && !own) {
-      sessionStorage.setItem(KEY, data.text);
+      keep(data.text);
       onSignIn();
     }
   });
