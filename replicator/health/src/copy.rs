@@ -104,7 +104,15 @@ impl Loss {
                 ..Self::default()
             };
         };
-        if flow.is_copied_by_another() {
+        // The position of such a partition says nothing about what the target has.
+        let mut states = hop
+            .topics
+            .values()
+            .flat_map(|topic| &topic.troubled_partitions)
+            .map(|(_, state, _)| state.as_str());
+        if flow.is_copied_by_another()
+            || states.any(|state| ["recreated", "truncated", "diverged"].contains(&state))
+        {
             return Self::default();
         }
         let topics = || hop.topics.values();
@@ -143,7 +151,7 @@ impl Loss {
         match (self.records, age) {
             (Some(0), _) if !self.is_lower_bound => "nothing".to_owned(),
             (Some(0) | None, Some(age)) => format!("any records of the last {age}"),
-            (Some(0), None) => "nothing that this daemon has seen".to_owned(),
+            (Some(0), None) => "any records that this daemon has not seen".to_owned(),
             (None, None) => "an unknown number of records".to_owned(),
             (Some(records), None) => format!("{at_least}{}", counted(records, "record")),
             (Some(records), Some(age)) => {

@@ -180,10 +180,14 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
 fn a_loss_is_nothing_only_if_that_was_measured() {
     let cases: &[(&[Change], &str)] = &[
         (&[], "nothing"),
+        (
+            &[|facts| orders(facts).troubled_partitions.push((0, "truncated".into(), String::new()))],
+            "an unknown number of records",
+        ),
         (&[fall_behind], "7 records of the last 90 s"),
         (&[fall_behind, lose_east], "at least 7 records of the last 90 s"),
         (&[|facts| orders(facts).rpo_seconds = Some(20.0)], "any records of the last 20 s"),
-        (&[|facts| facts.flows[0].runs_elsewhere = true], "nothing that this daemon has seen"),
+        (&[|facts| facts.flows[0].runs_elsewhere = true], "any records that this daemon has not seen"),
         (&[|facts| facts.flows[0].topics.clear()], "an unknown number of records"),
         (&[fail_over], "any records of the last 5 min"),
     ];

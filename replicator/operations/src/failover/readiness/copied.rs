@@ -148,7 +148,10 @@ fn partition_facts(partition: PartitionStatus) -> PartitionFacts {
         partition: partition.partition,
         state: partition.state,
         detail: if partition.state == StateName::Running { String::new() } else { partition.detail },
-        position: partition.position,
+        // The position of such a partition says nothing about what the target has.
+        position: partition.position.filter(|_| {
+            ![StateName::Recreated, StateName::Truncated, StateName::Diverged].contains(&partition.state)
+        }),
         source_end: partition.source_end,
         hidden_records: held.map_or(0, |held| held.hidden_records),
         blocked_since_ms: held.map(|held| held.since_ms),
