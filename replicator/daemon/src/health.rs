@@ -33,6 +33,10 @@ impl HealthSource {
             .into_iter()
             .filter_map(|cluster| Some((cluster.alias, cluster.error?)))
             .collect();
+        let is_refused = |alias: &&String| {
+            self.status.cluster_failure(alias).is_some_and(|(state, ..)| state == StateName::Unauthorized)
+        };
+        facts.refused_logins = facts.outages.keys().filter(is_refused).cloned().collect();
         let of_file = self.control.configuration().flows;
         let is_paused_in_file = |id: &str| of_file.iter().any(|flow| flow.paused && flow.id() == id);
         for status in flows {
@@ -41,7 +45,9 @@ impl HealthSource {
             let is_reserve = is_paused_in_file(&status.id)
                 && !is_paused_in_file(&opposite)
                 && of_file.iter().any(|flow| flow.id() == opposite);
-            found.is_way_back = is_reserve || self.control.role(&status.id).derived.is_some();
+            let role = self.control.role(&status.id);
+            found.is_way_back = is_reserve || role.derived.is_some();
+            found.is_started_way_back = role.derived.is_some() && !role.is_held;
             for other in applied
                 .flows
                 .iter()

@@ -10,6 +10,8 @@ pub struct Facts {
     pub now_ms: i64,
     /// The clusters that do not answer or refuse the login, with their errors.
     pub outages: BTreeMap<String, String>,
+    /// Those of them that answer, and refuse the login.
+    pub refused_logins: BTreeSet<String>,
     pub flows: Vec<FlowFacts>,
 }
 
@@ -24,6 +26,8 @@ pub struct FlowFacts {
     /// Its state in REST.
     pub state: String,
     pub paused_until_ms: Option<i64>,
+    /// It is a way back that a move has started, so only a user can have paused it.
+    pub is_started_way_back: bool,
     /// Other daemons run some or all of its shards.
     pub runs_elsewhere: bool,
     pub rpo_target_seconds: f64,

@@ -53,6 +53,13 @@ pub(crate) fn of(facts: &Facts, hop: &Hop<'_>) -> Vec<Problem> {
 
 fn lag(facts: &Facts, flow: &FlowFacts, hop: &Hop<'_>) -> Option<Problem> {
     let seconds = Loss::of(facts, hop).seconds.filter(|seconds| *seconds > flow.rpo_target_seconds)?;
+    let advice = match flow.state.as_str() {
+        "throttled" => format!(
+            "Raise the brokers' quota, or the rate limit with `strait flow update {} --limit`.",
+            flow.id
+        ),
+        _ => "Find the partitions that are behind.".to_owned(),
+    };
     let message = format!(
         "{} is up to {} behind, and rpo_target_ms allows {} s.",
         flow.id,
@@ -64,7 +71,7 @@ fn lag(facts: &Facts, flow: &FlowFacts, hop: &Hop<'_>) -> Option<Problem> {
         &flow.id,
         "",
         message,
-        NextStep::show("Find the partitions that are behind.", &flow.id, Section::Partitions),
+        NextStep::show(advice, &flow.id, Section::Partitions),
     ))
 }
 
@@ -108,9 +115,28 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
             &flow.id,
             state,
             message,
-            NextStep::show("Look at these partitions.", &flow.id, Section::Partitions),
+            NextStep::show(remedy(&flow.id, state, topic, *partition), &flow.id, Section::Partitions),
         ))
     })
+}
+
+/// Most remedies give records up or repeat them, so they are named and not offered as the step's command.
+fn remedy(id: &str, state: &str, topic: &str, partition: i32) -> String {
+    match state {
+        "paused" => format!("To resume the topic, run `strait flow resume {id} --topic {topic}`."),
+        "refused" => format!(
+            "Remove the cause. To give up a record that the target refuses, run `strait repair skip {id} {topic} --partition {partition}`."
+        ),
+        "shifted" => format!("To restore equal offsets, run `strait repair recopy {id} {topic}`."),
+        "unauthorized" => "Grant the permissions that `strait check` names.".to_owned(),
+        "unreachable" => "Restore the leaders of these partitions.".to_owned(),
+        "truncated" => format!(
+            "Find out which cluster has lost records. To continue, and to copy again what the target has lost, run `strait flow update {id} on_truncated=continue`."
+        ),
+        _ => format!(
+            "Look at these partitions. To accept the loss and continue, run `strait flow update {id} on_{state}=continue`."
+        ),
+    }
 }
 
 fn topics(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
@@ -131,7 +157,14 @@ fn topics(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
 /// Nobody has typed the patterns of a way back.
 fn idle_patterns(flow: &FlowFacts) -> impl Iterator<Item = Problem> {
     flow.idle_patterns.iter().filter(|_| !flow.is_way_back).map(|Finding { subject, found, fix }| {
-        let step = NextStep::show(sentence(fix), &flow.id, Section::Topics);
+        let step = NextStep::show(
+            format!(
+                "Correct `topics` in the configuration file, or with `strait flow update {} topics=...`.",
+                flow.id
+            ),
+            &flow.id,
+            Section::Topics,
+        );
         Problem::new(Code::IdlePattern, &flow.id, subject, format!("In {}, {found}; {fix}.", flow.id), step)
     })
 }

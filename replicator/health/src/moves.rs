@@ -41,8 +41,19 @@ pub(crate) fn problems(facts: &Facts, placement: &Placement<'_>) -> Vec<Problem>
 }
 
 fn outage(facts: &Facts, hop: &Hop<'_>, cluster: &str, step: NextStep) -> Option<Problem> {
-    let message = format!("Cluster {cluster} is down: {}", facts.outages.get(cluster)?);
-    Some(Problem::new(Code::ClusterDown, hop.configured_id(), cluster, message, step))
+    let (error, id) = (facts.outages.get(cluster)?, hop.configured_id());
+    let (message, step) = match facts.refused_logins.contains(cluster) {
+        true => (
+            format!("Cluster {cluster} refuses Strait's login: {error}"),
+            NextStep::show(
+                format!("Correct Strait's credentials for {cluster}; `strait check` tests them."),
+                id,
+                Section::Summary,
+            ),
+        ),
+        false => (format!("Cluster {cluster} is down: {error}"), step),
+    };
+    Some(Problem::new(Code::ClusterDown, id, cluster, message, step))
 }
 
 fn lost_active_cluster(facts: &Facts, placement: &Placement<'_>) -> Option<Problem> {

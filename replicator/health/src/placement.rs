@@ -48,9 +48,9 @@ impl<'a> Hop<'a> {
         let Some(flow) = self.flow else { return true };
         let is_arriving = flow.is_paused()
             && flow.operation.as_ref().is_some_and(|operation| operation.moves_clients_to(self.from));
-        is_arriving
-            || flow.paused_until_ms.is_none()
-                && self.opposite.is_some_and(|opposite| opposite.clients.lacks_copy)
+        let is_paused_by_user =
+            flow.paused_until_ms.is_some() || flow.is_paused() && flow.is_started_way_back;
+        is_arriving || !is_paused_by_user && self.opposite.is_some_and(|opposite| opposite.clients.lacks_copy)
     }
 
     /// The id by which users know this pair of clusters.

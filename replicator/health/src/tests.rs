@@ -154,6 +154,20 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             &[FlowPaused],
             "strait flow resume east--west",
         ),
+        (
+            &[lose_east, |facts| _ = facts.refused_logins.insert("east".into())],
+            Unprotected,
+            &[ClusterDown],
+            "strait status east--west summary",
+        ),
+        (
+            &[copy_back, fail_over, |facts| {
+                (facts.flows[1].state, facts.flows[1].is_started_way_back) = ("paused".into(), true)
+            }],
+            Unprotected,
+            &[FlowPaused],
+            "strait flow resume west--east",
+        ),
         (&[fail_over], Unprotected, &[NoCopy], "strait move east--west --to west"),
         (
             &[fail_over, copy_back, |facts| _ = facts.outages.insert("west".into(), String::new())],
