@@ -8,7 +8,7 @@ use strait_health::{Health, RunningOperation};
 use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
-use strait_replicator_flow::configuration::Flow;
+use strait_replicator_flow::configuration::{Flow, OnRefused};
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus, Rpo, Subject};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
@@ -99,7 +99,7 @@ impl HealthSource {
         facts.idle_patterns =
             idle.iter().map(|one| Finding::new(&one.pattern, one.problem(&flow.source), one.fix())).collect();
         facts.failed_syncs = failed_syncs(status);
-        facts.recent_losses = recent_losses(status, now_ms);
+        facts.recent_losses = recent_losses(flow, status, now_ms);
         facts.clients = self.clients(flow, status);
         let operations = &self.failover.operations;
         facts.operation =
@@ -206,24 +206,21 @@ fn failed_syncs(status: &FlowStatus) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// The ledger also lists the records that an operator has chosen to leave out. The status does not count those of `--unsent`.
-fn recent_losses(status: &FlowStatus, now_ms: i64) -> BTreeMap<String, usize> {
-    let counted = status
-        .losses
-        .counts
-        .iter()
-        .filter(|count| count.ranges > 0 && count.reason != StateName::Skipped.as_str());
-    let recent = |reason: &str| {
-        status
-            .ledger()
-            .iter()
-            .filter(|one| one.reason == reason && now_ms - one.at_ms < RECENT_LOSS_MS)
-            .count()
-    };
-    counted
-        .map(|count| (count.reason.to_owned(), recent(count.reason)))
-        .filter(|(_, ranges)| *ranges > 0)
-        .collect()
+/// The ledger survives a restart, but it also lists as `refused` what an operator has skipped or dropped. Those entries count only if the
+/// flow may skip records without being asked, and has skipped some in this process.
+fn recent_losses(flow: &Flow, status: &FlowStatus, now_ms: i64) -> BTreeMap<String, usize> {
+    let refused = StateName::Refused.as_str();
+    let mut policies =
+        flow.topic_settings.iter().filter_map(|table| table.on_refused).chain([flow.on_refused]);
+    let has_skipped = policies.any(|policy| policy != OnRefused::Stop)
+        && status.losses.counts.iter().any(|count| count.reason == refused && count.ranges > 0);
+    let mut losses = BTreeMap::new();
+    for one in status.ledger().iter().filter(|one| now_ms - one.at_ms < RECENT_LOSS_MS) {
+        if one.reason != StateName::Skipped.as_str() && (one.reason != refused || has_skipped) {
+            *losses.entry(one.reason.clone()).or_default() += 1;
+        }
+    }
+    losses
 }
 
 fn running(flow: &Flow, operation: Operation) -> RunningOperation {
