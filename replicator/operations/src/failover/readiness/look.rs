@@ -193,8 +193,10 @@ async fn status_after_start(daemon: &DaemonStatus, flow: &Flow) -> Option<FlowSt
         // A resumed flow still shows the state `paused` until then.
         let shows_nothing =
             [StateName::Waiting, StateName::Paused].contains(&status.state) && status.partitions.is_empty();
-        let may_be_starting =
-            !flow.paused && status.last_error.is_none() && (shows_nothing || status.awaits_group_sync());
+        let shows_ended_pause = status.state == StateName::Paused && flow.paused_topics.is_empty();
+        let may_be_starting = !flow.paused
+            && status.last_error.is_none()
+            && (shows_nothing || shows_ended_pause || status.awaits_group_sync());
         if !may_be_starting || Instant::now() >= deadline {
             return Some(status);
         }
