@@ -59,6 +59,7 @@ fn attention(facts: &Facts) -> Option<String> {
             };
             check.found.contains("has no offset at the target") && lacks_translation(facts, pair)
                 || facts.refused_paths.iter().any(is_removed)
+                || check.check == "other_writers" && facts.aborted_strays.contains(&pair.target)
         };
         let failed = readiness
             .checks
