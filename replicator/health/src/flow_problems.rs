@@ -100,7 +100,7 @@ fn partitions(flow: &FlowFacts, hop: &Hop<'_>) -> impl Iterator<Item = Problem> 
         let code = match state {
             "shifted" => Code::OffsetsShifted,
             "paused" => Code::FlowPaused,
-            "unreachable" => Code::FlowError,
+            "unreachable" => Code::PartitionStopped,
             _ if STOPPED.contains(&state) => Code::PartitionStopped,
             _ => return None,
         };
@@ -129,7 +129,9 @@ fn remedy(id: &str, state: &str, topic: &str, partition: i32) -> String {
         ),
         "shifted" => format!("To restore equal offsets, run `strait repair recopy {id} {topic}`."),
         "unauthorized" => "Grant the permissions that `strait check` names.".to_owned(),
-        "unreachable" => "Restore the leaders of these partitions.".to_owned(),
+        "unreachable" => {
+            "Check that these partitions have leaders, and that neither cluster was replaced.".to_owned()
+        }
         "truncated" => format!(
             "Find out which cluster has lost records. To continue, and to copy again what the target has lost, run `strait flow update {id} on_truncated=continue`."
         ),

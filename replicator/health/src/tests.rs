@@ -168,6 +168,12 @@ fn each_situation_has_its_verdict_its_problems_and_one_step() {
             &[FlowPaused],
             "strait flow resume west--east",
         ),
+        (
+            &[|facts| orders(facts).troubled_partitions.push((0, "unreachable".into(), String::new()))],
+            Unprotected,
+            &[PartitionStopped],
+            "strait status east--west partitions",
+        ),
         (&[fail_over], Unprotected, &[NoCopy], "strait move east--west --to west"),
         (
             &[fail_over, copy_back, |facts| _ = facts.outages.insert("west".into(), String::new())],
