@@ -14,7 +14,7 @@ use super::plan::Purpose;
 use super::report::Report;
 use super::settings::{Reader, Setting, Settings, declared_providers};
 
-const BOOTSTRAP: &str = "bootstrap.servers";
+pub(super) const BOOTSTRAP: &str = "bootstrap.servers";
 /// What is about the connection and not about records.
 const CONNECTION: [&str; 8] =
     ["bootstrap.servers", "security.", "sasl.", "ssl.", "config.providers", "pem.", "proxy.", "address.map"];

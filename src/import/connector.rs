@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use crate::providers::Providers;
 
+use super::client::BOOTSTRAP;
 use super::plan::{FlowSettings, Plan, is_repeated, judge, judge_client, judge_connector, judge_unknown};
 use super::report::{MISSING, Report};
 use super::settings::{Reader, Setting, Settings, take_over};
@@ -268,7 +269,6 @@ fn add_by_address(
     plan: &mut Plan,
     report: &mut Report,
 ) -> String {
-    const BOOTSTRAP: &str = "bootstrap.servers";
     let brokers = |cluster: &Settings| {
         let listed = cluster.get(BOOTSTRAP).into_iter().flat_map(|setting| setting.value.split(','));
         BTreeSet::from_iter(

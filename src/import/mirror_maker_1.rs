@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::client::BOOTSTRAP;
 use super::names;
 use super::plan::{FlowSettings, Plan, judge, judge_client};
 use super::replicator::{self, GROUP, REMOTE_NAME, own};
@@ -9,7 +10,6 @@ use super::report::{MISSING, Report};
 use super::settings::{Setting, Settings, declared_providers, of_file};
 use crate::{Failure, load, properties};
 
-const BOOTSTRAP: &str = "bootstrap.servers";
 /// The group that uReplicator uses if its file names none.
 const DEFAULT_GROUP: &str = "ureplicator";
 /// Keys of the Scala clients, which Kafka 2.0 removed.

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use strait_schemas::{Schema, Subject, Version};
 use ureq::http::Method;
 
-use super::http::{Http, RegistryError};
+use super::http::{Http, RegistryError, none_if};
 use super::memory::{KnownRegistries, KnownSettings, Memory, Registered};
 use crate::clock::unix_ms;
 use crate::configuration::SchemaRegistry;
@@ -48,11 +48,11 @@ fn path(resource: &str, subject: &Subject) -> String {
 }
 
 fn if_present<T>(answer: Result<T, RegistryError>) -> Result<Option<T>, RegistryError> {
-    answer.map(Some).or_else(|error| if error.is_absent() { Ok(None) } else { Err(error) })
+    none_if(answer, RegistryError::is_absent)
 }
 
 fn if_supported<T>(answer: Result<T, RegistryError>) -> Result<Option<T>, RegistryError> {
-    answer.map(Some).or_else(|error| if error.is_unsupported() { Ok(None) } else { Err(error) })
+    none_if(answer, RegistryError::is_unsupported)
 }
 
 impl Registry {
@@ -228,10 +228,8 @@ impl Registry {
     /// Must precede every series of [`Self::look_up`].
     pub(super) async fn forget_if_emptied(&self) -> Result<(), RegistryError> {
         let Some((subject, schema, id)) = self.memory().newest.clone() else { return Ok(()) };
-        let found = self
-            .find(&subject, &schema, true)
-            .await
-            .or_else(|error| if error.is_refusal() || error.is_internal() { Ok(None) } else { Err(error) })?;
+        let found = self.find(&subject, &schema, true).await;
+        let found = none_if(found, |error| error.is_refusal() || error.is_internal())?.flatten();
         if found.is_none_or(|found| found.id != id) {
             self.memory().forget_answers();
         }

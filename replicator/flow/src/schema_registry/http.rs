@@ -81,6 +81,14 @@ impl RegistryError {
     }
 }
 
+/// Takes an expected error for the lack of an answer.
+pub(super) fn none_if<T>(
+    answer: Result<T, RegistryError>,
+    is_expected: fn(&RegistryError) -> bool,
+) -> Result<Option<T>, RegistryError> {
+    answer.map(Some).or_else(|error| if is_expected(&error) { Ok(None) } else { Err(error) })
+}
+
 pub(crate) fn printable(text: &str) -> String {
     text.chars()
         .map(

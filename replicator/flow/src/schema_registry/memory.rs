@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use serde::Deserialize;
 use strait_login::TokenSource;
 use strait_schemas::{Answers, Catalog, Pace, Schema, Settings, Subject, Version};
 use tokio::time::Instant;
@@ -55,7 +54,7 @@ pub(super) struct KnownSettings {
 }
 
 /// Where a subject has a schema.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Registered {
     pub(super) id: i32,
     pub(super) version: i32,

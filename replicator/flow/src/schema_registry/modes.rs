@@ -7,7 +7,7 @@ use futures_util::future::try_join_all;
 use strait_schemas::{Catalog, Subject, SubjectRules, id_gap};
 
 use super::client::{AT_ONCE, IMPORT, READ_ONLY, READ_WRITE, Registry};
-use super::http::RegistryError;
+use super::http::{RegistryError, none_if};
 use super::listing::list;
 use super::pair::RegistryPair;
 use crate::clock::unix_ms;
@@ -20,10 +20,8 @@ fn subjects(rules: &SubjectRules, catalog: &Catalog) -> BTreeSet<Subject> {
 }
 
 /// Confluent's registry refuses every change of a mode if `mode.mutability` is false.
-fn if_supported<T>(changed: Result<T, RegistryError>) -> Result<Option<T>, RegistryError> {
-    changed
-        .map(Some)
-        .or_else(|error| if error.is_unsupported() || error.is_refusal() { Ok(None) } else { Err(error) })
+fn if_accepted<T>(changed: Result<T, RegistryError>) -> Result<Option<T>, RegistryError> {
+    none_if(changed, |error| error.is_unsupported() || error.is_refusal())
 }
 
 /// Leaves out the subjects that an earlier attempt of the operation has set.
@@ -54,7 +52,7 @@ pub async fn close(
 ) -> Result<Option<usize>, RegistryError> {
     let mut subjects = subjects(&pair.rules, &list(&pair.source).await?.0);
     subjects.retain(|subject| !do_topics_stay || pair.rules.is_of_copied_topic(subject));
-    let closed = if_supported(set_modes(&pair.source, subjects, READ_ONLY, operation).await);
+    let closed = if_accepted(set_modes(&pair.source, subjects, READ_ONLY, operation).await);
     // The last pass must see everything that has changed until now.
     let mut memory = pair.source.memory();
     memory.versions.expire_all(unix_ms());
@@ -78,10 +76,10 @@ pub async fn open(
     if takes_over {
         for context in contexts {
             has_taken_over &=
-                if_supported(take_over(&pair.source, &catalog, context, operation).await)?.is_some();
+                if_accepted(take_over(&pair.source, &catalog, context, operation).await)?.is_some();
         }
     }
-    Ok(if_supported(set_modes(&pair.source, subjects, READ_WRITE, operation).await)?
+    Ok(if_accepted(set_modes(&pair.source, subjects, READ_WRITE, operation).await)?
         .filter(|_| has_taken_over))
 }
 

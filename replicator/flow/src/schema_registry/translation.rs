@@ -7,7 +7,7 @@ use futures_util::future::{join_all, try_join_all};
 use strait_schemas::{Conflict, Counterparts, Schema, Subject, Version, Wanted, in_rounds};
 
 use super::client::AT_ONCE;
-use super::http::RegistryError;
+use super::http::{RegistryError, none_if};
 use super::listing::subjects;
 use super::memory::Registered;
 use super::pair::{Pass, RegistryPair};
@@ -116,10 +116,8 @@ async fn look_up(
     found: &Found,
 ) -> Result<Option<Registered>, RegistryError> {
     let Some(schema) = with_target_references(version, found) else { return Ok(None) };
-    pair.target
-        .look_up(&version.subject, &schema, true)
-        .await
-        .or_else(|error| if error.is_refusal() { Ok(None) } else { Err(error) })
+    let answer = pair.target.look_up(&version.subject, &schema, true).await;
+    Ok(none_if(answer, RegistryError::is_refusal)?.flatten())
 }
 
 /// An id in a record does not say which context it belongs to, so references into other contexts are not followed.

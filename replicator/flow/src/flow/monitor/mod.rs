@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Ended;
-pub use super::source_ends::ask_source_ends;
+use super::source_ends::ask_source_ends;
 use crate::configuration;
 use crate::configuration::Flow;
 use crate::status::DaemonStatus;
