@@ -92,6 +92,7 @@ const ARROWS: &[(&str, &[&str])] = &[
             "strait-wire",
         ],
     ),
+    ("strait-scale", &["strait-client", "strait-wire"]),
     ("strait-sim", &["strait-broker-core", "strait-replicator-core", "strait-wire"]),
 ];
 
@@ -102,7 +103,7 @@ const RESERVED: &[(&str, &[&str])] = &[
     ("maud", &["strait-console"]),
     ("sled", &["strait-replicator-flow"]),
     ("libloading", &["strait-gssapi"]),
-    ("clap", &["strait", "strait-histories"]),
+    ("clap", &["strait", "strait-histories", "strait-scale"]),
     ("corosensei", &["strait-kernel"]),
     ("config", &["strait"]),
 ];
