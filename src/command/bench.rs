@@ -16,6 +16,8 @@ mod replicate;
 mod steady;
 // Options that all of them share.
 mod options;
+// Tables of ranges and ratios.
+mod comparison;
 
 use std::path::PathBuf;
 use std::pin::Pin;

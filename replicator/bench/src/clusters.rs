@@ -15,15 +15,21 @@ use crate::delay_line::DelayLine;
 use crate::error::BenchError;
 use crate::peers::{Peer, Peers, Site};
 use crate::process;
+use crate::removal::wait_until_removed;
+use crate::replicas::Replicas;
 use crate::slow_acknowledgements::SlowAcknowledgements;
 
 const DELETE_TIMEOUT_MS: i32 = 30_000;
+/// Kafka otherwise removes no files in its first 30 seconds.
+const PROMPT_REMOVAL: &str = "log.initial.task.delay.ms=0";
+/// All of Strait's flows share this topic on the target.
+const STATE_TOPIC: &str = "__strait_state";
 /// Records are deleted before the page cache fills up.
 const SHORT_LOGS: [&str; 4] = [
     "log.segment.bytes=16777216",
     "log.retention.bytes=16777216",
     "log.retention.check.interval.ms=100",
-    "log.initial.task.delay.ms=0",
+    PROMPT_REMOVAL,
 ];
 
 /// The cluster that a copier reaches through a delay line.
@@ -51,13 +57,15 @@ pub struct Network {
     pub source_line: Option<(Duration, usize)>,
     /// The least time that the target takes for a produce request.
     pub acknowledgement: Option<Duration>,
+    /// The target has this many brokers, each with a replica of every partition. This excludes `acknowledgement`.
+    pub target_replicas: Option<u8>,
 }
 
-/// One side: how to reach it, and its process when it is ours.
+/// One side: how to reach it, and its brokers when they are ours.
 pub(crate) struct Side<'a> {
     pub(crate) address: String,
     pub(crate) cluster: Cluster,
-    peer: Option<Peer<'a>>,
+    brokers: Vec<Peer<'a>>,
     line: Option<DelayLine>,
     /// The port of all copiers, if it is not that of `address`.
     copier_port: Option<u16>,
@@ -74,14 +82,17 @@ impl<'a> Clusters<'a> {
     pub(crate) async fn open(peers: &'a Peers, site: &Site) -> Result<Self, BenchError> {
         if let Some((source, target)) = &site.running {
             let (source, target) = (source.clone(), target.clone());
-            return Ok(Self::of(Side::open(source, None).await?, Side::open(target, None).await?));
+            return Ok(Self::of(
+                Side::open(source, Vec::new()).await?,
+                Side::open(target, Vec::new()).await?,
+            ));
         }
         tracing::info!("starting two Kafka clusters");
-        let (source, source_address) = peers.start_broker("source")?;
-        let (target, target_address) = peers.start_broker("target")?;
+        let (source, source_address) = peers.start_broker("source", &[PROMPT_REMOVAL.to_owned()])?;
+        let (target, target_address) = peers.start_broker("target", &[PROMPT_REMOVAL.to_owned()])?;
         Ok(Self::of(
-            Side::open(source_address, Some(source)).await?,
-            Side::open(target_address, Some(target)).await?,
+            Side::open(source_address, vec![source]).await?,
+            Side::open(target_address, vec![target]).await?,
         ))
     }
 
@@ -97,9 +108,13 @@ impl<'a> Clusters<'a> {
         if site.running.is_some() {
             return Err(BenchError::NeedsOwnBrokers);
         }
+        if network.target_replicas.is_some() && network.acknowledgement.is_some() {
+            return Err(BenchError::ReplicasBehindProxy);
+        }
         tracing::info!("starting two Kafka clusters");
         let certificate = network.tls.then(|| Certificate::make(peers.folder())).transpose()?;
-        let properties: Vec<String> = certificate.iter().flat_map(Certificate::broker_properties).collect();
+        let mut properties = vec![PROMPT_REMOVAL.to_owned()];
+        properties.extend(certificate.iter().flat_map(Certificate::broker_properties));
         let protocol = if network.tls { "SSL" } else { "PLAINTEXT" };
         let (peer, address, port, line) =
             peers.start_with_listener("source", protocol, properties.clone(), |port| {
@@ -108,17 +123,24 @@ impl<'a> Clusters<'a> {
                 line.set_round_trip(round_trip);
                 Ok((line.port(), Some(line)))
             })?;
-        let source = Side { line, copier_port: Some(port), ..Side::open(address, Some(peer)).await? };
+        let source = Side { line, copier_port: Some(port), ..Side::open(address, vec![peer]).await? };
         let protocol = if network.acknowledgement.is_some() { "PLAINTEXT" } else { protocol };
+        properties.extend(
+            network.target_replicas.into_iter().flat_map(|count| Replicas(count).broker_properties()),
+        );
         let (peer, address, port, proxy) =
-            peers.start_with_listener("target", protocol, properties, |port| {
+            peers.start_with_listener("target", protocol, properties.clone(), |port| {
                 let Some(wait) = network.acknowledgement else { return Ok((port, None)) };
                 let tls = certificate.as_ref().map(Certificate::acceptor).transpose()?;
                 let proxy =
                     SlowAcknowledgements::start(port, wait, tls).map_err(BenchError::SlowAcknowledgements)?;
                 Ok((proxy.port, Some(proxy)))
             })?;
-        let target = Side { copier_port: Some(port), ..Side::open(address, Some(peer)).await? };
+        let mut brokers = vec![peer];
+        for id in 2..=network.target_replicas.unwrap_or(1) {
+            brokers.push(peers.join(&brokers[0], id, protocol, &properties)?);
+        }
+        let target = Side { copier_port: Some(port), ..Side::open(address, brokers).await? };
         Ok(Self { source, target, certificate, _acknowledgements: proxy })
     }
 
@@ -127,7 +149,7 @@ impl<'a> Clusters<'a> {
         self.certificate.as_ref().map(|certificate| certificate.pem_file.as_path())
     }
 
-    /// CPU time of both brokers so far, when they are ours.
+    /// CPU time of all brokers so far, when they are ours.
     pub(crate) fn cpu_seconds(&self) -> Result<Option<f64>, BenchError> {
         Ok(self.source.cpu_seconds()?.zip(self.target.cpu_seconds()?).map(|(source, target)| source + target))
     }
@@ -142,9 +164,9 @@ impl<'a> Clusters<'a> {
                         .map(|line| (line.port(), line))
                         .map_err(BenchError::DelayLine)
                 })?;
-            Side::open(address, Some(peer)).await.map(|side| Side { line: Some(line), ..side })
+            Side::open(address, vec![peer]).await.map(|side| Side { line: Some(line), ..side })
         };
-        Ok(Self::of(start("source", &[]).await?, start("target", &SHORT_LOGS).await?))
+        Ok(Self::of(start("source", &[PROMPT_REMOVAL]).await?, start("target", &SHORT_LOGS).await?))
     }
 
     /// Of source and target, for a copier.
@@ -167,22 +189,34 @@ impl<'a> Clusters<'a> {
         self.source.line.iter().chain(&self.target.line)
     }
 
-    /// Deletes what a copier made: every topic with `alias` in its name, on both sides.
-    pub(crate) async fn clean(&self, alias: &str) -> Result<(), BenchError> {
-        delete_containing(&self.source.cluster, alias).await?;
-        delete_containing(&self.target.cluster, alias).await
+    /// Deletes every topic with `part` in its name, on both sides. Brokers that are ours also lose Strait's state topic,
+    /// so that the next copier finds them as the last one did.
+    pub(crate) async fn clean(&self, part: &str) -> Result<(), BenchError> {
+        tokio::try_join!(self.source.delete(part), self.target.delete(part))?;
+        if self.target.brokers.is_empty() { Ok(()) } else { self.target.delete(STATE_TOPIC).await }
     }
 }
 
 impl<'a> Side<'a> {
-    async fn open(address: String, peer: Option<Peer<'a>>) -> Result<Self, BenchError> {
+    async fn open(address: String, brokers: Vec<Peer<'a>>) -> Result<Self, BenchError> {
         let cluster = connect(&address, Duration::from_secs(60)).await?;
-        Ok(Self { address, cluster, peer, line: None, copier_port: None })
+        Ok(Self { address, cluster, brokers, line: None, copier_port: None })
     }
 
-    /// CPU time of the broker's process so far, when it is ours.
+    /// CPU time of the brokers' processes so far, when they are ours.
     pub(crate) fn cpu_seconds(&self) -> Result<Option<f64>, BenchError> {
-        self.peer.as_ref().map(|peer| process::cpu_seconds(peer.pid)).transpose()
+        let seconds: Result<f64, BenchError> =
+            self.brokers.iter().map(|broker| process::cpu_seconds(broker.pid)).sum();
+        Ok((!self.brokers.is_empty()).then_some(seconds?))
+    }
+
+    /// Deletes every topic with `part` in its name, and waits until the brokers that are ours have removed the files.
+    async fn delete(&self, part: &str) -> Result<(), BenchError> {
+        let topics = delete_containing(&self.cluster, part).await?;
+        for broker in &self.brokers {
+            wait_until_removed(&broker.folder(), &topics).await?;
+        }
+        Ok(())
     }
 }
 
@@ -208,16 +242,16 @@ pub(crate) async fn connect_trusting(
     Ok(Cluster::connect(config).await?)
 }
 
-/// Deletes every topic with `part` in its name.
-pub(crate) async fn delete_containing(cluster: &Cluster, part: &str) -> Result<(), BenchError> {
+/// Deletes every topic with `part` in its name, and returns their names.
+pub(crate) async fn delete_containing(cluster: &Cluster, part: &str) -> Result<Vec<String>, BenchError> {
     let metadata = cluster.refresh(None).await?;
     let names: Vec<String> = metadata.topics.keys().filter(|name| name.contains(part)).cloned().collect();
     if names.is_empty() {
-        return Ok(());
+        return Ok(names);
     }
     let topics = names.iter().map(|name| DeleteTopicState { name: Some(name.clone()), topic_id: Uuid::ZERO });
     let topics = topics.collect();
-    let request = DeleteTopicsRequest { topics, topic_names: names, timeout_ms: DELETE_TIMEOUT_MS };
+    let request = DeleteTopicsRequest { topics, topic_names: names.clone(), timeout_ms: DELETE_TIMEOUT_MS };
     let response = cluster.controller().await?.call(&request).await?;
     for answer in response.responses {
         let code = ErrorCode(answer.error_code);
@@ -227,5 +261,5 @@ pub(crate) async fn delete_containing(cluster: &Cluster, part: &str) -> Result<(
             return Err(BenchError::Broker { api: DeleteTopicsRequest::KEY, topic, error });
         }
     }
-    Ok(())
+    Ok(names)
 }

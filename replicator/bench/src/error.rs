@@ -42,7 +42,7 @@ pub enum BenchError {
     #[error("TLS: {0}")]
     Tls(#[from] rustls::Error),
     #[error(
-        "--source and --target cannot be combined with TLS, --rtt or --acknowledgement; for those, the benchmark must start its own brokers"
+        "--source and --target cannot be combined with TLS, --rtt, --acknowledgement or --target-replicas; for those, the benchmark must start its own brokers"
     )]
     NeedsOwnBrokers,
     #[error("a load generator of the benchmark exited before it had finished")]
@@ -53,6 +53,10 @@ pub enum BenchError {
         "the partitions of topic {topic} have several leaders ({leaders:?}), but the benchmark needs a cluster with a single broker"
     )]
     SeveralLeaders { topic: String, leaders: Vec<i32> },
+    #[error("the {setting} of remote topic {topic} is {found}, but {expected} was expected")]
+    WrongReplication { topic: String, setting: &'static str, found: String, expected: u8 },
+    #[error("the target cannot have both real replicas and a proxy that imitates them")]
+    ReplicasBehindProxy,
     #[error("timed out after {after:?} while waiting for {what}; last seen: {seen}")]
     Deadline { what: String, after: Duration, seen: String },
     #[error("failed to measure the resource usage of process {pid}: /proc does not report `{field}`")]

@@ -10,6 +10,7 @@ use strait_wire::batch::{Entry, Stamp, closed_batches};
 use strait_wire::message::fetch::{FetchRequest, PartitionData};
 use strait_wire::message::produce::ProduceRequest;
 use strait_wire::record_data::RecordData;
+use tokio::task::JoinSet;
 
 use crate::clusters;
 use crate::error::BenchError;
@@ -46,9 +47,11 @@ struct Queue {
     batches: VecDeque<[Bytes; 2]>,
 }
 
+/// Copies the partitions that one broker of the target leads.
 struct Floor {
     source: Topic,
     target: Topic,
+    /// One for each partition in `target.led`.
     queues: Vec<Queue>,
     /// The partition that is asked for and sent first; moves on so that none waits for ever.
     first: usize,
@@ -58,16 +61,17 @@ struct Floor {
 /// Copies until it is killed.
 pub async fn copy(options: &FloorOptions) -> Result<(), BenchError> {
     let limit = Duration::from_secs(60);
-    let open = async |address, name| {
-        let cluster = clusters::connect_trusting(address, limit, options.ca_file.as_deref()).await?;
-        let topic = Topic::open_all(&cluster, &numbered(name, options.topics), options.partitions).await?;
-        Ok::<_, BenchError>(topic)
-    };
-    let source = open(&options.source, &options.topic).await?;
-    let target = open(&options.target, &options.remote_topic).await?;
-    let queues = (0..source.partitions).map(|_| Queue::default()).collect();
-    let floor = Floor { source, target, queues, first: 0, held_bytes: 0 };
-    floor.run().await
+    let source = clusters::connect_trusting(&options.source, limit, options.ca_file.as_deref()).await?;
+    let target = clusters::connect_trusting(&options.target, limit, options.ca_file.as_deref()).await?;
+    let [names, remote_names] =
+        [&options.topic, &options.remote_topic].map(|name| numbered(name, options.topics));
+    let mut floors = JoinSet::new();
+    for target in Topic::open_by_leader(&target, &remote_names, options.partitions).await? {
+        let source = Topic::open_all(&source, &names, options.partitions).await?;
+        let queues = target.led.iter().map(|_| Queue::default()).collect();
+        floors.spawn(Floor { source, target, queues, first: 0, held_bytes: 0 }.run());
+    }
+    floors.join_next().await.and_then(Result::ok).unwrap_or(Err(BenchError::DriverEnded))
 }
 
 impl Floor {
@@ -103,11 +107,12 @@ impl Floor {
     }
 
     fn positions(&self) -> impl Iterator<Item = (i32, i64)> {
-        self.order().map(|index| (index as i32, self.queues[index].next_offset))
+        self.order().map(|index| (self.target.led[index], self.queues[index].next_offset))
     }
 
     fn queue(&mut self, answer: PartitionData) -> Result<(), BenchError> {
-        let (index, count) = (answer.partition_index as usize, self.queues.len());
+        let Ok(index) = self.target.led.binary_search(&answer.partition_index) else { return Ok(()) };
+        let count = self.queues.len();
         let queue = &mut self.queues[index];
         for entry in closed_batches(answer.records.unwrap_or_default().into_bytes()) {
             if let Entry::Closed(batch) = entry? {
@@ -137,7 +142,7 @@ impl Floor {
             let size = batch[0].len() + batch[1].len();
             bytes += size;
             self.held_bytes -= size;
-            taken.push((index as i32, Vec::from(batch).into()));
+            taken.push((self.target.led[index], Vec::from(batch).into()));
             if bytes >= REQUEST_BYTES {
                 break;
             }

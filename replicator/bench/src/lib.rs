@@ -9,8 +9,10 @@ mod ports;
 mod certificate;
 mod clusters;
 mod delay_line;
+mod removal;
+mod replicas;
 mod slow_acknowledgements;
-// Topics on one broker: made, read, written, deleted.
+// Topics: made, read, written, deleted.
 mod topic;
 // What goes into the source.
 mod corpus;
@@ -28,6 +30,9 @@ mod watch;
 mod statistics;
 // Clusters and copiers of one benchmark.
 mod session;
+// The order of the copiers, and the ranges of their figures.
+mod comparison;
+mod rounds;
 // One file for each benchmark.
 mod broker;
 mod distance;
@@ -44,11 +49,13 @@ pub use broker::{
     Task, Work, measure as measure_broker,
 };
 pub use clusters::{FarSide, Network};
+pub use comparison::{Comparison, FigureName, Format, Ranges, Ratios, Spread, Spreads};
 pub use copier::CopierKind;
 pub use dataset::DataSet;
 pub use delay_line::{DelayLine, LARGE_WINDOW};
 pub use distance::{
-    DistanceCase, DistanceFigures, DistanceOptions, DistanceReport, measure as measure_distance,
+    DistanceCase, DistanceComparison, DistanceFigures, DistanceOptions, DistanceReport,
+    measure as measure_distance,
 };
 pub use error::BenchError;
 pub use floor::{FloorOptions, copy as copy_raw};
@@ -60,12 +67,11 @@ pub use offset_map::{
 };
 pub use peers::Site;
 pub use production::{
-    ProductionOptions, ProductionReport, ProductionRun, Step, StepOutcome, Traffic,
+    ProductionOptions, ProductionReport, ProductionRun, RateComparison, Step, StepOutcome, Traffic,
     measure as measure_production,
 };
-pub use replicate::{
-    CopierMedians, Ratio, ReplicateOptions, ReplicateReport, Run, measure as measure_replicate,
-};
+pub use replicate::{CopierMedians, ReplicateOptions, ReplicateReport, Run, measure as measure_replicate};
+pub use rounds::{Measured, Rounds};
 pub use session::Setup;
 pub use start::{Start, StartMedians, StartOptions, StartReport, measure as measure_start};
 pub use strait_wire::batch::Compression;

@@ -56,8 +56,12 @@ impl Peers {
     }
 
     /// Starts a one-node cluster; gives its address too.
-    pub(crate) fn start_broker(&self, name: &str) -> Result<(Peer<'_>, String), BenchError> {
-        self.start_at(name, ports::free()?, &[])
+    pub(crate) fn start_broker(
+        &self,
+        name: &str,
+        properties: &[String],
+    ) -> Result<(Peer<'_>, String), BenchError> {
+        self.start_at(name, ports::free()?, properties)
     }
 
     /// The same with a second listener for copiers, which speaks `protocol`. `front` gets the port of that listener, and
@@ -88,20 +92,45 @@ impl Peers {
         let mut command = self.command();
         command.env("HEAP", BROKER_HEAP).env("HEAP_MIN", BROKER_HEAP).env("SIDE_PORT", side_port.to_string());
         command.args(["start", name, &port_text]).args(BROKER_PROPERTIES).args(properties);
-        output(command)?;
-        Ok((self.peer(name)?, format!("127.0.0.1:{port}")))
+        Ok((self.launch(name, command)?, format!("127.0.0.1:{port}")))
+    }
+
+    /// Starts another broker in the cluster of `first`. Its second listener, for copiers, speaks `protocol`.
+    pub(crate) fn join(
+        &self,
+        first: &Peer<'_>,
+        id: u8,
+        protocol: &str,
+        properties: &[String],
+    ) -> Result<Peer<'_>, BenchError> {
+        let name = format!("{}-{id}", first.name);
+        let cluster_id = first.property("data/meta.properties", "cluster.id")?;
+        let voters = first.property("server.properties", "controller.quorum.voters")?;
+        let [port, second_port] = ports::free()?;
+        let mut format = self.command();
+        format.args(["node", &name, &port.to_string(), "broker", &id.to_string(), &cluster_id, &voters]);
+        format.args(BROKER_PROPERTIES).args(properties);
+        format.arg(format!("listeners=PLAINTEXT://127.0.0.1:{port},FAR://127.0.0.1:{second_port}"));
+        format.arg(format!(
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:{protocol}"
+        ));
+        output(format)?;
+        let mut start = self.command();
+        start.env("HEAP", BROKER_HEAP).env("HEAP_MIN", BROKER_HEAP).args(["restart", &name]);
+        self.launch(&name, start)
     }
 
     /// Starts MirrorMaker 2 on a file of properties.
     pub(crate) fn start_mirror_maker(&self, name: &str, properties: &Path) -> Result<Peer<'_>, BenchError> {
         let mut command = self.command();
         command.args(["mm2", name]).arg(properties);
-        output(command)?;
-        self.peer(name)
+        self.launch(name, command)
     }
 
-    fn peer(&self, name: &str) -> Result<Peer<'_>, BenchError> {
+    /// Runs a command of the script that starts `name`. If the start fails, the process is killed.
+    fn launch(&self, name: &str, command: Command) -> Result<Peer<'_>, BenchError> {
         let mut peer = Peer { peers: self, name: name.to_owned(), pid: 0 };
+        output(command)?;
         let answer = self.ask(&["pid", name])?;
         let unreadable = |_| BenchError::Script { command: format!("pid {name}"), output: answer.clone() };
         peer.pid = answer.trim().parse().map_err(unreadable)?;
@@ -139,6 +168,21 @@ pub(crate) fn output(mut command: Command) -> Result<String, BenchError> {
 }
 
 impl Peer<'_> {
+    /// The folder of its properties, log and data.
+    pub(crate) fn folder(&self) -> PathBuf {
+        self.peers.folder().join(&self.name)
+    }
+
+    /// The last value of `key` in one of its properties files.
+    fn property(&self, file: &str, key: &str) -> Result<String, BenchError> {
+        let path = self.folder().join(file);
+        let found = std::fs::read_to_string(&path).and_then(|text| {
+            let value = text.lines().rev().find_map(|line| line.strip_prefix(key)?.strip_prefix('='));
+            value.map(str::to_owned).ok_or_else(|| std::io::Error::other(format!("{key} is not set")))
+        });
+        found.map_err(|source| BenchError::File { path, source })
+    }
+
     /// SIGTERM, and waits for its end; its data stays.
     pub(crate) fn stop(&self) -> Result<(), BenchError> {
         self.peers.ask(&["stop", &self.name]).map(drop)

@@ -1,7 +1,7 @@
-//! One topic whose partitions one broker leads, over a connection of its own. Several topics of one size can act as one,
-//! with their partitions numbered through.
+//! The partitions of a topic that one broker leads, over a connection of their own. Several topics of one size can act as
+//! one, with their partitions numbered through.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use strait_client::{
@@ -43,6 +43,9 @@ pub(crate) struct Topic {
     pub(crate) name: String,
     /// Of all topics.
     pub(crate) partitions: i32,
+    /// The partitions that the connection's broker leads, in ascending order.
+    pub(crate) led: Vec<i32>,
+    leader: i32,
     members: Vec<(String, Uuid)>,
     partitions_of_each: i32,
     connection: Connection,
@@ -51,16 +54,17 @@ pub(crate) struct Topic {
 impl Topic {
     /// Makes a topic that keeps its records, and opens it.
     pub(crate) async fn create(cluster: &Cluster, name: &str, partitions: i32) -> Result<Self, BenchError> {
-        Self::create_all(cluster, &[name.to_owned()], partitions, 0).await
+        Self::create_all(cluster, &[name.to_owned()], partitions, 0).await?;
+        Self::open(cluster, name, partitions).await
     }
 
-    /// The same for several topics, of which the first `compacted` are compacted.
+    /// Makes several topics that keep their records, of which the first `compacted` are compacted.
     pub(crate) async fn create_all(
         cluster: &Cluster,
         names: &[String],
         partitions: i32,
         compacted: usize,
-    ) -> Result<Self, BenchError> {
+    ) -> Result<(), BenchError> {
         let topics = names.iter().enumerate().map(|(number, name)| {
             let mut configs = BTreeMap::from([("retention.ms".to_owned(), "-1".to_owned())]);
             configs.extend((number < compacted).then(|| ("cleanup.policy".to_owned(), "compact".to_owned())));
@@ -71,10 +75,10 @@ impl Topic {
                 result.map_err(|error| BenchError::Broker { api: CreateTopicsRequest::KEY, topic, error })?;
             }
         }
-        Self::open_all(cluster, names, partitions).await
+        Ok(())
     }
 
-    /// Waits until every partition has its leader and answers.
+    /// Waits until every partition has its leader and answers. Fails if the partitions have several leaders.
     pub(crate) async fn open(cluster: &Cluster, name: &str, partitions: i32) -> Result<Self, BenchError> {
         Self::open_all(cluster, &[name.to_owned()], partitions).await
     }
@@ -84,17 +88,38 @@ impl Topic {
         names: &[String],
         partitions: i32,
     ) -> Result<Self, BenchError> {
-        let (leader, members) = find_leader(cluster, names, partitions).await?;
+        match <[Self; 1]>::try_from(Self::open_by_leader(cluster, names, partitions).await?) {
+            Ok([topic]) => Ok(topic),
+            Err(several) => {
+                let leaders = several.iter().map(|topic| topic.leader).collect();
+                Err(BenchError::SeveralLeaders { topic: names.join(", "), leaders })
+            }
+        }
+    }
+
+    /// Opens the topics once for each broker that leads some of their partitions.
+    pub(crate) async fn open_by_leader(
+        cluster: &Cluster,
+        names: &[String],
+        partitions: i32,
+    ) -> Result<Vec<Self>, BenchError> {
+        let (leaders, members) = find_leaders(cluster, names, partitions).await?;
         let all = names.iter().flat_map(|name| (0..partitions).map(|partition| (name.clone(), partition)));
         let all: Vec<_> = all.collect();
         cluster.list_offsets(&all, ListOffsetsAt::Latest, IsolationLevel::ReadUncommitted).await?;
-        Ok(Self {
-            name: names.first().cloned().unwrap_or_default(),
-            partitions: all.len() as i32,
-            members,
-            partitions_of_each: partitions,
-            connection: cluster.dedicated(leader).await?,
-        })
+        let mut opened = Vec::new();
+        for (leader, led) in leaders {
+            opened.push(Self {
+                name: names.first().cloned().unwrap_or_default(),
+                partitions: all.len() as i32,
+                led,
+                leader,
+                members: members.clone(),
+                partitions_of_each: partitions,
+                connection: cluster.dedicated(leader).await?,
+            });
+        }
+        Ok(opened)
     }
 
     /// The topic and the index of a partition.
@@ -224,35 +249,33 @@ impl Topic {
     }
 }
 
-/// The leader of all partitions, and the topics with their ids.
-async fn find_leader(
+/// The partitions that each broker leads.
+type Leaders = BTreeMap<i32, Vec<i32>>;
+
+/// The leaders of all partitions, and the topics with their ids.
+async fn find_leaders(
     cluster: &Cluster,
     names: &[String],
     partitions: i32,
-) -> Result<(i32, Vec<(String, Uuid)>), BenchError> {
+) -> Result<(Leaders, Vec<(String, Uuid)>), BenchError> {
     let begun = Instant::now();
     loop {
         let metadata = cluster.refresh(Some(names)).await?;
         let found = || names.iter().filter_map(|name| Some((name, metadata.topics.get(name)?)));
         let all = || found().flat_map(|(_, topic)| topic.partitions.values());
-        let leaders: BTreeSet<i32> = all().map(|partition| partition.leader).collect();
-        let led = all().count() == names.len() * partitions as usize && !leaders.contains(&-1);
-        match leaders.first() {
-            Some(leader) if led && leaders.len() == 1 => {
-                return Ok((*leader, found().map(|(name, topic)| (name.clone(), topic.id)).collect()));
-            }
-            Some(_) if led => {
-                let leaders = leaders.into_iter().collect();
-                return Err(BenchError::SeveralLeaders { topic: names.join(", "), leaders });
-            }
-            _ => {}
+        let mut leaders = Leaders::new();
+        for (number, partition) in (0..).zip(all()) {
+            leaders.entry(partition.leader).or_default().push(number);
+        }
+        if all().count() == names.len() * partitions as usize && !leaders.contains_key(&-1) {
+            return Ok((leaders, found().map(|(name, topic)| (name.clone(), topic.id)).collect()));
         }
         if begun.elapsed() > LEADERS_LIMIT {
             let what = format!("{} with {partitions} partitions", names.join(", "));
             return Err(BenchError::Deadline {
                 what,
                 after: LEADERS_LIMIT,
-                seen: format!("leaders {leaders:?}"),
+                seen: format!("leaders {:?}", leaders.keys()),
             });
         }
         sleep(LOOK_AGAIN).await;

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-use comfy_table::Table;
-use strait_bench::{DataSet, DistanceCase, DistanceOptions, DistanceReport, FarSide, measure_distance};
+use strait_bench::{DataSet, DistanceOptions, DistanceReport, FarSide, measure_distance};
 
-use super::options::{Codec, Copier, SetupArguments, window};
+use super::comparison::tables;
+use super::options::{Codec, Copier, SetupArguments, WarmUpArguments, window};
 use super::replicate::milliseconds_before_now;
-use super::{complete, mebibytes, print};
+use super::{complete, print};
 use crate::Failure;
 
 #[derive(clap::Args)]
@@ -50,9 +50,11 @@ pub(super) struct Arguments {
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,floor,mm2-tuned")]
     copiers: Vec<Copier>,
-    /// How many times Strait copies the records, both with and without the network delay. Default: 3, or 1 with --quick.
+    /// How many times each replicator is measured. Default: 3, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
+    #[command(flatten)]
+    brokers: WarmUpArguments,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -60,18 +62,6 @@ enum Far {
     Source,
     Target,
 }
-
-const COLUMNS: [&str; 9] = [
-    "far",
-    "partitions",
-    "copier",
-    "MiB/s",
-    "CPU-s/GiB",
-    "peak RSS MiB",
-    "bytes on the line",
-    "no delay: MiB/s",
-    "no delay: RSS MiB",
-];
 
 fn round_trip(text: &str) -> Result<Duration, &'static str> {
     let parsed = humantime::parse_duration(text).ok();
@@ -107,36 +97,21 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         round_trip: arguments.rtt,
         window: arguments.window,
         duration: arguments.duration,
-        rounds: arguments.setup.choose(arguments.rounds, 3, 1),
+        rounds: arguments.brokers.rounds(&arguments.setup, arguments.rounds, 3),
         flow_settings: arguments.settings.join("\n"),
     };
     print(&complete(measure_distance(&options))?, arguments.setup.output, text)
 }
 
 fn text(report: &DistanceReport) -> String {
-    let mut table = Table::new();
-    table.set_header(COLUMNS).add_rows(report.cases.iter().map(row));
-    let Some(run) = &report.latency else { return table.to_string() };
-    format!(
-        "{table}\nlatency from producer to target of 99 low-traffic partitions while another partition \
-         catches up: p50 {:.0} ms, p99 {:.0} ms ({} records, peak RSS {} MiB)",
-        run.target.p50,
-        run.target.p99,
-        run.records,
-        run.peak_resident_bytes >> 20
-    )
-}
-
-fn row(case: &DistanceCase) -> [String; 9] {
-    [
-        case.far.name().to_owned(),
-        case.partitions.to_string(),
-        case.copier.to_string(),
-        format!("{:.1}", mebibytes(case.delayed.bytes_per_second)),
-        format!("{:.2}", case.delayed.cpu_seconds_per_gib),
-        (case.delayed.peak_resident_bytes >> 20).to_string(),
-        case.delayed.line_ratio.map(|ratio| format!("x{ratio:.2}")).unwrap_or_default(),
-        case.undelayed.map(|near| format!("{:.1}", mebibytes(near.bytes_per_second))).unwrap_or_default(),
-        case.undelayed.map(|near| (near.peak_resident_bytes >> 20).to_string()).unwrap_or_default(),
-    ]
+    let cases = report.comparisons.iter().map(|case| {
+        format!("Far {}, --partitions {}:\n{}", case.far.name(), case.partitions, tables(&case.comparison))
+    });
+    let latency = report.latency_comparison.iter().map(|comparison| {
+        format!(
+            "Latency of 99 low-traffic partitions while another partition catches up:\n{}",
+            tables(comparison)
+        )
+    });
+    cases.chain(latency).collect::<Vec<_>>().join("\n\n")
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use comfy_table::Table;
-use strait_bench::{GroupsOptions, GroupsReport, measure_groups};
+use strait_bench::{GroupsOptions, measure_groups};
 
-use super::options::{Copier, SetupArguments};
-use super::{complete, mebibytes, print};
+use super::comparison::tables;
+use super::options::{Copier, SetupArguments, WarmUpArguments};
+use super::{complete, print};
 use crate::Failure;
 
 #[derive(clap::Args)]
@@ -19,9 +19,11 @@ pub(super) struct Arguments {
     /// Number of partitions that each group reads.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(i32).range(1..))]
     partitions: i32,
-    /// How many times all groups commit new offsets. Default: 5, or 2 with --quick.
+    /// How many times each replicator is measured. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
+    #[command(flatten)]
+    brokers: WarmUpArguments,
     /// How long to measure the idle CPU usage, while no group commits offsets. Default: 30s, or 5s with --quick.
     #[arg(long, value_parser = humantime::parse_duration)]
     idle: Option<Duration>,
@@ -36,23 +38,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         setup: setup.setup(&arguments.copiers)?,
         groups: setup.choose(arguments.groups, 2_000, 200),
         partitions: arguments.partitions,
-        rounds: setup.choose(arguments.rounds, 5, 2),
+        rounds: arguments.brokers.rounds(setup, arguments.rounds, 5),
         idle: setup.choose(arguments.idle, Duration::from_secs(30), Duration::from_secs(5)),
     };
-    print(&complete(measure_groups(&options))?, setup.output, table)
-}
-
-fn table(report: &GroupsReport) -> Table {
-    let mut table = Table::new();
-    table.set_header(["copier", "all moved s", "CPU-s", "idle CPU %", "peak RSS MiB"]);
-    for medians in &report.copiers {
-        table.add_row([
-            medians.copier.to_string(),
-            format!("{:.2}", medians.seconds),
-            format!("{:.2}", medians.cpu_seconds),
-            format!("{:.1}", medians.idle_cpu_percent),
-            format!("{:.0}", mebibytes(medians.peak_resident_bytes as f64)),
-        ]);
-    }
-    table
+    print(&complete(measure_groups(&options))?, setup.output, |report| tables(&report.comparison))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytesize::ByteSize;
 use clap::ValueEnum;
-use strait_bench::{Compression, CopierKind, LARGE_WINDOW, Setup, Site};
+use strait_bench::{Compression, CopierKind, LARGE_WINDOW, Rounds, Setup, Site};
 
 use super::Output;
 use crate::Failure;
@@ -58,6 +58,22 @@ impl SetupArguments {
     /// What was asked for, or the default of a full or a quick run.
     pub(super) fn choose<T>(&self, asked: Option<T>, full: T, quick: T) -> T {
         asked.unwrap_or(if self.quick { quick } else { full })
+    }
+}
+
+#[derive(clap::Args)]
+pub(super) struct WarmUpArguments {
+    /// The least time for which unmeasured rounds warm up the brokers. One such round always runs. Default: 30s, or 0s with
+    /// --quick.
+    #[arg(long, value_parser = humantime::parse_duration)]
+    broker_warm_up: Option<Duration>,
+}
+
+impl WarmUpArguments {
+    /// The rounds that were asked for, or by default `full` rounds. A quick run has one round in each order.
+    pub(super) fn rounds(&self, setup: &SetupArguments, asked: Option<u32>, full: u32) -> Rounds {
+        let warm_up = setup.choose(self.broker_warm_up, Duration::from_secs(30), Duration::ZERO);
+        Rounds { count: setup.choose(asked, full, 2), warm_up: Some(warm_up) }
     }
 }
 

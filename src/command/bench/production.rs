@@ -4,10 +4,13 @@ use std::time::Duration;
 
 use clap::value_parser;
 use comfy_table::Table;
-use strait_bench::{Network, ProductionOptions, ProductionReport, StepOutcome, Traffic, measure_production};
+use strait_bench::{
+    Network, ProductionOptions, ProductionReport, ProductionRun, StepOutcome, Traffic, measure_production,
+};
 
-use super::options::{Copier, SetupArguments, window};
-use super::{complete, mebibytes, print};
+use super::comparison::tables;
+use super::options::{Copier, SetupArguments, WarmUpArguments, window};
+use super::{complete, print};
 use crate::Failure;
 
 #[derive(clap::Args)]
@@ -44,6 +47,10 @@ pub(super) struct Arguments {
     /// Simulated delay before the target acknowledges each produce request, as if it waited for its followers.
     #[arg(long, default_value = "20ms", value_parser = humantime::parse_duration)]
     acknowledgement: Duration,
+    /// Start a target of this many brokers, each with a replica of every partition, instead of simulating --acknowledgement.
+    /// With 2 or 3 replicas, `min.insync.replicas` is 2.
+    #[arg(long, conflicts_with_all = ["acknowledgement", "source", "target"], value_parser = value_parser!(u8).range(1..=3))]
+    target_replicas: Option<u8>,
     /// Simulated network round-trip time to the source cluster.
     #[arg(long, default_value = "60ms", value_parser = humantime::parse_duration)]
     rtt: Duration,
@@ -63,6 +70,11 @@ pub(super) struct Arguments {
     /// Replicators to compare, separated by commas.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "floor,strait,mm2-tuned")]
     copiers: Vec<Copier>,
+    /// How many times each replicator is measured. Default: 3, or 2 with --quick.
+    #[arg(long, value_parser = value_parser!(u32).range(1..))]
+    rounds: Option<u32>,
+    #[command(flatten)]
+    brokers: WarmUpArguments,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -87,47 +99,44 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         network: Network {
             tls: !arguments.plaintext,
             source_line: (!arguments.rtt.is_zero()).then_some((arguments.rtt, arguments.window)),
-            acknowledgement: Some(arguments.acknowledgement).filter(|wait| !wait.is_zero()),
+            acknowledgement: Some(arguments.acknowledgement)
+                .filter(|wait| !wait.is_zero() && arguments.target_replicas.is_none()),
+            target_replicas: arguments.target_replicas,
         },
         rates: arguments.rates.clone(),
         duration: setup.choose(arguments.duration, Duration::from_secs(30), Duration::from_secs(5)),
         warm_up: setup.choose(arguments.warm_up, Duration::from_secs(30), Duration::from_secs(5)),
         mirror_maker_tasks: arguments.mm2_tasks,
+        rounds: arguments.brokers.rounds(setup, arguments.rounds, 3),
     };
-    print(&complete(measure_production(&options))?, setup.output, table)
+    print(&complete(measure_production(&options))?, setup.output, text)
 }
 
-fn table(report: &ProductionReport) -> Table {
-    let mut table = Table::new();
-    table.set_header([
-        "copier",
-        "records/s",
-        "outcome",
-        "ms p50 / p99",
-        "CPU %",
-        "peak RSS MiB",
-        "others' CPU %",
-    ]);
-    let latency = |ms: Option<f64>| ms.map_or_else(|| "not arrived".to_owned(), |ms| format!("{ms:.0}"));
-    for run in &report.copiers {
-        for step in &run.steps {
-            let outcome = match step.outcome {
-                StepOutcome::KeptUp => "kept up".to_owned(),
-                StepOutcome::FellBehind => "fell behind".to_owned(),
-                StepOutcome::SourceTooSlow => {
-                    format!("the source accepted only {:.0} records/s", step.produced_rate)
-                }
-            };
-            table.add_row([
-                run.copier.to_string(),
-                step.rate.to_string(),
-                outcome,
-                format!("{} / {}", latency(step.p50), latency(step.p99)),
-                format!("{:.1}", step.cpu_percent),
-                format!("{:.0}", mebibytes(step.peak_resident_bytes as f64)),
-                step.other_cpu_percent.map_or_else(String::new, |percent| format!("{percent:.0}")),
-            ]);
-        }
+fn text(report: &ProductionReport) -> String {
+    let mut parts: Vec<String> = report
+        .rates
+        .iter()
+        .map(|at| format!("At {} records/s:\n{}", at.rate, tables(&at.comparison)))
+        .collect();
+    let mut outcomes = Table::new();
+    outcomes.set_header(["round", "copier", "sustained records/s", "outcome"]);
+    for run in &report.runs {
+        let sustained = run.result.sustained_rate.map_or_else(|| "none".to_owned(), |rate| rate.to_string());
+        outcomes.add_row([run.round.to_string(), run.copier.to_string(), sustained, outcome(&run.result)]);
     }
-    table
+    parts.push(format!("Sustained rate:\n{outcomes}\n{}", tables(&report.comparison)));
+    parts.join("\n\n")
+}
+
+/// Why a run ended.
+fn outcome(run: &ProductionRun) -> String {
+    match run.steps.last() {
+        Some(step) if step.outcome == StepOutcome::FellBehind => {
+            format!("fell behind at {} records/s", step.rate)
+        }
+        Some(step) if step.outcome == StepOutcome::SourceTooSlow => {
+            format!("the source accepted only {:.0} of {} records/s", step.produced_rate, step.rate)
+        }
+        _ => "kept up with every rate".to_owned(),
+    }
 }

@@ -2,12 +2,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use comfy_table::Table;
-use strait_bench::{
-    CopierKind, CopierMedians, DataSet, ReplicateOptions, ReplicateReport, measure_replicate,
-};
+use strait_bench::{DataSet, ReplicateOptions, ReplicateReport, measure_replicate};
 
-use super::options::{Codec, Copier, SetupArguments};
+use super::comparison::tables;
+use super::options::{Codec, Copier, SetupArguments, WarmUpArguments};
 use super::{complete, mebibytes, print};
 use crate::{Failure, output};
 
@@ -55,21 +53,9 @@ pub(super) struct Arguments {
     /// How many times each replicator copies the records. Default: 5, or 2 with --quick.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
+    #[command(flatten)]
+    brokers: WarmUpArguments,
 }
-
-const COLUMNS: [&str; 11] = [
-    "copier",
-    "records/s",
-    "records/s, whole",
-    "CPU-s/GiB",
-    "peak RSS MiB",
-    "first record s",
-    "stored MiB",
-    "others' CPU %",
-    "rate, CPU against mm2-tuned",
-    "rate, CPU against floor",
-    "rate, CPU against baseline",
-];
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let setup = &arguments.setup;
@@ -86,13 +72,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             seed: arguments.seed,
             newest_timestamp: milliseconds_before_now(arguments.age.into()),
         },
-        rounds: setup.choose(arguments.rounds, 5, 2),
+        rounds: arguments.brokers.rounds(setup, arguments.rounds, 5),
         tls: arguments.tls,
         flow_settings: arguments.settings.join("\n"),
     };
     let report = complete(measure_replicate(&options))?;
     output::tell(&source_line(&report));
-    print(&report, setup.output, table)
+    print(&report, setup.output, |report| tables(&report.comparison))
 }
 
 pub(super) fn milliseconds_before_now(age: Duration) -> i64 {
@@ -111,35 +97,4 @@ fn source_line(report: &ReplicateReport) -> String {
         source.batches,
         mebibytes(source.bytes as f64)
     )
-}
-
-fn table(report: &ReplicateReport) -> Table {
-    let mut table = Table::new();
-    table.set_header(COLUMNS);
-    for medians in &report.medians {
-        table.add_row(row(report, medians));
-    }
-    table
-}
-
-fn row(report: &ReplicateReport, medians: &CopierMedians) -> Vec<String> {
-    vec![
-        medians.copier.to_string(),
-        format!("{:.0}", medians.records_per_second),
-        format!("{:.0}", medians.whole_records_per_second),
-        format!("{:.2}", medians.cpu_seconds_per_gib),
-        format!("{:.0}", mebibytes(medians.peak_resident_bytes)),
-        format!("{:.2}", medians.first_record_seconds),
-        format!("{:.1}", mebibytes(medians.target_bytes)),
-        medians.other_cpu_percent.map_or_else(String::new, |percent| format!("{percent:.0}")),
-        ratio(report, medians.copier, CopierKind::Mm2Tuned),
-        ratio(report, medians.copier, CopierKind::Floor),
-        ratio(report, medians.copier, CopierKind::Baseline),
-    ]
-}
-
-fn ratio(report: &ReplicateReport, copier: CopierKind, reference: CopierKind) -> String {
-    report.ratio(copier, reference).map_or_else(String::new, |ratio| {
-        format!("x{:.2}, x{:.3}", ratio.records_per_second.median, ratio.cpu_seconds_per_gib.median)
-    })
 }

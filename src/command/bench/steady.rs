@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use comfy_table::Table;
 use strait_bench::{
-    IdleOptions, IdleReport, Latency, LatencyOptions, LatencyReport, StartOptions, StartReport, measure_idle,
-    measure_latency, measure_start,
+    IdleOptions, IdleReport, LatencyOptions, StartOptions, StartReport, measure_idle, measure_latency,
+    measure_start,
 };
 
-use super::options::{Copier, SetupArguments};
+use super::comparison::tables;
+use super::options::{Copier, SetupArguments, WarmUpArguments};
 use super::{complete, mebibytes, print};
 use crate::Failure;
 
@@ -34,6 +35,11 @@ pub(super) struct LatencyArguments {
     /// Random seed for the generated records.
     #[arg(long, default_value_t = 1)]
     seed: u64,
+    /// How many times each replicator is measured. Default: 3, or 2 with --quick.
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    rounds: Option<u32>,
+    #[command(flatten)]
+    brokers: WarmUpArguments,
     /// Replicators to compare. `mm2` is MirrorMaker 2, and `floor` is a minimal reference replicator that only forwards batches.
     #[arg(long, value_enum, value_delimiter = ',', default_value = "strait,mm2")]
     copiers: Vec<Copier>,
@@ -49,34 +55,9 @@ pub(super) fn latency(arguments: &LatencyArguments) -> Result<(), Failure> {
         warm_up: setup.choose(arguments.warm_up, Duration::from_secs(15), Duration::from_secs(5)),
         record_size: arguments.record_size,
         seed: arguments.seed,
+        rounds: arguments.brokers.rounds(setup, arguments.rounds, 3),
     };
-    print(&complete(measure_latency(&options))?, setup.output, latency_table)
-}
-
-fn latency_table(report: &LatencyReport) -> Table {
-    let mut table = Table::new();
-    table.set_header([
-        "copier",
-        "source ms p50 / p99",
-        "target ms p50 / p99",
-        "added ms p50 / p99",
-        "behind ms p50 / p99",
-        "CPU %",
-        "peak RSS MiB",
-    ]);
-    let both = |latency: Latency| format!("{:.1} / {:.1}", latency.p50, latency.p99);
-    for run in &report.copiers {
-        table.add_row([
-            run.copier.to_string(),
-            both(run.source),
-            both(run.target),
-            format!("{:.1} / {:.1}", run.added_p50, run.added_p99),
-            both(run.behind),
-            format!("{:.1}", run.cpu_percent),
-            format!("{:.0}", mebibytes(run.peak_resident_bytes as f64)),
-        ]);
-    }
-    table
+    print(&complete(measure_latency(&options))?, setup.output, |report| tables(&report.comparison))
 }
 
 #[derive(clap::Args)]

@@ -1,15 +1,11 @@
 //! Keeps the machine's memory alike for each task.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-use super::runner::TOPIC;
 use crate::error::BenchError;
 
-const DELETED_LIMIT: Duration = Duration::from_secs(60);
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
 /// The kernel takes other memory for writes that are long and even than for odd ones, as those of batches are. A broker may
 /// do both.
 const CHUNKS: [usize; 2] = [100_001, 256 << 10];
@@ -34,61 +30,14 @@ pub(super) async fn write_back() -> Result<(), BenchError> {
     tokio::task::spawn_blocking(rustix::fs::sync).await.map_err(|_| BenchError::DriverEnded)
 }
 
-/// Waits until brokers that keep their data below `folder` have removed that of deleted topics, so that they neither
-/// do it while they are measured nor fill the memory with it.
-pub(super) async fn wait_until_removed(folder: &Path) -> Result<(), BenchError> {
-    let begun = Instant::now();
-    let what = format!("the broker to delete the files of {TOPIC}");
-    loop {
-        match data_of_topic(folder) {
-            Ok(None) => return Ok(()),
-            Ok(Some(seen)) if begun.elapsed() > DELETED_LIMIT => {
-                return Err(BenchError::Deadline { what, after: DELETED_LIMIT, seen });
-            }
-            // A folder that goes away while it is read.
-            Err(source) if source.kind() != io::ErrorKind::NotFound => {
-                return Err(BenchError::File { path: folder.to_owned(), source });
-            }
-            Ok(Some(_)) | Err(_) => tokio::time::sleep(LOOK_AGAIN).await,
-        }
-    }
-}
-
-/// A folder of one of its partitions; those of deleted ones have names that begin alike.
-fn data_of_topic(folder: &Path) -> io::Result<Option<String>> {
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        if !entry.file_type()?.is_dir() {
-            continue;
-        }
-        if entry.file_name().to_string_lossy().starts_with(&format!("{TOPIC}-")) {
-            return Ok(Some(entry.path().display().to_string()));
-        }
-        if let Some(found) = data_of_topic(&entry.path())? {
-            return Ok(Some(found));
-        }
-    }
-    Ok(None)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn data_is_found_until_it_is_gone() {
-        let folder = tempfile::tempdir().unwrap();
-        let partition = folder.path().join("broker/data").join(format!("{TOPIC}-0.0123-delete"));
-        fs::create_dir_all(&partition).unwrap();
-        assert_eq!(data_of_topic(folder.path()).unwrap(), Some(partition.display().to_string()));
-        fs::remove_dir(&partition).unwrap();
-        assert_eq!(data_of_topic(folder.path()).unwrap(), None);
-    }
-
-    #[test]
     fn warming_leaves_no_file() {
         let folder = tempfile::tempdir().unwrap();
         warm(folder.path(), 3).unwrap();
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 }

@@ -29,6 +29,7 @@ use strait_wire::batch::Compression;
 
 use crate::error::BenchError;
 use crate::peers::Peers;
+use crate::rounds::order;
 use crate::session::Setup;
 use crate::statistics::median;
 
@@ -69,22 +70,11 @@ pub struct BrokerOptions {
     pub newest_timestamp: i64,
 }
 
-impl BrokerOptions {
-    /// A, B, then B, A: what drifts hits both alike.
-    fn order(&self, round: u32) -> Vec<BrokerKind> {
-        let mut order = self.brokers.clone();
-        if round % 2 == 1 {
-            order.reverse();
-        }
-        order
-    }
-}
-
 pub async fn measure(options: &BrokerOptions) -> Result<BrokerReport, BenchError> {
     let peers = Peers::new(&options.setup.site.script)?;
     let mut starts = Vec::new();
-    for round in 0..options.starts {
-        for kind in options.order(round) {
+    for round in 1..=options.starts {
+        for kind in order(&options.brokers, round) {
             let start = start::measure(options, &peers, kind).await?;
             tracing::info!(
                 broker = kind.name(),

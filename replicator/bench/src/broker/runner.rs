@@ -18,6 +18,8 @@ use crate::dataset::DataSet;
 use crate::error::BenchError;
 use crate::peers::Peers;
 use crate::process;
+use crate::removal::wait_until_removed;
+use crate::rounds::order;
 use crate::statistics::percentile;
 use crate::topic::Topic;
 
@@ -69,7 +71,7 @@ impl<'a> Runner<'a> {
             }
         }
         for round in 0..self.options.rounds {
-            for kind in self.options.order(round) {
+            for kind in order(&self.options.brokers, round + 1) {
                 for broker in brokers.iter().filter(|broker| broker.kind == kind) {
                     let task = Task { driver, work: Work::Produce, record_size, compression };
                     for (work, figures) in self.round(broker, task, requests.as_ref(), 1).await? {
@@ -202,7 +204,7 @@ impl<'a> Runner<'a> {
     async fn delete(&self, broker: &RunningBroker<'_>) -> Result<(), BenchError> {
         let cluster = connect(&broker.address, self.options.setup.limit).await?;
         delete_containing(&cluster, TOPIC).await?;
-        memory::wait_until_removed(self.peers.folder()).await
+        wait_until_removed(self.peers.folder(), &[TOPIC.to_owned()]).await
     }
 }
 

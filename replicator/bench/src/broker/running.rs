@@ -63,7 +63,7 @@ impl<'a> RunningBroker<'a> {
     ) -> Result<Self, BenchError> {
         match kind {
             BrokerKind::Kafka => {
-                let (peer, address) = peers.start_broker("bench-broker")?;
+                let (peer, address) = peers.start_broker("bench-broker", &[])?;
                 Ok(Self { kind, address, pid: peer.pid, _process: Process::Kafka(peer) })
             }
             BrokerKind::Strait => start_own(kind, peers, &options.setup.program),

@@ -9,14 +9,14 @@ use crate::clusters::Clusters;
 use crate::error::BenchError;
 use crate::peers::{Peer, Peers};
 
-/// For one broker each; there is no authorizer whose rules could be copied.
-const ONE_BROKER: &str = "replication.factor=1
-checkpoints.topic.replication.factor=1
-heartbeats.topic.replication.factor=1
-offset-syncs.topic.replication.factor=1
-config.storage.replication.factor=1
-offset.storage.replication.factor=1
-status.storage.replication.factor=1
+/// Every topic gets its cluster's default replication factor, as with Strait. There is no authorizer whose ACLs could be copied.
+const COMMON: &str = "replication.factor=-1
+checkpoints.topic.replication.factor=-1
+heartbeats.topic.replication.factor=-1
+offset-syncs.topic.replication.factor=-1
+config.storage.replication.factor=-1
+offset.storage.replication.factor=-1
+status.storage.replication.factor=-1
 sync.topic.acls.enabled=false
 ";
 
@@ -42,7 +42,7 @@ fn properties(job: &Job<'_>, source: &str, target: &str, ca_file: Option<&Path>)
     let (from, to) = (&job.alias, format!("{}-target", job.alias));
     let mut text = format!(
         "clusters={from},{to}\n{from}.bootstrap.servers={source}\n{to}.bootstrap.servers={target}\n\
-         {from}->{to}.enabled=true\n{from}->{to}.topics={}\n{ONE_BROKER}",
+         {from}->{to}.enabled=true\n{from}->{to}.topics={}\n{COMMON}",
         job.topic_names().join(",")
     );
     if let Some(file) = ca_file.map(Path::display) {

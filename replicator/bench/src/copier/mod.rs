@@ -83,6 +83,10 @@ impl Job<'_> {
         numbered(self.topic, self.topics)
     }
 
+    pub(crate) fn remote_topic_names(&self) -> Vec<String> {
+        numbered(&self.remote_topic(), self.topics)
+    }
+
     /// The topic's name at the target.
     pub(crate) fn remote_topic(&self) -> String {
         format!("{}.{}", self.alias, self.topic)

@@ -9,6 +9,7 @@ use crate::clusters::FarSide;
 use crate::copier::{CopierKind, Job};
 use crate::error::BenchError;
 use crate::latency::{self, LatencyOptions, LatencyRun};
+use crate::rounds::{Measured, Turn};
 
 /// Each gets one record a second.
 const PARTITIONS: u16 = 99;
@@ -17,9 +18,8 @@ const WARM_UP: Duration = Duration::from_millis(500);
 /// Between two looks at the backlog.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// Only records count that are produced while the backlog is copied.
-pub(super) async fn measure(bench: &Bench<'_>) -> Result<LatencyRun, BenchError> {
-    let (session, backlog) = (bench.session, bench.job("beside", CopierKind::Strait, FarSide::Source));
+pub(super) async fn measure(bench: &Bench<'_>) -> Result<Vec<Measured<LatencyRun>>, BenchError> {
+    let session = bench.session;
     let options = LatencyOptions {
         setup: session.setup.clone(),
         partitions: PARTITIONS.into(),
@@ -28,11 +28,23 @@ pub(super) async fn measure(bench: &Bench<'_>) -> Result<LatencyRun, BenchError>
         warm_up: WARM_UP,
         record_size: 245,
         seed: bench.options.data.seed,
+        rounds: bench.options.rounds.without_warm_up(),
     };
-    // The brokers' work on small records is compiled meanwhile.
+    // The earlier rounds had only large batches, so the brokers are not yet warm for small ones.
     let warm = LatencyOptions { rate: 1_000, duration: options.duration / 2, ..options.clone() };
     latency::measure_copier(session, "warm", CopierKind::Floor, &warm).await?;
     session.clusters.set_round_trip(bench.options.round_trip);
+    options.rounds.run(&[CopierKind::Strait], async |turn| take_turn(bench, turn, &options).await).await
+}
+
+/// Only records count that are produced while the backlog is copied.
+async fn take_turn(
+    bench: &Bench<'_>,
+    turn: Turn,
+    options: &LatencyOptions,
+) -> Result<LatencyRun, BenchError> {
+    let session = bench.session;
+    let backlog = bench.job(&format!("beside-{}", turn.name()), turn.copier, FarSide::Source);
     let watcher = session.prepare(&backlog).await?;
     let caught_up = async {
         while watcher.records().await < bench.stored.records {
@@ -40,8 +52,10 @@ pub(super) async fn measure(bench: &Bench<'_>) -> Result<LatencyRun, BenchError>
         }
     };
     let end = async { timeout(options.duration, caught_up).await.unwrap_or_default() };
-    let topic = format!("{}-small", backlog.topic);
+    let topic = format!("small-{}", backlog.alias);
     let job =
         Job { topic: &topic, partitions: options.partitions, second_topic: Some(backlog.topic), ..backlog };
-    latency::measure_job(session, &job, &options, Box::pin(end)).await
+    let run = latency::measure_job(session, &job, options, Box::pin(end)).await;
+    session.clusters.clean(&job.alias).await?;
+    run
 }

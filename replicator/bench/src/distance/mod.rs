@@ -2,10 +2,11 @@
 
 // Records of small partitions while another one catches up.
 mod beside;
+// The figures, and their ranges over the rounds.
+mod report;
 
 use std::time::Duration;
 
-use serde::Serialize;
 use tokio::time::Instant;
 use tracing::info;
 
@@ -14,11 +15,13 @@ use crate::copier::{CopierKind, Job};
 use crate::curve::Curve;
 use crate::dataset::{DataSet, Stored};
 use crate::error::BenchError;
-use crate::latency::LatencyRun;
+use crate::latency;
 use crate::peers::Peers;
+use crate::rounds::{Rounds, Turn};
 use crate::session::{Session, Setup};
-use crate::statistics::median;
 use crate::topic::Topic;
+use report::DistanceRun;
+pub use report::{DistanceCase, DistanceComparison, DistanceFigures, DistanceReport};
 
 /// What to measure.
 #[derive(Clone, Debug)]
@@ -33,39 +36,9 @@ pub struct DistanceOptions {
     pub window: usize,
     /// A copy is ended this long after its first record.
     pub duration: Duration,
-    /// Of Strait. The other copiers wait for the line and hardly vary: they run once.
-    pub rounds: u32,
+    pub rounds: Rounds,
     /// Lines of TOML for Strait's flow.
     pub flow_settings: String,
-}
-
-#[derive(Clone, Debug, Default, Serialize)]
-pub struct DistanceReport {
-    pub cases: Vec<DistanceCase>,
-    /// Of 99 partitions with a record a second each, while one catches up from a far source.
-    pub latency: Option<LatencyRun>,
-}
-
-/// One copier with one side behind the line.
-#[derive(Clone, Debug, Serialize)]
-pub struct DistanceCase {
-    pub far: FarSide,
-    pub partitions: i32,
-    pub copier: CopierKind,
-    pub delayed: DistanceFigures,
-    /// Of Strait, through the same line without a delay.
-    pub undelayed: Option<DistanceFigures>,
-}
-
-/// Medians of the rounds; for memory the highest.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub struct DistanceFigures {
-    /// Of the source's batches.
-    pub bytes_per_second: f64,
-    pub cpu_seconds_per_gib: f64,
-    pub peak_resident_bytes: u64,
-    /// Bytes on the line for each byte of the source, if all were copied.
-    pub line_ratio: Option<f64>,
 }
 
 /// A backlog at the source.
@@ -80,23 +53,22 @@ pub async fn measure(options: &DistanceOptions) -> Result<DistanceReport, BenchE
     let peers = Peers::new(&options.setup.site.script)?;
     let clusters = Clusters::with_lines(&peers, options.window).await?;
     let session = Session { setup: &options.setup, peers: &peers, clusters };
-    let mut report = DistanceReport::default();
+    let (mut report, mut rounds) = (DistanceReport::default(), options.rounds);
     for partitions in options.partitions.iter().copied() {
         let name = format!("backlog-{partitions}-{}", std::process::id());
         let topic = Topic::create(&session.clusters.source.cluster, &name, partitions).await?;
         let stored = DataSet { partitions, ..options.data.clone() }.fill_repeating(&topic).await?;
         let bench = Bench { options, session: &session, topic, stored };
-        if report.cases.is_empty() {
-            // The brokers' first work is compiled meanwhile.
-            bench.copy("warm", CopierKind::Strait, FarSide::Source, Duration::ZERO).await?;
-        }
-        for far in &options.far {
-            for copier in &options.setup.copiers {
-                report.cases.push(bench.case(*copier, *far).await?);
-            }
+        for far in options.far.iter().copied() {
+            let runs =
+                rounds.run(&options.setup.copiers, async |turn| bench.take_turn(turn, far).await).await?;
+            report.add(far, partitions, &runs, rounds.count);
+            rounds = rounds.without_warm_up();
         }
         if partitions == 1 && options.far.contains(&FarSide::Source) {
-            report.latency = Some(beside::measure(&bench).await?);
+            let runs = beside::measure(&bench).await?;
+            report.latency = latency::medians_of(CopierKind::Strait, &runs);
+            report.latency_comparison = Some(latency::compare(&runs, rounds.count));
         }
         session.clusters.clean(&name).await?;
     }
@@ -104,24 +76,21 @@ pub async fn measure(options: &DistanceOptions) -> Result<DistanceReport, BenchE
 }
 
 impl Bench<'_> {
-    async fn case(&self, copier: CopierKind, far: FarSide) -> Result<DistanceCase, BenchError> {
-        let (mut delayed, mut undelayed) = (Vec::new(), Vec::new());
-        let is_ours = copier == CopierKind::Strait;
-        for round in 0..if is_ours { self.options.rounds } else { 1 } {
-            if is_ours {
-                undelayed.push(self.copy(&format!("near{round}"), copier, far, Duration::ZERO).await?);
-            }
-            delayed.push(self.copy(&format!("far{round}"), copier, far, self.options.round_trip).await?);
+    /// Strait also copies without a delay: first in odd rounds, and second in even ones.
+    async fn take_turn(&self, turn: Turn, far: FarSide) -> Result<DistanceRun, BenchError> {
+        let copy = async |prefix: &str, round_trip: Duration| {
+            self.copy(&format!("{prefix}-{}", turn.name()), turn.copier, far, round_trip).await
+        };
+        let (is_strait, is_even) = (turn.copier == CopierKind::Strait, turn.round.is_multiple_of(2));
+        let mut undelayed = None;
+        if is_strait && !is_even {
+            undelayed = Some(copy("near", Duration::ZERO).await?);
         }
-        let delayed = summary(&delayed)
-            .ok_or(BenchError::NothingMeasured { reason: "no round of the benchmark was run" })?;
-        Ok(DistanceCase {
-            far,
-            partitions: self.topic.partitions,
-            copier,
-            delayed,
-            undelayed: summary(&undelayed),
-        })
+        let delayed = copy("far", self.options.round_trip).await?;
+        if is_strait && is_even {
+            undelayed = Some(copy("near", Duration::ZERO).await?);
+        }
+        Ok(DistanceRun { delayed, undelayed })
     }
 
     fn job(&self, name: &str, copier: CopierKind, far: FarSide) -> Job<'_> {
@@ -165,13 +134,4 @@ impl Bench<'_> {
         );
         Ok(figures)
     }
-}
-
-fn summary(rounds: &[DistanceFigures]) -> Option<DistanceFigures> {
-    Some(DistanceFigures {
-        bytes_per_second: median(rounds.iter().map(|round| round.bytes_per_second))?,
-        cpu_seconds_per_gib: median(rounds.iter().map(|round| round.cpu_seconds_per_gib))?,
-        peak_resident_bytes: rounds.iter().map(|round| round.peak_resident_bytes).max()?,
-        line_ratio: median(rounds.iter().filter_map(|round| round.line_ratio)),
-    })
 }

@@ -2,25 +2,27 @@
 
 // Commits at the source, and waiting for them at the target.
 mod moving;
+// The figures, and their ranges over the rounds.
+mod report;
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use serde::Serialize;
 use tokio::time::{Instant, sleep};
 use tracing::info;
 
-use crate::copier::{CopierKind, Job};
+use crate::copier::{Job, Running};
 use crate::dataset::single;
 use crate::error::BenchError;
 use crate::peers::Peers;
+use crate::rounds::{Rounds, Turn};
 use crate::session::{Session, Setup};
-use crate::statistics::median;
 use crate::topic::Topic;
 use moving::Moving;
+pub use report::{GroupsMedians, GroupsReport, GroupsRound};
 
-/// Rounds before, which are not measured: a broker's first answers are slow.
-const WARM_UP_ROUNDS: u32 = 3;
+/// How often the groups move in a turn. Only the last move is measured; the others warm up the copier.
+const MOVES: u32 = 3;
 /// New records of each partition before groups move: MirrorMaker 2 tells again where an offset lies after each 100.
 const STEP: i64 = 200;
 /// What was copied is known to be copied after this time: MirrorMaker 2 reads back what it writes of it.
@@ -34,114 +36,85 @@ pub struct GroupsOptions {
     pub setup: Setup,
     pub groups: u32,
     pub partitions: i32,
-    /// How often all groups move; before, they do so once unmeasured.
-    pub rounds: u32,
+    pub rounds: Rounds,
     /// Afterwards nothing moves for so long.
     pub idle: Duration,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub struct GroupsReport {
-    pub groups: u32,
-    pub partitions: i32,
-    pub copiers: Vec<GroupsMedians>,
-    pub rounds: Vec<GroupsRound>,
-}
-
-/// The medians of a copier's rounds.
-#[derive(Clone, Debug, Serialize)]
-pub struct GroupsMedians {
-    pub copier: CopierKind,
-    pub seconds: f64,
-    pub cpu_seconds: f64,
-    /// Of one core, while nothing moves.
-    pub idle_cpu_percent: f64,
-    pub peak_resident_bytes: u64,
-}
-
-/// All groups moved once.
-#[derive(Clone, Debug, Serialize)]
-pub struct GroupsRound {
-    pub copier: CopierKind,
-    /// From the last commit at the source until all groups have moved at the target.
-    pub seconds: f64,
-    /// Of the copier, from the first commit at the source on.
-    pub cpu_seconds: f64,
 }
 
 pub async fn measure(options: &GroupsOptions) -> Result<GroupsReport, BenchError> {
     let peers = Peers::new(&options.setup.site.script)?;
     let session = Session::open(&options.setup, &peers).await?;
-    let (mut copiers, mut rounds) = (Vec::new(), Vec::new());
-    info!("warming up the brokers before the measurement");
-    let warm_up = GroupsOptions { rounds: WARM_UP_ROUNDS, idle: Duration::ZERO, ..options.clone() };
-    copier(&session, CopierKind::Strait, "warm-up", &warm_up).await?;
-    for kind in options.setup.copiers.clone() {
-        let (medians, of_copier) = copier(&session, kind, "groups", options).await?;
-        copiers.push(medians);
-        rounds.extend(of_copier);
-    }
-    Ok(GroupsReport { groups: options.groups, partitions: options.partitions, copiers, rounds })
+    let rounds = options
+        .rounds
+        .run(&options.setup.copiers, async |turn| take_turn(&session, turn, options).await)
+        .await?;
+    Ok(GroupsReport::new(options, rounds))
 }
 
-async fn copier(
+/// Measures a new process of the copier with its own topic and groups, and deletes them afterwards.
+async fn take_turn(
     session: &Session<'_>,
-    kind: CopierKind,
-    name: &str,
+    turn: Turn,
     options: &GroupsOptions,
-) -> Result<(GroupsMedians, Vec<GroupsRound>), BenchError> {
-    let topic = format!("bench-{name}-{kind}-{}", std::process::id());
+) -> Result<GroupsRound, BenchError> {
+    let topic = format!("bench-groups-{}-{}-{}", turn.name(), turn.copier, std::process::id());
     let pattern = format!("{topic}-.*");
-    let job = Job { groups: Some(&pattern), ..session.job(name, kind, &topic, options.partitions) };
-    let measured = measure_copier(session, &job, options).await;
+    let job =
+        Job { groups: Some(&pattern), ..session.job(&turn.name(), turn.copier, &topic, options.partitions) };
+    let moving = Moving { session, job: &job, groups: options.groups };
+    let measured = measure_copier(&moving, turn, options).await;
+    let deleted = moving.delete().await;
     session.clusters.clean(&job.alias).await?;
     session.clusters.clean(&topic).await?;
-    measured
+    measured.and_then(|round| deleted.map(|()| round))
 }
 
 async fn measure_copier(
-    session: &Session<'_>,
-    job: &Job<'_>,
+    moving: &Moving<'_>,
+    turn: Turn,
     options: &GroupsOptions,
-) -> Result<(GroupsMedians, Vec<GroupsRound>), BenchError> {
-    let source = &session.clusters.source.cluster;
-    let topic = Topic::create(source, job.topic, job.partitions).await?;
+) -> Result<GroupsRound, BenchError> {
+    let (session, job) = (moving.session, moving.job);
+    let topic = Topic::create(&session.clusters.source.cluster, job.topic, job.partitions).await?;
     produce_step(&topic).await?;
     let watcher = session.prepare(job).await?;
-    let moving = Moving { session, job, groups: options.groups };
     moving.commit(STEP).await?;
-    let total = |round: u32| (i64::from(round) + 1) * STEP;
     let all = |offset: i64| offset.unsigned_abs() * job.partitions.unsigned_abs() as u64;
     let (mut running, _) = session.start_and_copy(job, &watcher, all(STEP)).await?;
     moving.until_moved(0, &mut running).await?;
-    let mut rounds = Vec::new();
-    for round in 1..=options.rounds {
-        let end = total(round);
+    let mut move_groups = async |number: u32| {
+        let end = (i64::from(number) + 1) * STEP;
         produce_step(&topic).await?;
         watcher.until(all(end), &mut running, Instant::now(), options.setup.limit).await?;
-        // Rounds begin all over the time between two looks of a copier.
-        sleep(SETTLE + LOOKS * round / options.rounds).await;
+        // The rounds spread their commits over the time between two syncs of a copier.
+        sleep(SETTLE + LOOKS * (turn.round % options.rounds.count) / options.rounds.count).await;
         let cpu = running.cpu_seconds()?;
         moving.commit(end).await?;
         let begun = Instant::now();
-        let moved_at = moving.until_moved(total(round - 1), &mut running).await?;
-        let (seconds, cpu_seconds) = ((moved_at - begun).as_secs_f64(), running.cpu_seconds()? - cpu);
-        info!(copier = %job.kind, seconds, cpu_seconds, "the new offsets of all consumer groups have reached the target");
-        rounds.push(GroupsRound { copier: job.kind, seconds, cpu_seconds });
-    }
-    let (begun, cpu) = (Instant::now(), running.cpu_seconds()?);
-    sleep(options.idle).await;
-    running.check()?;
-    let idle_cpu_percent = (running.cpu_seconds()? - cpu) * 100.0 / begun.elapsed().as_secs_f64();
-    let of = |figure: fn(&GroupsRound) -> f64| median(rounds.iter().map(figure)).unwrap_or_default();
-    let medians = GroupsMedians {
-        copier: job.kind,
-        seconds: of(|round| round.seconds),
-        cpu_seconds: of(|round| round.cpu_seconds),
-        idle_cpu_percent,
-        peak_resident_bytes: running.peak_resident_bytes()?,
+        let moved_at = moving.until_moved(end - STEP, &mut running).await?;
+        Ok::<_, BenchError>(((moved_at - begun).as_secs_f64(), running.cpu_seconds()? - cpu))
     };
-    Ok((medians, rounds))
+    for number in 1..MOVES {
+        move_groups(number).await?;
+    }
+    let (seconds, cpu_seconds) = move_groups(MOVES).await?;
+    info!(copier = %job.kind, seconds, cpu_seconds, "the new offsets of all consumer groups have reached the target");
+    let idle = if turn.is_warm_up { Duration::ZERO } else { options.idle };
+    Ok(GroupsRound {
+        copier: job.kind,
+        seconds,
+        cpu_seconds,
+        idle_cpu_percent: idle_cpu_percent(&mut running, idle).await?,
+        peak_resident_bytes: running.peak_resident_bytes()?,
+    })
+}
+
+async fn idle_cpu_percent(running: &mut Running<'_>, idle: Duration) -> Result<Option<f64>, BenchError> {
+    let (begun, cpu) = (Instant::now(), running.cpu_seconds()?);
+    sleep(idle).await;
+    running.check()?;
+    let percent = (running.cpu_seconds()? - cpu) * 100.0 / begun.elapsed().as_secs_f64();
+    Ok((!idle.is_zero()).then_some(percent))
 }
 
 /// More records in each partition, one request for one of each.

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use strait_client::{BrokerError, ClientError, CommittedOffset, CommittedOffsets};
 use strait_wire::codec::Request;
+use strait_wire::error_code::ErrorCode;
+use strait_wire::message::delete_groups::DeleteGroupsRequest;
 use strait_wire::message::offset_commit::OffsetCommitRequest;
 use strait_wire::message::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponseGroup,
@@ -43,6 +45,19 @@ impl Moving<'_> {
             let results = answer.map_err(|error| self.refused::<OffsetCommitRequest>(error))?;
             for (_, result) in results {
                 result.map_err(|error| self.refused::<OffsetCommitRequest>(error))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes the groups on both sides, so that the next copier does not have to list them.
+    pub(super) async fn delete(&self) -> Result<(), BenchError> {
+        for side in [&self.session.clusters.source, &self.session.clusters.target] {
+            for (_, result) in side.cluster.delete_groups(&self.names()).await? {
+                if let Some(error) = result.err().filter(|error| error.code != ErrorCode::GROUP_ID_NOT_FOUND)
+                {
+                    return Err(self.refused::<DeleteGroupsRequest>(error));
+                }
             }
         }
         Ok(())

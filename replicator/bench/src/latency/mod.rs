@@ -4,21 +4,25 @@
 mod load;
 // When a record was first read.
 mod probe;
+// The figures, and their ranges over the rounds.
+mod report;
 
 use std::time::Duration;
 
-use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 
 use crate::copier::{CopierKind, Job};
 use crate::error::BenchError;
 use crate::peers::Peers;
+use crate::rounds::{Rounds, Turn, copiers_of};
 use crate::session::{Session, Setup};
 use crate::statistics::percentile;
 use crate::topic::Topic;
 use load::{End, Load, Window};
 use probe::Probe;
+pub use report::{Latency, LatencyReport, LatencyRun};
+pub(crate) use report::{compare, medians_of};
 
 /// For the last records to arrive.
 const TAIL: Duration = Duration::from_secs(10);
@@ -35,55 +39,26 @@ pub struct LatencyOptions {
     pub warm_up: Duration,
     pub record_size: usize,
     pub seed: u64,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub struct LatencyReport {
-    pub partitions: i32,
-    pub rate: u32,
-    pub seconds: f64,
-    pub copiers: Vec<LatencyRun>,
-}
-
-/// Latencies from the send, in milliseconds.
-#[derive(Clone, Copy, Debug, Serialize)]
-pub struct Latency {
-    pub p50: f64,
-    pub p99: f64,
-    pub highest: f64,
-}
-
-/// One copier's figures.
-#[derive(Clone, Debug, Serialize)]
-pub struct LatencyRun {
-    pub copier: CopierKind,
-    pub records: usize,
-    pub source: Latency,
-    pub target: Latency,
-    /// Percentiles at the target less those at the source.
-    pub added_p50: f64,
-    pub added_p99: f64,
-    /// Of each record: when it was read at the target less when it was read at the source.
-    pub behind: Latency,
-    /// Of one core.
-    pub cpu_percent: f64,
-    pub peak_resident_bytes: u64,
+    pub rounds: Rounds,
 }
 
 pub async fn measure(options: &LatencyOptions) -> Result<LatencyReport, BenchError> {
     let peers = Peers::new(&options.setup.site.script)?;
     let session = Session::open(&options.setup, &peers).await?;
-    // The brokers' first work is compiled meanwhile.
-    let warm = LatencyOptions { duration: options.warm_up, ..options.clone() };
-    measure_copier(&session, "warm", CopierKind::Floor, &warm).await?;
-    let mut copiers = Vec::new();
-    for kind in options.setup.copiers.clone() {
-        let run = measure_copier(&session, "latency", kind, options).await?;
-        info!(copier = %kind, added_p50 = run.added_p50, added_p99 = run.added_p99, "measured the latency that replication adds");
-        copiers.push(run);
-    }
-    let seconds = options.duration.as_secs_f64();
-    Ok(LatencyReport { partitions: options.partitions, rate: options.rate, seconds, copiers })
+    let take_turn = async |turn: Turn| {
+        let run = measure_copier(&session, &turn.name(), turn.copier, options).await?;
+        info!(copier = %turn.copier, added_p50 = run.added_p50, added_p99 = run.added_p99, "measured the latency that replication adds");
+        Ok::<_, BenchError>(run)
+    };
+    let runs = options.rounds.run(&options.setup.copiers, take_turn).await?;
+    Ok(LatencyReport {
+        partitions: options.partitions,
+        rate: options.rate,
+        seconds: options.duration.as_secs_f64(),
+        copiers: copiers_of(&runs).into_iter().filter_map(|copier| medians_of(copier, &runs)).collect(),
+        comparison: compare(&runs, options.rounds.count),
+        runs,
+    })
 }
 
 pub(crate) async fn measure_copier(

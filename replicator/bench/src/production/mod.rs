@@ -4,27 +4,31 @@
 mod load;
 // What arrives on the target, and when.
 mod reader;
+// The figures, and their ranges over the rounds.
+mod report;
 // Topics, and the skew of their load.
 mod traffic;
 
 use std::time::Duration;
 
 use bytes::Bytes;
-use serde::Serialize;
 use tokio::time::{Instant, sleep_until, timeout};
 use tracing::{info, warn};
 
 use crate::clusters::{Clusters, Network};
-use crate::copier::{CopierKind, Job, Running};
+use crate::copier::{Job, Running};
 use crate::dataset::single;
 use crate::error::BenchError;
 use crate::peers::Peers;
 use crate::process::Others;
+use crate::replicas::Replicas;
+use crate::rounds::{Rounds, Turn};
 use crate::session::{Session, Setup};
 use crate::statistics::percentile;
 use crate::topic::Topic;
 use load::{Load, Schedule};
 use reader::Reader;
+pub use report::{ProductionReport, ProductionRun, RateComparison, Step, StepOutcome};
 pub use traffic::Traffic;
 
 /// A copier keeps up while 99 % of the records reach the target within this time.
@@ -45,48 +49,7 @@ pub struct ProductionOptions {
     /// Load before the first measured time. A fifth of it comes before each later one.
     pub warm_up: Duration,
     pub mirror_maker_tasks: u32,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub struct ProductionReport {
-    pub traffic: Traffic,
-    pub seconds: f64,
-    pub copiers: Vec<ProductionRun>,
-}
-
-/// One copier's figures.
-#[derive(Clone, Debug, Serialize)]
-pub struct ProductionRun {
-    pub copier: CopierKind,
-    /// The highest rate at which it kept up, if any.
-    pub sustained_rate: Option<u32>,
-    pub steps: Vec<Step>,
-}
-
-/// What a copier did at one rate.
-#[derive(Clone, Debug, Serialize)]
-pub struct Step {
-    pub rate: u32,
-    /// What the source took of it.
-    pub produced_rate: f64,
-    pub outcome: StepOutcome,
-    /// Milliseconds from the producer to a consumer on the target; none if too few records arrived.
-    pub p50: Option<f64>,
-    pub p99: Option<f64>,
-    /// Of one core.
-    pub cpu_percent: f64,
-    pub peak_resident_bytes: u64,
-    /// Of the whole machine, by processes that have no part in this; known where the brokers are ours.
-    pub other_cpu_percent: Option<f64>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum StepOutcome {
-    KeptUp,
-    FellBehind,
-    /// The source did not take the rate, so the step says nothing about the copier.
-    SourceTooSlow,
+    pub rounds: Rounds,
 }
 
 /// A running copier with the producers and consumers around it.
@@ -105,32 +68,35 @@ pub async fn measure(options: &ProductionOptions) -> Result<ProductionReport, Be
     let peers = Peers::new(&options.setup.site.script)?;
     let clusters = Clusters::behind(&peers, &options.setup.site, options.network).await?;
     let session = Session { setup: &options.setup, peers: &peers, clusters };
-    let mut copiers = Vec::new();
-    for (number, kind) in options.setup.copiers.iter().enumerate() {
-        let topic = format!("bench-live{number}-{}", std::process::id());
-        let job = Job {
-            topics: Some(options.traffic.topics),
-            live_tasks: Some(options.mirror_maker_tasks),
-            ..session.job(&format!("live{number}"), *kind, &topic, options.traffic.partitions)
-        };
-        let steps = measure_job(&session, &job, options).await;
-        // Deleting thousands of partitions would keep the brokers busy while the next copier is measured.
-        if options.setup.site.running.is_some() {
-            for name in [&job.alias, &topic] {
-                if let Err(error) = session.clusters.clean(name).await {
-                    warn!(%error, "failed to delete the benchmark's topics, so topics with {name} in their names may be left on the clusters");
-                }
+    let runs = options
+        .rounds
+        .run(&options.setup.copiers, async |turn| take_turn(&session, turn, options).await)
+        .await?;
+    Ok(ProductionReport::new(options, runs))
+}
+
+/// Measures a copier on new topics, and deletes them so that every turn finds the brokers with the same partitions.
+async fn take_turn(
+    session: &Session<'_>,
+    turn: Turn,
+    options: &ProductionOptions,
+) -> Result<ProductionRun, BenchError> {
+    let topic = format!("bench-live-{}-{}-{}", turn.name(), turn.copier, std::process::id());
+    let job = Job {
+        topics: Some(options.traffic.topics),
+        live_tasks: Some(options.mirror_maker_tasks),
+        ..session.job(&turn.name(), turn.copier, &topic, options.traffic.partitions)
+    };
+    let steps = measure_job(session, &job, options).await;
+    for name in [&job.alias, &topic] {
+        match session.clusters.clean(name).await {
+            Err(error) if steps.is_err() || options.setup.site.running.is_some() => {
+                warn!(%error, "failed to delete the benchmark's topics, so topics with {name} in their names may be left on the clusters");
             }
+            cleaned => cleaned?,
         }
-        let steps = steps?;
-        let kept_up = steps.iter().filter(|step| step.outcome == StepOutcome::KeptUp);
-        copiers.push(ProductionRun {
-            copier: *kind,
-            sustained_rate: kept_up.map(|step| step.rate).max(),
-            steps,
-        });
     }
-    Ok(ProductionReport { traffic: options.traffic, seconds: options.duration.as_secs_f64(), copiers })
+    Ok(ProductionRun::new(turn.copier, steps?))
 }
 
 async fn measure_job(
@@ -139,6 +105,13 @@ async fn measure_job(
     options: &ProductionOptions,
 ) -> Result<Vec<Step>, BenchError> {
     let mut copy = Copy::start(session, job, &options.traffic).await?;
+    let check_replicas = async || match options.network.target_replicas {
+        Some(count) => {
+            Replicas(count).check(&session.clusters.target.cluster, &job.remote_topic_names()).await
+        }
+        None => Ok(()),
+    };
+    check_replicas().await?;
     let mut steps: Vec<Step> = Vec::new();
     for rate in &options.rates {
         let warm_up = if steps.is_empty() { options.warm_up } else { options.warm_up / 5 };
@@ -151,6 +124,8 @@ async fn measure_job(
         }
         copy.count().await?;
     }
+    // A copier may change the configuration of its remote topics while it runs.
+    check_replicas().await?;
     Ok(steps)
 }
 
@@ -158,12 +133,16 @@ impl<'a> Copy<'a> {
     /// Makes the topics on both sides, and waits until the copier has copied one record of each partition.
     async fn start(session: &'a Session<'a>, job: &Job<'_>, traffic: &Traffic) -> Result<Self, BenchError> {
         let (source, target) = (&session.clusters.source.cluster, &session.clusters.target.cluster);
-        let names = job.topic_names();
-        let remote_names: Vec<String> = names.iter().map(|name| format!("{}.{name}", job.alias)).collect();
+        let (names, remote_names) = (job.topic_names(), job.remote_topic_names());
         info!(copier = %job.kind, topics = names.len(), "creating the benchmark's topics");
         let create =
             |cluster, names| Topic::create_all(cluster, names, job.partitions, traffic.compacted_topics);
-        let (topics, remote) = tokio::try_join!(create(source, &names), create(target, &remote_names))?;
+        tokio::try_join!(create(source, &names), create(target, &remote_names))?;
+        let topics = Topic::open_all(source, &names, job.partitions).await?;
+        let open_remote = || Topic::open_by_leader(target, &remote_names, job.partitions);
+        let sampled = traffic.sample();
+        let sample = Reader::new(open_remote().await?, |partition| sampled.contains(partition));
+        let all = Reader::new(open_remote().await?, |_| true);
         let first = single(Some(&Bytes::from_static(b"first")), &Bytes::new())?;
         let batches = (0..topics.partitions).map(|partition| (partition, first.clone()));
         topics.produced(topics.produce(batches.collect())?.await?)?;
@@ -175,11 +154,8 @@ impl<'a> Copy<'a> {
             sent: topics.partitions as u64,
             plain: Load::new(source, topics, traffic, None).await?,
             transactional: Load::new(source, second, traffic, Some(job.topic)).await?,
-            sample: Reader::new(
-                Topic::open_all(target, &remote_names, job.partitions).await?,
-                traffic.sample(),
-            ),
-            all: Reader::new(remote.clone(), 0..remote.partitions),
+            sample,
+            all,
         };
         copy.count().await?;
         Ok(copy)

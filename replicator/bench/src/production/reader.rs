@@ -1,9 +1,14 @@
 //! A consumer of committed records on the target, which counts records or notes their latency.
 
 use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
+use strait_client::Pending;
 use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, closed_batches, open};
+use strait_wire::message::fetch::{FetchRequest, PartitionData};
 
 use super::load::Schedule;
 use crate::error::BenchError;
@@ -14,16 +19,27 @@ const LIMITS: FetchLimits =
 const OPENED_BYTES: DecompressionLimit = DecompressionLimit(64 << 20);
 
 pub(super) struct Reader {
-    topics: Topic,
-    next_offsets: BTreeMap<i32, i64>,
+    leaders: Vec<Leader>,
     /// All that were read so far.
     pub(super) records: u64,
 }
 
+/// The partitions that are read from one broker.
+struct Leader {
+    topics: Topic,
+    next_offsets: BTreeMap<i32, i64>,
+    fetching: Option<Pending<FetchRequest>>,
+}
+
 impl Reader {
-    pub(super) fn new(topics: Topic, partitions: impl IntoIterator<Item = i32>) -> Self {
-        let next_offsets = partitions.into_iter().map(|partition| (partition, 0)).collect();
-        Self { topics, next_offsets, records: 0 }
+    /// Reads the partitions that `is_wanted` accepts, each from its leader.
+    pub(super) fn new(by_leader: Vec<Topic>, is_wanted: impl Fn(&i32) -> bool) -> Self {
+        let leaders = by_leader.into_iter().map(|topics| {
+            let wanted = topics.led.iter().copied().filter(&is_wanted);
+            let next_offsets = wanted.map(|partition| (partition, 0)).collect();
+            Leader { topics, next_offsets, fetching: None }
+        });
+        Self { leaders: leaders.filter(|leader| !leader.next_offsets.is_empty()).collect(), records: 0 }
     }
 
     /// Reads until it has read `total` records since it began.
@@ -57,14 +73,25 @@ impl Reader {
         Ok(())
     }
 
+    /// Keeps a fetch in flight to every leader, and returns the batches of the first response.
     async fn fetch(&mut self) -> Result<Vec<ClosedBatch>, BenchError> {
-        let positions = self.next_offsets.iter().map(|(partition, offset)| (*partition, *offset));
-        let response = self.topics.fetch(positions, LIMITS)?.await?;
+        let (place, answers) = poll_fn(|context| {
+            let mut leaders = self.leaders.iter_mut().enumerate();
+            let ready = leaders.find_map(|(place, leader)| match leader.poll_fetch(context) {
+                Poll::Ready(answers) => Some((place, answers)),
+                Poll::Pending => None,
+            });
+            ready.map_or(Poll::Pending, Poll::Ready)
+        })
+        .await;
+        // The leader that has answered is polled last next time, so that it cannot starve the others.
+        self.leaders[place..].rotate_left(1);
+        let last = self.leaders.len() - 1;
         let mut batches = Vec::new();
-        for answer in self.topics.fetched(response)? {
+        for answer in answers? {
             for entry in closed_batches(answer.records.unwrap_or_default().into_bytes()) {
                 let Entry::Closed(batch) = entry? else { continue };
-                self.next_offsets.insert(answer.partition_index, batch.header().next_offset());
+                self.leaders[last].next_offsets.insert(answer.partition_index, batch.header().next_offset());
                 if !batch.header().attributes.is_control() {
                     self.records += u64::try_from(batch.header().records_count).unwrap_or(0);
                     batches.push(batch);
@@ -72,5 +99,24 @@ impl Reader {
             }
         }
         Ok(batches)
+    }
+}
+
+impl Leader {
+    fn poll_fetch(&mut self, context: &mut Context<'_>) -> Poll<Result<Vec<PartitionData>, BenchError>> {
+        let mut pending = match self.fetching.take() {
+            Some(pending) => pending,
+            None => {
+                let positions = self.next_offsets.iter().map(|(partition, offset)| (*partition, *offset));
+                self.topics.fetch(positions, LIMITS)?
+            }
+        };
+        match Pin::new(&mut pending).poll(context) {
+            Poll::Ready(response) => Poll::Ready(self.topics.fetched(response?)),
+            Poll::Pending => {
+                self.fetching = Some(pending);
+                Poll::Pending
+            }
+        }
     }
 }

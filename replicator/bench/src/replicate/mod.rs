@@ -2,19 +2,20 @@
 
 // The figures of one copy.
 mod run;
-// Medians and ratios over all copies.
+// Medians, ranges and ratios over all copies.
 mod report;
 
 use tracing::{info, warn};
 
 use crate::clusters::{Clusters, Network};
-use crate::copier::{CopierKind, Job};
+use crate::copier::Job;
 use crate::dataset::{DataSet, Stored};
 use crate::error::BenchError;
 use crate::peers::Peers;
+use crate::rounds::{Rounds, Turn};
 use crate::session::{Session, Setup};
 use crate::topic::Topic;
-pub use report::{CopierMedians, Ratio, ReplicateReport};
+pub use report::{CopierMedians, ReplicateReport};
 pub use run::Run;
 
 /// More of the machine used by others makes a figure doubtful.
@@ -25,7 +26,7 @@ const BUSY_PERCENT: f64 = 10.0;
 pub struct ReplicateOptions {
     pub setup: Setup,
     pub data: DataSet,
-    pub rounds: u32,
+    pub rounds: Rounds,
     /// The copiers connect to both clusters with TLS.
     pub tls: bool,
     /// Lines of TOML for Strait's flow.
@@ -40,7 +41,7 @@ struct Bench<'a> {
     stored: Stored,
 }
 
-/// Starts clusters, fills the source, and runs every copier once a round, in the other order every other round.
+/// Starts clusters, fills the source, and runs every copier once a round.
 pub async fn measure(options: &ReplicateOptions) -> Result<ReplicateReport, BenchError> {
     let peers = Peers::new(&options.setup.site.script)?;
     let network = Network { tls: options.tls, ..Network::default() };
@@ -57,45 +58,31 @@ pub async fn measure(options: &ReplicateOptions) -> Result<ReplicateReport, Benc
         "finished producing the test records to the source cluster"
     );
     let bench = Bench { options, session, topic, stored };
-    let runs = bench.rounds().await;
+    let runs = options.rounds.run(&options.setup.copiers, async |turn| bench.copy(turn).await).await;
     bench.session.clusters.clean(&bench.topic).await?;
-    Ok(ReplicateReport::new(options.data.clone(), stored, runs?))
+    Ok(ReplicateReport::new(options.data.clone(), stored, runs?, options.rounds.count))
 }
 
 impl Bench<'_> {
-    async fn rounds(&self) -> Result<Vec<Run>, BenchError> {
-        // The brokers' first work is compiled meanwhile.
-        self.copy("warm", 0, CopierKind::Floor).await?;
-        let mut runs = Vec::new();
-        for round in 1..=self.options.rounds {
-            let mut copiers = self.options.setup.copiers.clone();
-            if round % 2 == 0 {
-                copiers.reverse();
-            }
-            for kind in copiers {
-                let run = self.copy(&format!("r{round}"), round, kind).await?;
-                info!(
-                    round, copier = %kind, records_per_second = run.records_per_second.round(),
-                    cpu_seconds_per_gib = run.cpu_seconds_per_gib, "measured one round of replication"
-                );
-                if let Some(percent) = run.other_cpu_percent.filter(|percent| *percent > BUSY_PERCENT) {
-                    warn!(
-                        round, copier = %kind, percent,
-                        "other processes used CPU time during this round, so the measured throughput may be too low"
-                    );
-                }
-                runs.push(run);
-            }
-        }
-        Ok(runs)
-    }
-
-    async fn copy(&self, prefix: &str, round: u32, kind: CopierKind) -> Result<Run, BenchError> {
-        let codec = self.options.data.compression.name();
-        let job = self.session.job(prefix, kind, &self.topic, self.options.data.partitions);
+    async fn copy(&self, turn: Turn) -> Result<Run, BenchError> {
+        let (codec, round) = (self.options.data.compression.name(), turn.name());
+        let job = self.session.job(&round, turn.copier, &self.topic, self.options.data.partitions);
         let job = Job { codec, flow_settings: &self.options.flow_settings, ..job };
-        let run = run::copy(self, &job, round).await;
+        let run = run::copy(self, &job, turn.round).await;
         self.session.clusters.clean(&job.alias).await?;
-        run
+        let run = run?;
+        info!(
+            round, copier = %turn.copier, records_per_second = run.records_per_second.round(),
+            cpu_seconds_per_gib = run.cpu_seconds_per_gib, "copied the backlog"
+        );
+        if let Some(percent) =
+            run.other_cpu_percent.filter(|percent| !turn.is_warm_up && *percent > BUSY_PERCENT)
+        {
+            warn!(
+                round, copier = %turn.copier, percent,
+                "other processes used CPU time during this round, so the measured throughput may be too low"
+            );
+        }
+        Ok(run)
     }
 }
