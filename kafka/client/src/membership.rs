@@ -43,6 +43,8 @@ pub struct Round {
 pub struct Membership {
     config: MembershipConfig,
     coordinator: Coordinator,
+    /// The protocol that the group has chosen for this generation.
+    protocol: String,
     member_id: String,
     generation: i32,
 }
@@ -50,12 +52,24 @@ pub struct Membership {
 impl Membership {
     pub fn new(cluster: Cluster, config: MembershipConfig) -> Self {
         let key = CoordinatorKey::Group(config.group.clone());
-        Self { config, coordinator: Coordinator::new(cluster, key), member_id: String::new(), generation: -1 }
+        let (coordinator, protocol) = (Coordinator::new(cluster, key), config.protocol.clone());
+        Self { config, coordinator, protocol, member_id: String::new(), generation: -1 }
     }
 
     /// Joins with this metadata, and waits for the other members.
     pub async fn join(&mut self, metadata: Bytes, reason: &str) -> Result<Round, ClientError> {
+        self.join_offering(vec![(self.config.protocol.clone(), metadata)], reason).await
+    }
+
+    /// Joins with the metadata of several protocols, the preferred one first. The group chooses one that all members offer.
+    pub async fn join_offering(
+        &mut self,
+        protocols: Vec<(String, Bytes)>,
+        reason: &str,
+    ) -> Result<Round, ClientError> {
         let config = &self.config;
+        let protocols =
+            protocols.into_iter().map(|(name, metadata)| JoinGroupRequestProtocol { name, metadata });
         let millis = |duration: Duration| i32::try_from(duration.as_millis()).unwrap_or(i32::MAX);
         let mut request = JoinGroupRequest {
             group_id: config.group.clone(),
@@ -64,24 +78,32 @@ impl Membership {
             member_id: self.member_id.clone(),
             group_instance_id: Some(config.instance.clone()),
             protocol_type: config.protocol_type.clone(),
-            protocols: vec![JoinGroupRequestProtocol { name: config.protocol.clone(), metadata }],
+            protocols: protocols.collect(),
             reason: Some(reason.to_owned()),
         };
         let code = |response: &JoinGroupResponse| match ErrorCode(response.error_code) {
             ErrorCode::MEMBER_ID_REQUIRED => Ok(()),
             _ => check_code(response.error_code, None),
         };
-        let mut joined = self.coordinator.call_once(&request, JoinGroupRequest::MAX_VERSION, &code).await?;
+        let mut joined =
+            self.coordinator.call_unless_replaced(&request, JoinGroupRequest::MAX_VERSION, &code).await?;
         if ErrorCode(joined.error_code) == ErrorCode::MEMBER_ID_REQUIRED {
             request.member_id = joined.member_id;
-            joined = self.coordinator.call_once(&request, JoinGroupRequest::MAX_VERSION, &code).await?;
+            joined =
+                self.coordinator.call_unless_replaced(&request, JoinGroupRequest::MAX_VERSION, &code).await?;
             check_code(joined.error_code, None)
                 .map_err(|error| ClientError::Broker { api: JoinGroupRequest::KEY, error })?;
         }
         (self.member_id, self.generation) = (joined.member_id, joined.generation_id);
+        self.protocol = joined.protocol_name.unwrap_or_else(|| self.config.protocol.clone());
         let is_leader = joined.leader == self.member_id && !joined.skip_assignment;
         let members = joined.members.into_iter().map(|member| (member.member_id, member.metadata));
         Ok(Round { generation: self.generation, to_assign: is_leader.then(|| members.collect()) })
+    }
+
+    /// The protocol that the group chose in the last round.
+    pub fn protocol(&self) -> &str {
+        &self.protocol
     }
 
     /// Returns this member's assignment. The leader passes all assignments, by member id.
@@ -95,11 +117,12 @@ impl Membership {
             member_id: self.member_id.clone(),
             group_instance_id: Some(self.config.instance.clone()),
             protocol_type: Some(self.config.protocol_type.clone()),
-            protocol_name: Some(self.config.protocol.clone()),
+            protocol_name: Some(self.protocol.clone()),
             assignments: assignments.collect(),
         };
         let code = |response: &SyncGroupResponse| check_code(response.error_code, None);
-        let synced = self.coordinator.call_once(&request, SyncGroupRequest::MAX_VERSION, &code).await?;
+        let synced =
+            self.coordinator.call_unless_replaced(&request, SyncGroupRequest::MAX_VERSION, &code).await?;
         Ok(synced.assignment)
     }
 
@@ -112,7 +135,7 @@ impl Membership {
             group_instance_id: Some(self.config.instance.clone()),
         };
         let code = |response: &HeartbeatResponse| check_code(response.error_code, None);
-        self.coordinator.call_once(&request, HeartbeatRequest::MAX_VERSION, &code).await.map(drop)
+        self.coordinator.call_unless_replaced(&request, HeartbeatRequest::MAX_VERSION, &code).await.map(drop)
     }
 
     /// Forgets the member id: the next `join` is that of a new member.
@@ -138,6 +161,6 @@ impl Membership {
             let of_member = response.members.first().map_or(0, |member| member.error_code);
             check_code(if response.error_code == 0 { of_member } else { response.error_code }, None)
         };
-        self.coordinator.call_once(&request, LeaveGroupRequest::MAX_VERSION, &code).await.map(drop)
+        self.coordinator.call_unless_replaced(&request, LeaveGroupRequest::MAX_VERSION, &code).await.map(drop)
     }
 }

@@ -4,7 +4,7 @@ use strait_wire::error_code::ErrorCode;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
 use tokio::sync::Mutex;
 
-use super::Cluster;
+use super::{Cluster, SILENCE};
 use crate::connection::{Call, Connection};
 use crate::error::{BrokerError, ClientError, ConnectionError, check_code};
 use crate::retry::retry;
@@ -160,6 +160,36 @@ impl Coordinator {
             self.forget().await;
         }
         outcome
+    }
+
+    /// The same, but it fails as soon as another broker has become the coordinator. One whose machine is lost closes no connection,
+    /// and a member's session at its successor would expire before the request's timeout.
+    pub(crate) async fn call_unless_replaced<R: Call>(
+        &self,
+        request: &R,
+        highest: i16,
+        check: &impl Fn(&R::Response) -> Result<(), BrokerError>,
+    ) -> Result<R::Response, ClientError> {
+        let (asked, has_others) = (self.node().await?, self.cluster.metadata().await.brokers.len() > 1);
+        let replaced = async {
+            loop {
+                tokio::time::sleep(SILENCE).await;
+                // The refresh finds a broker that answers, which is then asked first.
+                if self.cluster.refresh(Some(&[])).await.is_ok()
+                    && self.cluster.find_coordinator_once(&self.key).await.is_ok_and(|found| found != asked)
+                {
+                    return;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            answer = self.call_once(request, highest, check) => answer,
+            () = replaced, if has_others => {
+                self.forget().await;
+                Err(ClientError::refused::<R>(BrokerError { code: ErrorCode::NOT_COORDINATOR, message: None }))
+            }
+        }
     }
 
     async fn send<R: Call>(&self, request: &R, highest: i16) -> Result<R::Response, ClientError> {

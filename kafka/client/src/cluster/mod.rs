@@ -10,8 +10,11 @@ mod coordinator;
 mod leaders;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Arc, Mutex as StdMutex, OnceLock};
+use std::time::Duration;
 
+use futures_util::stream::FuturesUnordered;
 use futures_util::{StreamExt, stream};
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
@@ -39,6 +42,10 @@ pub struct Cluster {
 
 /// Connections that are opened at once to find a broker that can be reached.
 const CONNECTS_AT_ONCE: usize = 3;
+/// When a broker has not answered within this time, another one is asked too.
+const SILENCE: Duration = Duration::from_secs(1);
+/// The same for a request for all topics, whose answer can be large.
+const SILENCE_OF_LISTING: Duration = Duration::from_secs(5);
 
 /// The control connection to one broker, locked while it is opened.
 type ControlConnection = Arc<Mutex<Option<Connection>>>;
@@ -51,6 +58,7 @@ struct Inner {
     metadata: Mutex<Arc<Metadata>>,
     connections: StdMutex<BTreeMap<i32, ControlConnection>>,
     unreachable: StdMutex<Unreachable>,
+    last_answered: AtomicI32,
 }
 
 /// Whether no warning about clear-text credentials has named these addresses yet. A caller that retries would otherwise
@@ -109,6 +117,7 @@ impl Cluster {
             metadata: Mutex::default(),
             connections: StdMutex::default(),
             unreachable: StdMutex::default(),
+            last_answered: AtomicI32::new(0),
         };
         Self { inner: Arc::new(inner) }
     }
@@ -158,17 +167,36 @@ impl Cluster {
         self.update(response, request.topics.is_none()).await
     }
 
+    /// Asks one broker after the other. A broker whose machine is lost neither answers nor closes its connections, so the next one is
+    /// also asked if the answer is late.
     async fn request_from_known(&self, request: &MetadataRequest) -> Option<MetadataResponse> {
-        for id in self.metadata().await.brokers.keys() {
-            let Ok(connection) = self.connection_to(*id).await else { continue };
-            let Ok(response) = connection.call(request).await else { continue };
+        let patience = if request.topics.is_some() { SILENCE } else { SILENCE_OF_LISTING };
+        let (mut ids, mut asked) =
+            (self.in_order_of_asking(&*self.metadata().await).into_iter(), FuturesUnordered::new());
+        let ask = |id| async move {
+            (id, async { self.connection_to(id).await.ok()?.call(request).await.ok() }.await)
+        };
+        loop {
+            asked.extend(ids.next().map(ask));
+            let answer =
+                if ids.len() > 0 { timeout(patience, asked.next()).await } else { Ok(asked.next().await) };
+            let Ok(answer) = answer else { continue };
+            let (id, Some(response)) = answer? else { continue };
             match ErrorCode(response.error_code) {
-                ErrorCode::NONE => return Some(response),
+                ErrorCode::NONE => {
+                    self.inner.last_answered.store(id, Ordering::Relaxed);
+                    return Some(response);
+                }
                 ErrorCode::REBOOTSTRAP_REQUIRED => return None,
                 _ => {}
             }
         }
-        None
+    }
+
+    /// The brokers' ids, beginning with that of the broker that last answered a request for metadata.
+    fn in_order_of_asking(&self, metadata: &Metadata) -> Vec<i32> {
+        let first = self.inner.last_answered.load(Ordering::Relaxed);
+        metadata.brokers.range(first..).chain(metadata.brokers.range(..first)).map(|(id, _)| *id).collect()
     }
 
     /// Fails when the response is from another cluster: a bootstrap address may have been reassigned.
@@ -214,8 +242,8 @@ impl Cluster {
             metadata = self.refresh(Some(&[])).await?;
         }
         let mut last = None;
-        for id in metadata.brokers.keys() {
-            match self.connection_to(*id).await {
+        for id in self.in_order_of_asking(&metadata) {
+            match self.connection_to(id).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => last = Some(error),
             }
