@@ -1,8 +1,10 @@
 //! The data folder: copies of state topics, so that a start reads only what came since. It may vanish without loss.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use sled::{Batch, IVec, Tree};
 use strait_replicator_core::state_record::{Key, State, StateRecordError, Value};
@@ -18,6 +20,8 @@ const RECORD: u8 = b'/';
 const LAST_CHANGES: &str = "last-changes";
 /// Memory for pages of the database.
 const CACHE_BYTES: u64 = 1 << 20;
+/// For this long after one shard of a flow has begun to write a copy, no other does.
+const TURN: Duration = Duration::from_secs(5);
 
 /// Why the data folder can't be used.
 #[derive(Debug, thiserror::Error)]
@@ -59,6 +63,8 @@ pub struct Store {
     writing: Arc<Mutex<()>>,
     /// One flow at a time opens a state topic.
     opening: Arc<tokio::sync::Mutex<()>>,
+    /// When each flow's current turn began.
+    turns: Arc<Mutex<BTreeMap<String, Instant>>>,
 }
 
 impl Store {
@@ -66,14 +72,30 @@ impl Store {
     pub fn open(folder: &Path) -> Result<Self, StoreError> {
         let opened = sled::Config::new().path(folder).cache_capacity(CACHE_BYTES).open();
         let database = opened.map_err(|source| StoreError::Open { folder: folder.to_owned(), source })?;
-        Ok(Self { database, writing: Arc::default(), opening: Arc::default() })
+        Ok(Self { database, writing: Arc::default(), opening: Arc::default(), turns: Arc::default() })
     }
 
     /// The copy of a topic, if there is one.
     pub(crate) fn load(&self, topic: &TopicIdentity) -> Result<Option<(State, Progress)>, StoreError> {
+        self.load_without(topic, |_| false)
+    }
+
+    /// The same without the records that `skips` chooses by the bytes of their keys.
+    pub(crate) fn load_without(
+        &self,
+        topic: &TopicIdentity,
+        skips: impl Fn(&[u8]) -> bool,
+    ) -> Result<Option<(State, Progress)>, StoreError> {
         let tree = self.tree(topic)?;
         let Some(progress) = progress_of(&tree)? else { return Ok(None) };
-        Ok(Some((State::restored(entries_of(&tree)?), progress)))
+        Ok(Some((State::restored(entries_of(&tree, skips)?), progress)))
+    }
+
+    /// Whether no other shard of the flow has just been given the turn to write a copy.
+    pub(crate) fn take_turn(&self, flow: &str) -> bool {
+        let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
+        turns.retain(|_, began| began.elapsed() < TURN);
+        !turns.contains_key(flow) && turns.insert(flow.to_owned(), Instant::now()).is_none()
     }
 
     /// Replaces the copy of a topic, unless that one goes further.
@@ -107,7 +129,9 @@ impl Store {
     /// All copies, of whichever clusters.
     pub fn copies(&self) -> Result<Vec<State>, StoreError> {
         let names = self.database.tree_names().into_iter().filter(|name| name.starts_with(b"state/"));
-        names.map(|name| Ok(State::restored(entries_of(&self.database.open_tree(name)?)?))).collect()
+        names
+            .map(|name| Ok(State::restored(entries_of(&self.database.open_tree(name)?, |_| false)?)))
+            .collect()
     }
 
     /// Saves the changes of flows that a cluster stores, for a start during which the cluster is unreachable.
@@ -166,11 +190,13 @@ impl Store {
     }
 }
 
-fn entries_of(tree: &Tree) -> Result<Vec<(Key, Value)>, StoreError> {
+fn entries_of(tree: &Tree, skips: impl Fn(&[u8]) -> bool) -> Result<Vec<(Key, Value)>, StoreError> {
     let mut entries = Vec::new();
     for record in tree.scan_prefix([RECORD]) {
         let (key, value) = record?;
-        entries.push((Key::decode(&key[1..])?, Value::decode(&value)?));
+        if !skips(&key[1..]) {
+            entries.push((Key::decode(&key[1..])?, Value::decode(&value)?));
+        }
     }
     Ok(entries)
 }

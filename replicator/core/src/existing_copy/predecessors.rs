@@ -36,7 +36,8 @@ impl Predecessors {
                 }
             }
         }
-        for record in state.iter() {
+        // These keys come first.
+        for record in state.iter().take_while(|(key, _)| matches!(key, Key::Producer { .. })) {
             if let (key, Value::Producer { producer_id, .. }) = record
                 && key.flow().parse::<Shard>().is_ok_and(|shard| found.flows.contains(&shard.flow))
             {

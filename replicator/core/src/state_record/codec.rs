@@ -113,10 +113,13 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn string(&mut self) -> Result<String, StateRecordError> {
+        self.str().map(str::to_owned)
+    }
+
+    pub(crate) fn str(&mut self) -> Result<&'a str, StateRecordError> {
         let bytes = self.bytes()?;
         let at = self.at - bytes.len();
-        let text = std::str::from_utf8(bytes).map_err(|_| StateRecordError::NotUtf8 { at })?;
-        Ok(text.to_owned())
+        std::str::from_utf8(bytes).map_err(|_| StateRecordError::NotUtf8 { at })
     }
 
     pub(crate) fn bytes(&mut self) -> Result<&'a [u8], StateRecordError> {

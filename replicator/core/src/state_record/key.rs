@@ -167,6 +167,16 @@ impl Key {
         out.finish()
     }
 
+    /// The flow, topic and partition in the bytes of a position's key. Nearly all records are positions, and this lets a reader skip
+    /// those that it does not need without an allocation.
+    pub fn position_in(bytes: &[u8]) -> Option<(&str, &str, i32)> {
+        let mut input = Reader::new(bytes).ok().filter(|input| input.version == VERSION)?;
+        input.u8().ok().filter(|kind| *kind == KIND_POSITION)?;
+        let (flow, _source_cluster_id) = (input.str().ok()?, input.str().ok()?);
+        let name = (flow, input.str().ok()?, input.i32().ok()?);
+        input.finish().ok().map(|()| name)
+    }
+
     /// Reads a key; every byte must belong to it.
     pub fn decode(bytes: impl AsRef<[u8]>) -> Result<Self, StateRecordError> {
         let mut input = Reader::new(bytes.as_ref())?;

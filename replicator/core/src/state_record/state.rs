@@ -150,6 +150,12 @@ impl State {
         self.entries.retain(|key, _| is_kept(key));
     }
 
+    /// Takes over the positions of another reader of the same topic, unless this one knows a position of a later owner.
+    pub fn adopt_positions(&mut self, other: Self) {
+        let positions = other.entries.into_iter().filter(|(key, _)| matches!(key, Key::Position { .. }));
+        positions.for_each(|(key, value)| self.apply(key, Some(value)));
+    }
+
     pub fn get(&self, key: &Key) -> Option<&Value> {
         self.entries.get(key)
     }

@@ -92,7 +92,7 @@ impl Provenance {
         (target_state, target_view): (StateTopic, StateView),
     ) -> Self {
         let (source_state, source_view, padded) =
-            (StateTopic::of(ends.source), StateView::default(), (-1, BTreeMap::new()));
+            (StateTopic::of(ends.source), StateView::of_provenance(), (-1, BTreeMap::new()));
         Self { producers, source_state, source_view, padded, target: ends.target, target_state, target_view }
     }
 

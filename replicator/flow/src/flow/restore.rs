@@ -84,7 +84,10 @@ async fn start_up(
         let step = start.next_step(&view.state);
         match step.map_err(|lost| StateError::Lost { topic: state.name(), reason: lost.to_string() })? {
             StartStep::Read(isolation) => {
-                view = StateView::default();
+                view = match isolation {
+                    Isolation::Committed => state.view_for_start(shard),
+                    Isolation::OutsideTransactions => StateView::without_positions(),
+                };
                 state.catch_up(&mut view, isolation).await?;
                 if isolation == Isolation::Committed {
                     check(&view, state, flow, shard)?;
@@ -149,7 +152,7 @@ pub(super) async fn made(
     shard: &Shard,
     ends: &FlowClusters,
 ) -> Result<(MadeAcls, MadePrincipals), StateError> {
-    let mut view = StateView::default();
+    let mut view = StateView::without_positions();
     state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
     Ok(made_of(&view.state, shard, ends))
 }

@@ -251,7 +251,7 @@ impl Running {
         }
         if let CopyTaskEnd::Stopped { is_clean } = end {
             ownership.release(is_clean).await;
-            self.state.refresh_copy().await;
+            self.state.refresh_copy(&self.shard).await;
         }
         // A move locks out an owner that is slow to stop. If that owner has new settings it starts again, as it may be the only instance.
         if end == CopyTaskEnd::Fenced && followed.borrow().version != newest.borrow().version {

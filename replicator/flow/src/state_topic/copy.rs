@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use strait_replicator_core::shares::Shard;
 use strait_wire::ids::Uuid;
 use tracing::{debug, warn};
 
 use super::StateTopic;
+use super::kept::Kept;
 use super::read::{Isolation, StateView};
 use crate::store::{Progress, Store, TopicIdentity};
 
@@ -14,9 +16,10 @@ const REFRESH_LIMIT: Duration = Duration::from_secs(3);
 
 impl StateTopic {
     /// What is known before the topic is read: a copy of it, or nothing.
-    pub(super) fn first_view(&self, topic_id: Uuid) -> StateView {
-        let copy = self.copy(topic_id).map(|(store, topic)| store.load(&topic)).transpose();
-        let copy = copy.unwrap_or_else(|error| {
+    pub(super) fn first_view(&self, topic_id: Uuid, kept: &Kept) -> StateView {
+        let copy =
+            self.copy(topic_id).map(|(store, topic)| store.load_without(&topic, |key| kept.skips(key)));
+        let copy = copy.transpose().unwrap_or_else(|error| {
             warn!(%error, "failed to read the local cache of the state topic, reading the whole topic");
             None
         });
@@ -33,9 +36,19 @@ impl StateTopic {
         }
     }
 
+    /// The view from which a shard starts. It has everything if the shard is to bring the copy up to date.
+    pub(crate) fn view_for_start(&self, shard: &Shard) -> StateView {
+        if self.is_copy_due(shard) { StateView::default() } else { StateView::of_shard(shard) }
+    }
+
+    /// Of the shards of a flow that start or stop together, only one writes the copy, because each would write all of it.
+    fn is_copy_due(&self, shard: &Shard) -> bool {
+        self.store.as_ref().is_some_and(|store| shard.share.is_none() || store.take_turn(&shard.flow))
+    }
+
     /// Keeps a copy of what was read with all transactions ended, for the next start.
     pub(crate) fn keep_copy(&self, view: &StateView) {
-        if !view.unreadable.is_empty() {
+        if !view.unreadable.is_empty() || !view.kept.is_everything() {
             return;
         }
         let StateView { next_offset, leader_epoch, has_gap, read_at_ms, .. } = *view;
@@ -48,8 +61,8 @@ impl StateTopic {
     }
 
     /// Brings the copy up to date as the flow stops; without it the next start reads more of the topic.
-    pub(crate) async fn refresh_copy(&self) {
-        if self.store.is_none() {
+    pub(crate) async fn refresh_copy(&self, shard: &Shard) {
+        if !self.is_copy_due(shard) {
             return;
         }
         let mut view = StateView::default();

@@ -5,6 +5,8 @@
 mod copy;
 // Parsing the JSON documents in it.
 mod document;
+// Which records a view keeps.
+mod kept;
 // Reading what was written since the last look.
 mod read;
 // Producer ids that must stay in the topic.
@@ -42,6 +44,8 @@ pub use read::{Isolation, StateView};
 pub(crate) const STATE_PARTITION: i32 = 0;
 /// How long a new topic may take until it has a leader.
 const CREATE_DEADLINE: Duration = Duration::from_secs(60);
+/// While the leader has not answered, the cluster is asked at this interval whether it has elected another one.
+const ELECTION_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Why the state can't be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -56,6 +60,8 @@ pub enum StateError {
     Create(BrokerError),
     #[error("Strait's state topic has no leader")]
     NoLeader,
+    #[error("the leader of Strait's state topic changed before it had answered")]
+    LeaderChanged,
     #[error("the broker returned {code} for Strait's state topic{}", permission_advice(*.code))]
     Refused { code: ErrorCode },
     #[error("the broker's response does not include partition {STATE_PARTITION} of Strait's state topic")]
@@ -106,6 +112,7 @@ impl StateError {
             Self::Refused { code } => code.is_authorization(),
             Self::Unsupported(_)
             | Self::NoLeader
+            | Self::LeaderChanged
             | Self::Missing
             | Self::Batch { .. }
             | Self::Record { .. }
@@ -198,13 +205,36 @@ impl StateTopic {
         self.topics.offset_map
     }
 
-    async fn leader(&self) -> Result<Leader, StateError> {
+    /// The leader's broker id and the topic's id, as of the last refresh.
+    async fn known_leader(&self) -> Option<(i32, Uuid)> {
         let metadata = self.cluster.metadata().await;
-        let topic = metadata.topics.get(self.name());
-        let partition = topic.and_then(|topic| topic.partitions.get(&STATE_PARTITION));
-        let (Some(topic), Some(partition)) = (topic, partition) else { return Err(StateError::NoLeader) };
-        let connection = self.cluster.connection_to(partition.leader).await?;
-        Ok(Leader { connection, topic_id: topic.id })
+        let topic = metadata.topics.get(self.name())?;
+        Some((topic.partitions.get(&STATE_PARTITION)?.leader, topic.id))
+    }
+
+    async fn leader(&self) -> Result<Leader, StateError> {
+        let (id, topic_id) = self.known_leader().await.ok_or(StateError::NoLeader)?;
+        Ok(Leader { connection: self.cluster.connection_to(id).await?, topic_id })
+    }
+
+    /// Gives up `work` as soon as the topic has another leader. A broker whose machine is lost closes no connection, so the request
+    /// would otherwise wait for its timeout, and no lease would be renewed meanwhile.
+    async fn while_leader_stays<T>(&self, work: impl Future<Output = T>) -> Result<T, StateError> {
+        let (asked, has_others) =
+            (self.known_leader().await, self.cluster.metadata().await.brokers.len() > 1);
+        let replaced = Box::pin(async {
+            loop {
+                tokio::time::sleep(ELECTION_INTERVAL).await;
+                if self.find_leader().await.is_ok() && self.known_leader().await != asked {
+                    return;
+                }
+            }
+        });
+        tokio::select! {
+            biased;
+            done = Box::pin(work) => Ok(done),
+            () = replaced, if has_others => Err(StateError::LeaderChanged),
+        }
     }
 
     /// Looks for the topic's leader again, after it did not answer as one.

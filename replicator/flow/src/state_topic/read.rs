@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use strait_replicator_core::rewrite::AbortedTransactions;
+use strait_replicator_core::shares::Shard;
 pub use strait_replicator_core::state_record::Isolation;
 use strait_replicator_core::state_record::{Key, State, StateRecordError, Value};
 use strait_wire::batch::{ClosedBatch, DecompressionLimit, Entry, closed_batches, open};
@@ -15,6 +16,7 @@ use strait_wire::message::list_offsets::{ListOffsetsPartition, ListOffsetsReques
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use super::kept::{Kept, Positions};
 use super::{Leader, STATE_PARTITION, StateError, StateTopic};
 use crate::clock::unix_ms;
 use crate::store::Progress;
@@ -67,26 +69,56 @@ pub struct StateView {
     pub unreadable: BTreeMap<Key, (i64, StateRecordError)>,
     /// Records without a key of ours.
     foreign: u32,
-    /// Keys that it has; all without one.
-    keeps: Option<fn(&Key) -> bool>,
+    pub(super) kept: Kept,
     /// The settings that it had before the topic lost its end, and when it had read them.
     pub(super) before_rewind: Option<(State, i64)>,
 }
 
 impl StateView {
+    fn keeping(kept: Kept) -> Self {
+        Self { kept, ..Self::default() }
+    }
+
     /// A view that has changed settings only, however much else the topic has.
     pub fn of_settings() -> Self {
-        Self { keeps: Some(is_setting), ..Self::default() }
+        Self::keeping(Kept::without_positions(Some(is_setting)))
     }
 
     /// A view that has only the producer ids and the feeds of flows.
     pub fn of_producers() -> Self {
-        Self { keeps: Some(is_producer), ..Self::default() }
+        Self::keeping(Kept::without_positions(Some(is_producer)))
     }
 
     /// A view that has only positions, and the owners that decide which of them count.
     pub(crate) fn of_positions() -> Self {
-        Self { keeps: Some(|key| matches!(key, Key::Position { .. } | Key::Owner { .. })), ..Self::default() }
+        Self::keeping(Kept {
+            positions: Positions::All,
+            others: Some(|key| matches!(key, Key::Owner { .. })),
+        })
+    }
+
+    /// A view that has everything but positions.
+    pub fn without_positions() -> Self {
+        Self::keeping(Kept::without_positions(None))
+    }
+
+    /// A view that has everything but the positions of other shards.
+    pub(crate) fn of_shard(shard: &Shard) -> Self {
+        Self::keeping(Kept { positions: Positions::OfShards(vec![shard.clone()]), others: None })
+    }
+
+    /// A view that has only as many positions as it takes to tell where the cluster's records came from.
+    pub(crate) fn of_provenance() -> Self {
+        Self::keeping(Kept { positions: Positions::OfProvenance, others: None })
+    }
+
+    /// Keeps the positions of these shards from now on, and forgets all others.
+    pub(crate) fn keep_positions_of(&mut self, shards: Vec<Shard>) {
+        let positions = Positions::OfShards(shards);
+        if self.kept.positions != positions {
+            self.kept.positions = positions;
+            self.state.retain(|key| self.kept.has(key));
+        }
     }
 
     /// Reduces the view to one [of producers](Self::of_producers).
@@ -101,11 +133,10 @@ impl StateView {
     }
 
     /// Begins again with another view.
-    fn replace(&mut self, other: Self) {
-        let keeps = self.keeps;
-        *self = Self { keeps, before_rewind: self.before_rewind.take(), ..other };
-        if let Some(keeps) = keeps {
-            self.state.retain(keeps);
+    pub(crate) fn replace(&mut self, other: Self) {
+        *self = Self { kept: self.kept.clone(), before_rewind: self.before_rewind.take(), ..other };
+        if !self.kept.is_everything() {
+            self.state.retain(|key| self.kept.has(key));
         }
     }
 
@@ -152,7 +183,7 @@ impl StateTopic {
 
     /// Reads up to what is the end at the call. Where the topic lost what was read of it, that is an error and the view stays.
     pub async fn follow(&self, view: &mut StateView, isolation: Isolation) -> Result<(), StateError> {
-        let caught_up = self.try_catch_up(view, isolation).await;
+        let caught_up = self.while_leader_stays(self.try_catch_up(view, isolation)).await.flatten();
         if caught_up.is_err() {
             self.find_leader().await?;
         }
@@ -162,7 +193,7 @@ impl StateTopic {
     async fn try_catch_up(&self, view: &mut StateView, isolation: Isolation) -> Result<(), StateError> {
         let leader = self.leader().await?;
         if view.next_offset == 0 {
-            view.replace(self.first_view(leader.topic_id));
+            view.replace(self.first_view(leader.topic_id, &view.kept));
         } else if view.topic_id != leader.topic_id {
             return Err(self.lost("it was recreated".to_owned()));
         }
@@ -381,6 +412,9 @@ fn apply(
     let opened =
         open(batch, OPEN_LIMIT).map_err(|source| StateError::Batch { topic, offset: from, source })?;
     for record in opened.into_iter().filter(|record| record.offset >= from) {
+        if record.key.as_ref().is_some_and(|key| view.kept.skips(key)) {
+            continue;
+        }
         let offset = record.offset;
         let wrong = |source| StateError::Record { topic, offset, source };
         let key = match record.key.map(Key::decode) {
@@ -391,12 +425,14 @@ fn apply(
                 continue;
             }
         };
-        if view.keeps.is_some_and(|keeps| !keeps(&key)) {
+        if !view.kept.has(&key) {
             continue;
         }
         match record.value.map(Value::decode).transpose() {
             Ok(value) => {
                 view.unreadable.remove(&key);
+                let value =
+                    value.filter(|value| !view.kept.drops(&key, value) || view.state.get(&key).is_some());
                 view.state.apply(key, value);
             }
             Err(error) if error.is_of_newer_strait() => return Err(wrong(error)),

@@ -79,7 +79,8 @@ impl StateTopic {
                 base_sequence: next.value(),
                 transactional: true,
             };
-            let code = self.produce_in_transaction(&leader, transactional_id, stamp, records).await?;
+            let produced = self.produce_in_transaction(&leader, transactional_id, stamp, records);
+            let code = self.while_leader_stays(produced).await??;
             if is_too_large(code) {
                 // The broker wrote nothing of it, so that its sequence is still the next.
                 self.lower_limit(records)?;
@@ -180,9 +181,10 @@ impl StateTopic {
     }
 
     async fn attempt(&self, records: &[KeyedRecord]) -> Result<Written, StateError> {
-        let outcome = self.try_write(RecordData::single(self.batch(records)?.bytes().clone())).await;
-        if matches!(outcome, Ok(ProduceOutcome::Ambiguous { .. }))
-            && records.iter().any(|(key, _)| matches!(Key::decode(key), Ok(Key::Position { .. })))
+        let batch = RecordData::single(self.batch(records)?.bytes().clone());
+        let outcome = self.while_leader_stays(self.try_write(batch)).await.flatten();
+        if matches!(outcome, Ok(ProduceOutcome::Ambiguous { .. }) | Err(StateError::LeaderChanged))
+            && records.iter().any(|(key, _)| Key::position_in(key).is_some())
         {
             self.has_unanswered_position.store(true, Ordering::Relaxed);
         }

@@ -92,7 +92,8 @@ pub(super) struct AclTask {
 
 impl AclTask {
     pub(super) fn new(context: AclContext) -> Self {
-        let (source_state, source_view) = (StateTopic::of(context.source.clone()), StateView::default());
+        let (source_state, source_view) =
+            (StateTopic::of(context.source.clone()), StateView::without_positions());
         Self { context, source_state, source_view, own_access: None, created: 0, removed: 0, said: None }
     }
 

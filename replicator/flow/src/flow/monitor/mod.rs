@@ -94,7 +94,7 @@ async fn measure(parts: &MonitorContext, flow: &Flow, source: &WatchedCluster, t
             // A later pause must not show the positions from before the flow ran.
             status.set_stored_partitions(&id, None);
             status.set_hidden_topics(&id, Vec::new());
-            stored.forget_listing();
+            stored.forget();
         } else if looks >= LOOKS_BEFORE_STORED {
             status.set_stored_partitions(&id, stored.partitions(source, target).await);
             status.set_hidden_topics(&id, stored.hidden_topics());

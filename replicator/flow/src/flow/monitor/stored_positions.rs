@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use strait_client::Cluster;
+use strait_replicator_core::shares::Shard;
 use strait_replicator_core::state_record::{Key, State, StoredPosition, Value};
 use tokio::time::{Instant, timeout};
 use tracing::debug;
@@ -45,7 +46,7 @@ pub(super) struct StoredPositions<'a> {
 
 impl<'a> StoredPositions<'a> {
     pub(super) fn new(flow: &'a Flow, store: Option<&'a Store>) -> Self {
-        Self { flow, store, view: StateView::default(), listed: None }
+        Self { flow, store, view: StateView::of_shard(&Shard::whole(&flow.id())), listed: None }
     }
 
     /// The flow's partitions as the source has them; without a position where none is known. Before the source answered, those
@@ -103,9 +104,9 @@ impl<'a> StoredPositions<'a> {
         (self.view.next_offset() > 0).then(|| entries.collect())
     }
 
-    /// The next look lists the source again.
-    pub(super) fn forget_listing(&mut self) {
-        self.listed = None;
+    /// Frees the positions. The next look reads them, and lists the source, again.
+    pub(super) fn forget(&mut self) {
+        *self = Self::new(self.flow, self.store);
     }
 
     /// What was copied of a source that is gone.

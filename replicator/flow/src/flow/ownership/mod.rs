@@ -81,7 +81,6 @@ struct Renewed {
     awaited_generation: i64,
     view: StateView,
     claims: Vec<Arc<Claim>>,
-    restored: u64,
 }
 
 /// An instance's hold on a shard.
@@ -94,6 +93,8 @@ pub(super) struct Ownership {
     /// The generation of the flow's role that the target had stored before the claim; 0 if it had none.
     pub(super) role_generation: i64,
     renewals: Renewals,
+    /// Renews only this shard's lease, for as long as the shard that renews all of them is held up.
+    alone: Option<Renewed>,
     /// This part renewed the leases last, and does so again.
     renews: bool,
     status: DaemonStatus,
@@ -135,7 +136,7 @@ impl Ownership {
                 shard.errors.report(Subject::Owner, &format_args!("instance {owner} owns the flow"));
             });
         };
-        let mut view = StateView::default();
+        let mut view = StateView::of_shard(&shard);
         let waiting = Waiting {
             shard: shard.clone(),
             instance: instance.clone(),
@@ -191,6 +192,7 @@ impl Ownership {
                 follows_clean_stop,
                 role_generation: notes::role(&view.state, &shard.flow).map_or(0, |role| role.generation),
                 renewals: renewals.clone(),
+                alone: None,
                 renews: false,
                 status: status.clone(),
             };
@@ -203,7 +205,7 @@ impl Ownership {
             }
             status.end_error(&shard, Subject::Owner);
             info!(flow = %shard, %instance, generation, "this instance owns the flow");
-            claimed.renewals.add(claimed.claim.clone(), view).await;
+            claimed.renewals.0.lock().await.add(claimed.claim.clone(), view);
             return Ok(claimed);
         }
     }
@@ -244,12 +246,18 @@ impl Ownership {
         let renewals = self.renewals.clone();
         let renewed = match timeout(TURN, renewals.0.lock()).await {
             Ok(_) if self.claim.is_verified(since) => Ok(()),
-            Ok(mut renewed) => renewed.renew(&self.state, &self.status).await,
+            Ok(mut renewed) => {
+                self.alone = None;
+                renewed.renew(&self.state, &self.status).await
+            }
+            // The shard that renews waits for the target: this one continues alone, by its own connection.
             Err(_) => {
-                // The shard that renews waits for the target: this one continues alone, by its own connection.
-                self.renewals = Renewals::default();
-                self.renewals.add(self.claim.clone(), StateView::default()).await;
-                self.renewals.0.lock().await.renew(&self.state, &self.status).await
+                let alone = self.alone.get_or_insert_with(|| Renewed {
+                    view: StateView::of_shard(&self.claim.shard),
+                    claims: vec![self.claim.clone()],
+                    ..Renewed::default()
+                });
+                alone.renew(&self.state, &self.status).await
             }
         };
         if let Err(error) = renewed {
@@ -264,7 +272,9 @@ impl Ownership {
     pub(super) async fn release(self, is_clean: bool) {
         self.claim.is_released.store(true, Ordering::Relaxed);
         // A renewal on its way would come behind the release.
-        drop(timeout(TURN, self.renewals.0.lock()).await);
+        if let Ok(mut renewed) = timeout(TURN, self.renewals.0.lock()).await {
+            renewed.drop_released();
+        }
         let Claim { shard, owner, .. } = &*self.claim;
         let released = owner.released();
         let records =
@@ -281,26 +291,37 @@ impl Drop for Ownership {
     }
 }
 
-impl Renewals {
-    /// The lease of a new claim is renewed from now on; `view` is what the claim was made with.
-    async fn add(&self, claim: Arc<Claim>, view: StateView) {
-        let mut renewed = self.0.lock().await;
-        // The view of an earlier run may be of a state topic that no longer exists.
-        if renewed.claims.iter().all(|claim| claim.is_released.load(Ordering::Relaxed)) {
-            renewed.view = view;
-        }
-        renewed.claims.push(claim);
-    }
-}
-
 impl Renewed {
+    /// The lease of a new claim is renewed from now on; `view` is what the claim was made with.
+    fn add(&mut self, claim: Arc<Claim>, view: StateView) {
+        self.drop_released();
+        self.claims.push(claim);
+        // The view of an earlier run may be of a state topic that no longer exists.
+        if self.claims.len() == 1 {
+            self.view = view;
+        } else {
+            self.keep_own_positions();
+            self.view.state.adopt_positions(view.state);
+        }
+    }
+
+    fn drop_released(&mut self) {
+        self.claims.retain(|claim| !claim.is_released.load(Ordering::Relaxed));
+        self.keep_own_positions();
+    }
+
+    /// The view has positions only to write them again if the target loses them.
+    fn keep_own_positions(&mut self) {
+        self.view.keep_positions_of(self.claims.iter().map(|claim| claim.shard.clone()).collect());
+    }
+
     /// Looks at the state topic, and renews the leases of all parts that still are this instance's.
     async fn renew(&mut self, state: &StateTopic, status: &DaemonStatus) -> Result<(), StateError> {
         let verified_at = Instant::now();
-        self.claims.retain(|claim| !claim.is_released.load(Ordering::Relaxed));
+        self.drop_released();
         let Some(flow) = self.claims.first().map(|claim| claim.shard.flow.clone()) else { return Ok(()) };
         self.follow(state, &flow).await?;
-        let (known, restored) = (&self.view.state, self.restored);
+        let known = &self.view.state;
         let mut records = known.contested(&flow);
         self.claims.retain(|claim| {
             let is_ours = claim.owner.holds(known, &claim.shard);
@@ -332,7 +353,7 @@ impl Renewed {
             // Nobody waits for this: who is about to write looks at the lease.
             claim.lease.send_if_modified(|lease| {
                 lease.held.renew(verified_at.into_std());
-                (lease.is_unauthorized, lease.restored) = (false, restored);
+                lease.is_unauthorized = false;
                 false
             });
         }
@@ -361,10 +382,13 @@ impl Renewed {
                     || self.view.state.get(key).is_some_and(is_set_apart)
             });
         }
-        self.view = state.restore(&known, &parts).await?;
-        self.restored += 1;
-        for claim in self.claims.iter().filter(|_| is_rebuilt) {
-            claim.lease.send_modify(|lease| lease.is_state_lost = true);
+        self.view.replace(state.restore(&known, &parts).await?);
+        for claim in &self.claims {
+            claim.lease.send_if_modified(|lease| {
+                lease.restored += 1;
+                lease.is_state_lost |= is_rebuilt;
+                is_rebuilt
+            });
         }
         Ok(())
     }

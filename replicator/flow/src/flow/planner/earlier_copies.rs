@@ -130,7 +130,7 @@ impl Planner {
             return Ok(found);
         }
         let beside = self.context.provenance.lock().await.writers_beside().await?;
-        let mut view = StateView::default();
+        let mut view = StateView::without_positions();
         self.context.state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
         let names = filled.iter().map(|(name, _)| name.clone()).collect();
         let mut former = self.former_copies(names, &beside).await;
