@@ -79,6 +79,7 @@ pub(crate) use losses::{LOSS_REASONS, LossStatus};
 pub use losses::{LedgerEntry, MISSED_TOMBSTONES};
 pub(crate) use partitions::{BehindTransaction, SourceEnd};
 pub use partitions::{PartitionStatus, TopicStatus};
+use parts::Detail;
 pub(crate) use parts::ShardStatus;
 pub use principals::{PrincipalRow, PrincipalState, PrincipalStatus, PrincipalsState, PrincipalsStatus};
 pub use rpo::{ByTopic, Rpo};
@@ -291,13 +292,31 @@ impl DaemonStatus {
     }
 
     pub fn flows(&self) -> Vec<FlowStatus> {
-        let clusters = self.clusters().clone();
-        self.lock().values().map(|flow| flow.merged(&clusters)).collect()
+        self.all_merged(Detail::Partitions)
     }
 
     pub fn flow(&self, id: &str) -> Option<FlowStatus> {
+        self.one_merged(id, Detail::Partitions)
+    }
+
+    /// All flows as [`Self::summary`] returns them.
+    pub fn summaries(&self) -> Vec<FlowStatus> {
+        self.all_merged(Detail::Totals)
+    }
+
+    /// The same as [`Self::flow`], but `partitions` is empty. Copying that list is nearly all of the cost for a large flow.
+    pub fn summary(&self, id: &str) -> Option<FlowStatus> {
+        self.one_merged(id, Detail::Totals)
+    }
+
+    fn all_merged(&self, detail: Detail) -> Vec<FlowStatus> {
         let clusters = self.clusters().clone();
-        self.lock().get(id).map(|flow| flow.merged(&clusters))
+        self.lock().values_mut().map(|flow| flow.merged(&clusters, detail)).collect()
+    }
+
+    fn one_merged(&self, id: &str, detail: Detail) -> Option<FlowStatus> {
+        let clusters = self.clusters().clone();
+        self.lock().get_mut(id).map(|flow| flow.merged(&clusters, detail))
     }
 
     /// Changes one flow's status; unknown ids are ignored.

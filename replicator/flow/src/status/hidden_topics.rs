@@ -49,12 +49,10 @@ impl FlowStatus {
         self.hidden_topics.iter().map(|hidden| hidden.topic.as_str()).collect()
     }
 
-    /// Replaces what was last known of the partitions of hidden topics.
-    pub(super) fn add_hidden_partitions(&self, partitions: &mut Vec<PartitionStatus>) {
-        let names = self.hidden_names();
+    /// These replace what was last known of the partitions of hidden topics.
+    pub(super) fn hidden_partitions(&self) -> Vec<PartitionStatus> {
         let state = if self.state == StateName::Paused { StateName::Paused } else { StateName::Unauthorized };
-        partitions.retain(|partition| !names.contains(partition.topic.as_str()));
-        partitions.extend(self.hidden_topics.iter().flat_map(|hidden| hidden.unmeasured_partitions(state)));
+        self.hidden_topics.iter().flat_map(|hidden| hidden.unmeasured_partitions(state)).collect()
     }
 
     /// Lists hidden topics as refused. By the source's list of topics alone they would be orphaned.

@@ -8,25 +8,35 @@ use tokio::time::Instant;
 
 use super::partitions::{PartitionStatus, SourceEnd};
 use super::{DaemonStatus, FlowStatus};
+use crate::clock::unix_ms;
 
 /// What was measured of one flow.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Measured {
-    ends: BTreeMap<String, BTreeMap<i32, SourceEnd>>,
+    ends: Ends,
     /// Positions as they are stored; counts while no part of the flow lists its own.
     pub(super) partitions: Option<Vec<PartitionStatus>>,
 }
 
-impl Measured {
-    pub(super) fn end_of(&self, partition: &PartitionStatus) -> Option<SourceEnd> {
-        self.ends.get(&partition.topic)?.get(&partition.partition).copied()
-    }
+type Ends = BTreeMap<String, BTreeMap<i32, SourceEnd>>;
+
+fn end_of(ends: &Ends, partition: &PartitionStatus) -> Option<SourceEnd> {
+    ends.get(&partition.topic)?.get(&partition.partition).copied()
 }
 
 impl FlowStatus {
-    fn listed(&self) -> impl Iterator<Item = &PartitionStatus> {
+    pub(super) fn listed(&self) -> impl Iterator<Item = &PartitionStatus> + Clone {
         let beside = self.measured.partitions.iter().filter(|_| !self.parts.have_partitions()).flatten();
         self.parts.partitions().chain(beside)
+    }
+
+    /// Computes the lag of each partition as of now.
+    pub(super) fn measure_partitions(&mut self) {
+        let now = (Instant::now(), unix_ms());
+        self.parts.see_answers();
+        for partition in self.parts.partitions_mut().chain(self.measured.partitions.iter_mut().flatten()) {
+            partition.measure(end_of(&self.measured.ends, partition), now);
+        }
     }
 }
 
@@ -42,7 +52,7 @@ impl DaemonStatus {
         let Some(flow) = flows.get_mut(flow) else { return Vec::new() };
         flow.parts.see_answers();
         let is_old = |end: Option<SourceEnd>| end.is_none_or(|end| now.duration_since(end.at) >= age);
-        let old = flow.listed().filter(|one| is_old(one.end) && is_old(flow.measured.end_of(one)));
+        let old = flow.listed().filter(|one| is_old(one.end) && is_old(end_of(&flow.measured.ends, one)));
         old.map(|partition| (partition.topic.clone(), partition.partition)).collect()
     }
 
@@ -52,19 +62,12 @@ impl DaemonStatus {
             for ((topic, partition), offset) in ends {
                 flow.measured.ends.entry(topic).or_default().insert(partition, SourceEnd { offset, at });
             }
-            let measured = &mut flow.measured;
-            let mut listed = BTreeSet::new();
-            let stored = measured.partitions.iter_mut().flatten();
-            for partition in flow.parts.partitions_mut().chain(stored) {
-                let of_topic = measured.ends.get(&partition.topic);
-                if let Some(end) = of_topic.and_then(|ends| ends.get(&partition.partition)) {
-                    partition.see_end(*end);
-                }
-                if !listed.contains(&partition.topic) {
-                    listed.insert(partition.topic.clone());
-                }
-            }
-            measured.ends.retain(|topic, _| listed.contains(topic));
+            flow.measure_partitions();
+            let listed = BTreeSet::from_iter(flow.listed().map(|partition| partition.topic.as_str()));
+            let gone = Vec::from_iter(
+                flow.measured.ends.keys().filter(|topic| !listed.contains(topic.as_str())).cloned(),
+            );
+            gone.iter().for_each(|topic| _ = flow.measured.ends.remove(topic));
         });
     }
 

@@ -146,15 +146,42 @@ impl PartitionStatus {
     }
 }
 
-/// What partitions lag together; unknown where nothing is known, or where what is known is level and the rest is not known.
-pub(super) fn total_lag<'a>(
-    partitions: impl Iterator<Item = &'a PartitionStatus> + Clone,
-) -> (Option<i64>, Option<f64>) {
-    let records: i64 = partitions.clone().filter_map(|partition| partition.lag_records).sum();
-    let seconds = partitions.clone().filter_map(|partition| partition.lag_seconds).fold(0.0, f64::max);
-    let has_records = partitions.clone().all(|partition| partition.lag_records.is_some());
-    let has_seconds = partitions.clone().all(|partition| partition.lag_seconds.is_some());
-    ((has_records || records > 0).then_some(records), (has_seconds || seconds > 0.0).then_some(seconds))
+/// What partitions lag together. A sum is unknown where nothing is known, or where what is known is level and the rest is not known.
+#[derive(Default)]
+pub(super) struct TotalLag {
+    pub(super) partitions: usize,
+    /// The earliest of the partitions' times.
+    pub(super) measured_at_ms: Option<i64>,
+    /// Each with the number of partitions for which it is known.
+    records: (i64, usize),
+    seconds: (f64, usize),
+}
+
+impl TotalLag {
+    pub(super) fn of<'a>(partitions: impl Iterator<Item = &'a PartitionStatus>) -> Self {
+        let mut total = Self::default();
+        for partition in partitions {
+            total.partitions += 1;
+            total.measured_at_ms = total.measured_at_ms.into_iter().chain(partition.lag_measured_at_ms).min();
+            if let Some(records) = partition.lag_records {
+                total.records = (total.records.0 + records, total.records.1 + 1);
+            }
+            if let Some(seconds) = partition.lag_seconds {
+                total.seconds = (total.seconds.0.max(seconds), total.seconds.1 + 1);
+            }
+        }
+        total
+    }
+
+    pub(super) fn records(&self) -> Option<i64> {
+        let (records, known) = self.records;
+        (known == self.partitions || records > 0).then_some(records)
+    }
+
+    pub(super) fn seconds(&self) -> Option<f64> {
+        let (seconds, known) = self.seconds;
+        (known == self.partitions || seconds > 0.0).then_some(seconds)
+    }
 }
 
 /// One topic of a flow, summed over its partitions.
@@ -182,7 +209,7 @@ pub(super) fn topics(partitions: &[PartitionStatus]) -> Vec<TopicStatus> {
             state: TopicState::Copied,
             partition_count: partitions.len(),
             running: running.count(),
-            lag_records: total_lag(partitions.iter().copied()).0,
+            lag_records: TotalLag::of(partitions.iter().copied()).records(),
         })
     });
     topics.collect()
@@ -226,7 +253,7 @@ mod tests {
         let level = measured(Some(10), Some((10, 99)), None);
         let behind = measured(Some(10), Some((12, 99)), None);
         let unknown = measured(None, None, None);
-        let total = |partitions: &[&PartitionStatus]| total_lag(partitions.iter().copied()).0;
+        let total = |partitions: &[&PartitionStatus]| TotalLag::of(partitions.iter().copied()).records();
         assert_eq!(total(&[]), Some(0));
         assert_eq!(total(&[&level, &behind]), Some(2));
         assert_eq!(total(&[&level, &unknown]), None);

@@ -4,17 +4,23 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use strait_replicator_core::copy::StateName;
-use strait_replicator_core::shares::Shard;
+use strait_replicator_core::shares::{Shard, Traffic};
 use tokio::time::Instant;
 
 use super::clusters::{ClusterFailure, Clusters};
 use super::errors::Errors;
 use super::leaders::{WithoutLeader, with_leaderless};
-use super::partitions::total_lag;
+use super::partitions::TotalLag;
 use super::topics::problem_of;
 use super::traffic::Link;
 use super::{DaemonStatus, ErrorStatus, FlowStatus, HiddenTopic, PartitionStatus, SourceEnd, Subject};
-use crate::clock::unix_ms;
+
+/// How much of a flow's status a caller needs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    Totals,
+    Partitions,
+}
 
 /// One shard, as its copy task and those around it see it.
 #[derive(Clone, Debug)]
@@ -117,7 +123,18 @@ impl ShardStatus {
 
     /// Takes in the states of partitions. The part's state is that of the worst, or `moving` where all move.
     pub fn show_partitions(&mut self, partitions: Vec<PartitionStatus>, moving: StateName) {
-        let partitions = with_leaderless(partitions, self.partitions.as_ref(), &self.without_leader);
+        self.partitions = Some(with_leaderless(partitions, self.partitions.as_ref(), &self.without_leader));
+        self.update_partitions(Vec::new(), moving);
+    }
+
+    /// Replaces some of the partitions that were [shown](Self::show_partitions), each by its index in that list.
+    pub(crate) fn update_partitions(&mut self, changed: Vec<(usize, PartitionStatus)>, moving: StateName) {
+        let Some(partitions) = &mut self.partitions else { return };
+        for (index, partition) in changed {
+            if let Some(shown) = partitions.get_mut(index) {
+                *shown = partition;
+            }
+        }
         // Where only some partitions are paused the others tell more.
         let states = partitions.iter().map(|partition| partition.state);
         let worst = states.min_by_key(|state| match state {
@@ -129,7 +146,6 @@ impl ShardStatus {
             Some(StateName::Running) => moving,
             Some(state) => state,
         };
-        self.partitions = Some(partitions);
     }
 }
 
@@ -173,7 +189,7 @@ impl Shards {
         self.running.values().map(state).min_by_key(order)
     }
 
-    pub(super) fn partitions(&self) -> impl Iterator<Item = &PartitionStatus> {
+    pub(super) fn partitions(&self) -> impl Iterator<Item = &PartitionStatus> + Clone {
         self.running.values().flat_map(|shard| &shard.partitions).flatten()
     }
 
@@ -192,9 +208,12 @@ impl Shards {
 
 impl FlowStatus {
     /// With what its parts add, as it is shown. Parts change far more often than somebody looks.
-    pub(super) fn merged(&self, clusters: &Clusters) -> Self {
+    pub(super) fn merged(&mut self, clusters: &Clusters, detail: Detail) -> Self {
+        let (parts, measured) = (std::mem::take(&mut self.parts), std::mem::take(&mut self.measured));
         let mut merged = self.clone();
-        let parts = std::mem::take(&mut merged.parts);
+        (self.parts, self.measured) = (parts, measured);
+        self.measure_partitions();
+        let parts = &self.parts;
         merged.state = parts.state().unwrap_or(self.state);
         merged.is_synced_elsewhere = match parts.running.iter().find(|(shard, _)| shard.is_first()) {
             Some((_, first)) => [StateName::Standby, StateName::Fenced].contains(&first.state),
@@ -233,9 +252,7 @@ impl FlowStatus {
                 merged.state = StateName::Unauthorized;
             }
         }
-        let (is_split, mut partitions) = (parts.running.len() > 1, None);
-        for mut shard in parts.running.into_values() {
-            shard.see_answers();
+        for shard in parts.running.values() {
             merged.add_errors(&shard.errors);
             merged.records_total += shard.records_before + shard.records_total;
             merged.bytes_total += shard.bytes_before + shard.bytes_total;
@@ -246,11 +263,8 @@ impl FlowStatus {
             merged.buffer_limit_bytes = merged.buffer_limit_bytes.max(shard.buffer_limit_bytes);
             merged.source_link.add(shard.source_link);
             merged.target_link.add(shard.target_link);
-            if let Some(of_part) = shard.partitions {
-                partitions.get_or_insert_with(Vec::new).extend(of_part);
-            }
         }
-        merged.set_partitions(partitions, is_split);
+        merged.set_partitions(self, detail);
         merged.see_clusters(clusters);
         merged.forget_lag_if_resting();
         merged.errors.sort_by_key(|error| error.subject);
@@ -275,29 +289,32 @@ impl FlowStatus {
         }
     }
 
-    /// Partitions that parts list, else those whose positions are stored, with their lag as of now.
-    fn set_partitions(&mut self, listed: Option<Vec<PartitionStatus>>, is_split: bool) {
-        let state = self.state;
-        let stored = self.measured.partitions.take().filter(|_| listed.is_none());
-        let in_state = |partition: PartitionStatus| partition.in_state(state, String::new());
-        let stored = stored.map(|partitions| partitions.into_iter().map(in_state).collect());
-        let is_known = listed.is_some() || stored.is_some();
-        let mut partitions: Vec<PartitionStatus> = listed.or(stored).unwrap_or_default();
-        if self.has_hidden_topics() {
-            self.add_hidden_partitions(&mut partitions);
+    /// Takes over the partitions that the parts of `flow` list, else those whose positions are stored, and sums their lag.
+    fn set_partitions(&mut self, flow: &Self, detail: Detail) {
+        let (hidden, unmeasured) = (self.hidden_names(), self.hidden_partitions());
+        let shown = flow.listed().filter(|one| !hidden.contains(one.topic.as_str()));
+        let total = TotalLag::of(shown.clone().chain(&unmeasured));
+        let mut partitions = Vec::new();
+        if detail == Detail::Partitions {
+            let mut rows = Vec::from_iter(
+                shown
+                    .map(|one| (one, !flow.parts.have_partitions()))
+                    .chain(unmeasured.iter().map(|one| (one, false))),
+            );
+            if flow.parts.running.len() > 1 || !hidden.is_empty() {
+                rows.sort_by_key(|(one, _)| (&one.topic, one.partition));
+            }
+            let copy = |(one, is_stored): (&PartitionStatus, bool)| match is_stored {
+                true => one.clone().in_state(self.state, String::new()),
+                false => one.clone(),
+            };
+            partitions = rows.into_iter().map(copy).collect();
         }
-        if is_split || self.has_hidden_topics() {
-            partitions.sort_by_cached_key(|one| (one.topic.clone(), one.partition));
-        }
-        let now = (Instant::now(), unix_ms());
-        for partition in &mut partitions {
-            partition.measure(self.measured.end_of(partition), now);
-        }
-        self.partition_count = partitions.len();
-        let (records, seconds) = total_lag(partitions.iter());
-        (self.lag_records, self.lag_seconds) = (records.filter(|_| is_known), seconds.filter(|_| is_known));
-        self.lag_measured_at_ms = partitions.iter().filter_map(|one| one.lag_measured_at_ms).min();
-        self.partitions = partitions;
+        let is_known = flow.parts.have_partitions() || flow.measured.partitions.is_some();
+        (self.lag_records, self.lag_seconds) =
+            (total.records().filter(|_| is_known), total.seconds().filter(|_| is_known));
+        (self.partition_count, self.lag_measured_at_ms, self.partitions) =
+            (total.partitions, total.measured_at_ms, partitions);
     }
 
     /// What needs a cluster that does not answer does not move, whatever it knows of that itself.
@@ -368,11 +385,30 @@ impl DaemonStatus {
         });
     }
 
-    /// Whether some partition of the part has no leader: how it is shown depends on how long that lasts.
-    pub(crate) fn has_leaderless(&self, shard: &Shard) -> bool {
-        let flows = self.lock();
-        let shard = flows.get(&shard.flow).and_then(|flow| flow.parts.running.get(shard));
-        shard.is_some_and(|shard| !shard.without_leader.is_empty())
+    /// Whether the part must show all of its partitions again. How one without a leader is shown depends on how long that lasts.
+    pub(crate) fn needs_all_partitions(&self, shard: &Shard) -> bool {
+        self.with_shard(shard, |shard| !shard.without_leader.is_empty() || shard.partitions.is_none())
+            .unwrap_or(true)
+    }
+
+    /// What a shard copies now. `None` until it knows its partitions.
+    pub fn shard_traffic(&self, shard: &Shard) -> Option<Traffic> {
+        self.with_shard(shard, |shard| {
+            let lags = shard
+                .partitions
+                .as_ref()?
+                .iter()
+                .filter_map(|one| Some((one.end?.offset - one.position?).max(0)));
+            let record_bytes = shard.bytes_total as f64 / shard.records_total.max(1) as f64;
+            Some(Traffic {
+                bytes_per_second: shard.bytes_per_second,
+                backlog_bytes: lags.map(|lag| lag as f64).sum::<f64>() * record_bytes,
+            })
+        })?
+    }
+
+    pub(crate) fn with_shard<T>(&self, shard: &Shard, read: impl FnOnce(&ShardStatus) -> T) -> Option<T> {
+        self.lock().get(&shard.flow)?.parts.running.get(shard).map(read)
     }
 
     /// The part no longer runs here.
@@ -520,6 +556,44 @@ mod tests {
         assert_eq!(shown().state, StateName::Standby);
         status.remove_shard(&parts[1]);
         assert_eq!((shown().state, shown().records_total), (StateName::Standby, 12));
+    }
+
+    #[test]
+    fn a_summary_has_the_totals_of_the_partitions_as_they_were_last_updated() {
+        let (status, shard, now) = (DaemonStatus::default(), Shard::whole("a--b"), Instant::now());
+        status.add("a--b", "a", "b");
+        let partition = |index, end, state| {
+            PartitionStatus::new(
+                ("orders", index),
+                "a.orders",
+                Some(5),
+                Some(SourceEnd { offset: end, at: now }),
+                now,
+            )
+            .in_state(state, String::new())
+        };
+        assert!(status.needs_all_partitions(&shard));
+        status.update_shard(&shard, |shard| {
+            shard.show_partitions(
+                Vec::from_iter((0..3).map(|index| partition(index, 6, StateName::Running))),
+                StateName::Running,
+            );
+            shard.update_partitions(vec![(1, partition(1, 15, StateName::Refused))], StateName::Running);
+        });
+        assert!(!status.needs_all_partitions(&shard));
+        let (whole, summary) =
+            (status.flow("a--b").expect("the flow"), status.summary("a--b").expect("the flow"));
+        for flow in [&whole, &summary] {
+            assert_eq!(
+                (flow.state, flow.partition_count, flow.lag_records),
+                (StateName::Refused, 3, Some(12))
+            );
+        }
+        assert_eq!(
+            Vec::from_iter(whole.partitions.iter().map(|one| one.lag_records)),
+            [Some(1), Some(10), Some(1)]
+        );
+        assert!(summary.partitions.is_empty());
     }
 
     #[test]

@@ -10,7 +10,9 @@ use crate::flow::assignment::Assignment;
 impl CopyTask {
     /// Takes over a full list: new partitions begin, known ones follow their leaders, others end.
     pub(super) fn on_assignments(&mut self, assignments: Vec<Assignment>) {
-        (self.is_planned, self.news.status) = (true, true);
+        self.is_planned = true;
+        self.shown.outdate();
+        self.copied.reserve(assignments.len().saturating_sub(self.by_name.len()));
         let mut present = vec![false; self.copied.len()];
         for assignment in assignments {
             let index = self.assign(assignment);

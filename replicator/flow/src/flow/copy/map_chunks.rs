@@ -97,10 +97,10 @@ impl CopyTask {
         if !self.map_chunks.publications.is_multiple_of(FORGET_INTERVAL) {
             return Vec::new();
         }
-        // Late records that the source has deleted are forgotten too, so they must be in the log by now.
-        self.report_offsets();
         let mut forgotten = Vec::new();
         for copied in self.copied.iter_mut().flatten() {
+            // Late records that the source has deleted are forgotten too, so they must be in the log by now.
+            copied.report_offsets(&self.context.shard);
             let firsts = copied.replicator.forget_below(copied.source.begin);
             forgotten.extend(firsts.into_iter().map(|first| (copied.assignment.name.clone(), first)));
         }

@@ -8,6 +8,8 @@ mod awaiting;
 mod brokers;
 // Up to what time a partition is copied.
 mod caught_up;
+// Partitions that have changed since they were last published.
+mod changed;
 // Positions in the format of Kafka Connect, for MirrorMaker 2.
 mod connect_offsets;
 // Opening connections, and errors of them.
@@ -40,7 +42,7 @@ mod pool;
 mod produce;
 // How long the target remembers a producer.
 pub(super) mod producer_expiry;
-// Status, and positions on their way to the state topic.
+// Positions on their way to the state topic.
 mod publishing;
 // How fast a count grows.
 mod rate;
@@ -60,6 +62,8 @@ mod rounds;
 mod same_offsets;
 // Settings that change while the flow runs.
 mod settings;
+// What the daemon shows of the shard.
+mod status;
 // The end of remote partitions, read before anything is sent.
 mod target_end;
 // The flow's transaction, for batches that sequences can't protect.
@@ -80,6 +84,7 @@ use strait_replicator_core::copy::{
     Route, Settings, Side, Suspicion, TransactionCycle, TransactionalId, UnansweredRequests, Verdicts, Wants,
 };
 use strait_replicator_core::distance::{Bounds, Budget, Usage};
+use strait_replicator_core::shared_limit::SharedLimit;
 use strait_replicator_core::shares::Shard;
 use strait_replicator_core::token_bucket::TokenBucket;
 use strait_replicator_core::topic_partition::TopicPartition;
@@ -104,6 +109,7 @@ use crate::internal_topic::{InternalTopic, InternalTopicError};
 use crate::state_topic::{StateError, StateTopic};
 use crate::status::{DaemonStatus, FlowTraffic, SentBatch};
 use brokers::{Brokers, Connected};
+use changed::Changed;
 use connect_offsets::{HandOver, Handed};
 use fetch::{
     RangeFetch, ReceivedRanges, SessionFetch, SourceSide, Threads, TopicAdmissions, UnknownProducers,
@@ -120,8 +126,8 @@ pub(super) use transaction::coordinator::Coordinator;
 pub use transaction::coordinator::offers_transactions;
 
 use open_transactions::OpenTransaction;
-use publishing::{Conditions, Totals};
-use target_end::EndsRead;
+use status::{Shown, Totals};
+use target_end::{EndsRead, TAILS_AT_ONCE};
 use transaction::{LackingMarkers, TransactionAnswer, TransactionClient};
 
 /// Between looks at what waits for time only.
@@ -232,11 +238,11 @@ enum Event {
     TargetRecord(Box<TargetRecordRead>),
 }
 
-/// Whether partitions changed since each of these was published: what did not change is not looked through again.
-#[derive(Clone, Copy, Debug, Default)]
+/// The partitions that have changed since each of these was published.
+#[derive(Debug, Default)]
 struct News {
-    status: bool,
-    offset_syncs: bool,
+    status: Changed,
+    offset_syncs: Changed,
 }
 
 /// Copies the partitions of one shard: it does the I/O for the state machines of `strait_replicator_core::copy`, which decide.
@@ -282,7 +288,7 @@ pub(super) struct CopyTask {
     has_topic_without_id: bool,
     rate_limit: TokenBucket,
     /// One for each table of `topic_settings`.
-    topic_rate_limits: Vec<TokenBucket>,
+    topic_rate_limits: Vec<SharedLimit>,
     /// Counts fillers and markers.
     padding_limit: TokenBucket,
     same_offsets: same_offsets::SameOffsets,
@@ -297,8 +303,7 @@ pub(super) struct CopyTask {
     /// How many ticks the last one stood for.
     ticks_passed: u64,
     news: News,
-    /// As they were shown.
-    conditions: Conditions,
+    shown: Shown,
     /// The planner has said which partitions there are.
     is_planned: bool,
     /// When something failed last.
@@ -353,7 +358,7 @@ impl CopyTask {
             ticks: 0,
             ticks_passed: 0,
             news: News::default(),
-            conditions: Conditions::default(),
+            shown: Shown::default(),
             is_planned: false,
             failed_at_ms: None,
             end: None,
@@ -529,13 +534,17 @@ impl CopyTask {
 
     /// Nothing waits for time, but for looks at brokers that have nothing new.
     fn is_quiet(&mut self) -> bool {
-        let News { status, offset_syncs } = self.news;
-        let has_news = status || offset_syncs || self.publisher.has_changes() || self.usage.held > 0;
+        let News { status, offset_syncs } = &self.news;
+        let has_news = !status.is_empty()
+            || !offset_syncs.is_empty()
+            || self.publisher.has_changes()
+            || self.usage.held > 0;
         !has_news
+            && self.shown.is_current()
             && self.stopping_since.is_none()
             && !self.rate_limit.is_in_debt()
             && !self.padding_limit.is_in_debt()
-            && !self.topic_rate_limits.iter().any(TokenBucket::is_in_debt)
+            && !self.topic_rate_limits.iter().any(SharedLimit::has_waiting)
             && !self.transaction.is_needed()
             && self.sources.iter_mut().all(|(_, (broker, _))| broker.connection.is_some())
             && self
@@ -552,7 +561,8 @@ impl CopyTask {
     /// Brings everything that is derived from a partition up to date with it.
     fn touch(&mut self, index: usize) {
         let Some(copied) = self.copied[index].as_mut() else { return };
-        self.news = News { status: true, offset_syncs: true };
+        self.news.status.insert(index);
+        self.news.offset_syncs.insert(index);
         self.publisher.on_partition_changed();
         if copied.replicator.needs_loss_rules() {
             self.needing_loss_rules.insert(index);
@@ -620,7 +630,8 @@ impl CopyTask {
         self.follow_round_trips();
         self.refill_rate_limits();
         self.refresh_recovering();
-        self.publish();
+        self.show_when_due();
+        self.publish_when_due();
         self.publish_offset_syncs();
         self.ask_leader_ends();
         self.look_for_open_transactions();
@@ -632,9 +643,12 @@ impl CopyTask {
         self.do_requests();
     }
 
-    /// Machines that wait for time only are looked at again.
+    /// Machines that wait for time only are looked at again, as far as they are next in line.
     fn refresh_recovering(&mut self) {
-        let recovering = self.targets.iter_mut().flat_map(|(_, (_, side))| side.recovering.iter().copied());
+        let recovering = self
+            .targets
+            .iter_mut()
+            .flat_map(|(_, (_, side))| side.recovering.iter().copied().take(TAILS_AT_ONCE));
         for index in recovering.collect::<Vec<usize>>() {
             self.touch(index);
         }

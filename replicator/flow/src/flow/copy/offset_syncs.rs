@@ -6,6 +6,7 @@
 use strait_wire::mm2::OffsetSync;
 use tracing::warn;
 
+use super::changed::Changed;
 use super::partition::CopiedPartition;
 use super::{CopyTask, Event, TICK};
 use crate::clock::unix_ms;
@@ -23,8 +24,6 @@ const REFUSED_TICKS: u64 = 60_000 / (TICK.as_millis() as u64);
 #[derive(Default)]
 pub(super) struct OffsetSyncs {
     is_writing: bool,
-    /// Where the next write begins, so that all partitions have their turn.
-    next_index: usize,
     resume_at_tick: u64,
     last_failure: LastFailure,
 }
@@ -32,15 +31,14 @@ pub(super) struct OffsetSyncs {
 impl CopyTask {
     pub(super) fn publish_offset_syncs(&mut self) {
         let is_due = self.is_due(INTERVAL_TICKS) && self.ticks >= self.offset_syncs.resume_at_tick;
-        if !is_due || !self.news.offset_syncs || self.offset_syncs.is_writing || !self.owns_flow() {
+        if !is_due || self.news.offset_syncs.is_empty() || self.offset_syncs.is_writing || !self.owns_flow() {
             return;
         }
         let Some(topic) = self.context.offset_syncs.clone() else {
-            self.news.offset_syncs = false;
+            self.news.offset_syncs = Changed::default();
             return;
         };
         let records = self.due_offset_syncs();
-        self.news.offset_syncs = records.len() == AT_ONCE;
         if records.is_empty() {
             return;
         }
@@ -51,18 +49,12 @@ impl CopyTask {
     }
 
     fn due_offset_syncs(&mut self) -> Vec<KeyedRecord> {
-        let count = self.copied.len();
         let mut records = Vec::new();
-        for step in 0..count {
-            let index = (self.offset_syncs.next_index + step) % count;
-            if records.len() == AT_ONCE {
-                self.offset_syncs.next_index = index;
-                break;
-            }
-            if let Some(sync) = self.copied[index].as_mut().and_then(CopiedPartition::take_offset_sync) {
-                let record = sync.encode();
-                records.push((record.key, Some(record.value)));
-            }
+        while records.len() < AT_ONCE && !self.news.offset_syncs.is_empty() {
+            let changed = self.news.offset_syncs.take(AT_ONCE - records.len()).into_iter();
+            let syncs =
+                changed.filter_map(|index| Some(self.copied[index].as_mut()?.take_offset_sync()?.encode()));
+            records.extend(syncs.map(|record| (record.key, Some(record.value))));
         }
         records
     }

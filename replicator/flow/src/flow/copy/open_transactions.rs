@@ -53,7 +53,9 @@ impl CopyTask {
             let Some(copied) = copied else { continue };
             let was_blocked = copied.blocked.is_some();
             copied.note_progress(now_ms);
-            self.news.status |= was_blocked && copied.blocked.is_none();
+            if was_blocked && copied.blocked.is_none() {
+                self.news.status.insert(index);
+            }
             let Some(since_ms) = copied.blocked_since_ms.filter(|_| copied.blocked.is_none()) else {
                 continue;
             };
@@ -91,7 +93,7 @@ impl CopyTask {
                     "an open transaction at the source is blocking the replication of this partition until the transaction commits or aborts"
                 );
             }
-            self.news.status = true;
+            self.news.status.insert(open.index);
             copied.blocked = Some(PartitionState::BlockedByTransaction {
                 producer_id: open.producer_id,
                 first_offset: open.first_offset,

@@ -2,6 +2,7 @@
 //! minute: the cause may be gone.
 
 use strait_replicator_core::copy::PartitionState;
+use strait_replicator_core::shares::Shard;
 use tracing::info;
 
 use super::CopyTask;
@@ -20,6 +21,19 @@ impl CopiedPartition {
         };
         self.refusal = Some(Refusal { state, offset: offset.max(self.replicator.position().source_offset) });
         self.replicator.resume_without_refused(now_ms);
+    }
+
+    /// Stops showing a refusal whose records have been copied, or have been lost by the source.
+    pub(super) fn end_refusal(&mut self, shard: &Shard) {
+        let (position, end) = (self.replicator.position().source_offset, self.source.high_watermark);
+        let ended = self.refusal.take_if(|refusal| position > refusal.offset || end <= refusal.offset);
+        if ended.is_some_and(|refusal| position > refusal.offset) {
+            let name = &self.assignment.name;
+            info!(
+                flow = %shard.flow, topic = %name.topic, partition = name.partition, position,
+                "the target has now accepted the records that it refused before, so the partition resumes"
+            );
+        }
     }
 
     fn is_refused(&self) -> bool {
@@ -53,20 +67,5 @@ impl CopyTask {
             self.with_partition(index, |copied| copied.retry_refused(now_ms));
         }
         is_refused
-    }
-
-    /// Stops showing the refusals whose records have been copied, or have been lost by the source.
-    pub(super) fn end_refusals(&mut self) {
-        for copied in self.copied.iter_mut().flatten() {
-            let (position, end) = (copied.replicator.position().source_offset, copied.source.high_watermark);
-            let ended = copied.refusal.take_if(|refusal| position > refusal.offset || end <= refusal.offset);
-            if ended.is_some_and(|refusal| position > refusal.offset) {
-                let name = &copied.assignment.name;
-                info!(
-                    flow = %self.context.flow.id(), topic = %name.topic, partition = name.partition, position,
-                    "the target has now accepted the records that it refused before, so the partition resumes"
-                );
-            }
-        }
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use strait_client::ClientError;
 use strait_replicator_core::copy::{Abilities, AtTarget, PartitionState, SameOffsetRules, StateName};
+use strait_replicator_core::shares::Shard;
 use strait_wire::batch::Compression;
 use tokio::time::{Instant, sleep};
 use tracing::{debug, error, info};
@@ -146,29 +147,30 @@ impl CopyTask {
             self.with_partition(index, |copied| copied.replicator.on_copy_removed(offset));
         }
     }
-
-    /// Logs each range of late records once, and notes when each padding began.
-    pub(super) fn report_offsets(&mut self) {
-        for copied in self.copied.iter_mut().flatten().filter(|copied| copied.keeps_offsets) {
-            let filled = copied.replicator.padding().map(|(end, _)| end).filter(|end| *end > 0);
-            copied.padded_since = filled.map(|end| copied.padded_since.unwrap_or((end, Instant::now())));
-            let newest =
-                copied.replicator.position().alignment.as_ref().and_then(|alignment| alignment.late.last());
-            if let Some(late) = newest.filter(|late| copied.logged_late != Some(late.first_offset)) {
-                copied.logged_late = Some(late.first_offset);
-                let name = &copied.assignment.name;
-                error!(
-                    code = "partition_shifted",
-                    flow = %self.context.shard, topic = %name.topic, partition = name.partition,
-                    "some records of this partition have, or may have, higher offsets at the target than at the source: {late}. This happens if \
-                     another producer or a delayed request took the intended offsets, or if the source deleted the records before Strait could check them"
-                );
-            }
-        }
-    }
 }
 
 impl CopiedPartition {
+    /// Logs each range of late records once, and notes when each padding began.
+    pub(super) fn report_offsets(&mut self, shard: &Shard) {
+        if !self.keeps_offsets {
+            return;
+        }
+        let filled = self.replicator.padding().map(|(end, _)| end).filter(|end| *end > 0);
+        self.padded_since = filled.map(|end| self.padded_since.unwrap_or((end, Instant::now())));
+        let newest =
+            self.replicator.position().alignment.as_ref().and_then(|alignment| alignment.late.last());
+        if let Some(late) = newest.filter(|late| self.logged_late != Some(late.first_offset)) {
+            self.logged_late = Some(late.first_offset);
+            let name = &self.assignment.name;
+            error!(
+                code = "partition_shifted",
+                flow = %shard, topic = %name.topic, partition = name.partition,
+                "some records of this partition have, or may have, higher offsets at the target than at the source: {late}. This happens if \
+                 another producer or a delayed request took the intended offsets, or if the source deleted the records before Strait could check them"
+            );
+        }
+    }
+
     fn lacks_ability(&self) -> bool {
         self.keeps_offsets
             && self.poison_of(self.replicator.state()).is_none()

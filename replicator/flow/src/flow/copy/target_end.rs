@@ -19,7 +19,7 @@ pub use beyond_position::records_beyond;
 use reader::{EndError, EndReader, EndRequest};
 
 /// Partitions in one look.
-const TAILS_AT_ONCE: usize = 2_000;
+pub(super) const TAILS_AT_ONCE: usize = 2_000;
 /// A look that takes longer is given up.
 const TAIL_DEADLINE: Duration = Duration::from_secs(60);
 /// The pause before a partition looks again for the marker of its transaction.
@@ -49,21 +49,23 @@ impl CopyTask {
             if side.is_reading_ends || side.recovering.is_empty() {
                 continue;
             }
-            let mut asked = Vec::new();
-            side.recovering.retain(|index| {
-                let Some(copied) = self.copied[*index].as_mut() else { return false };
-                if copied.assignment.target.leader != id || !copied.replicator.is_recovering() {
-                    return false;
-                }
+            let (mut asked, mut done) = (Vec::new(), Vec::new());
+            for &index in &side.recovering {
                 if asked.len() == TAILS_AT_ONCE {
-                    return true;
+                    break;
                 }
-                let Some(question) = copied.replicator.poll_end_question(now_ms) else { return true };
-                let (target, partition) =
-                    (copied.assignment.target.clone(), copied.assignment.name.partition);
-                asked.push(EndRequest { index: *index, target, partition, question });
-                false
-            });
+                if let Some(copied) = self.copied[index].as_mut()
+                    && copied.assignment.target.leader == id
+                    && copied.replicator.is_recovering()
+                {
+                    let Some(question) = copied.replicator.poll_end_question(now_ms) else { continue };
+                    let (target, partition) =
+                        (copied.assignment.target.clone(), copied.assignment.name.partition);
+                    asked.push(EndRequest { index, target, partition, question });
+                }
+                done.push(index);
+            }
+            done.iter().for_each(|index| _ = side.recovering.remove(index));
             if asked.is_empty() {
                 continue;
             }

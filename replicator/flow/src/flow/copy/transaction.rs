@@ -367,18 +367,20 @@ impl CopyTask {
             }
             TransactionEffect::Committed(members) => {
                 self.context.failed_commits.borrow_mut().on_success();
-                members.into_iter().for_each(|(index, progress)| self.count_copied(index, progress));
                 if let Some(stored) = self.transaction_client.stored_chunks.take() {
                     self.on_chunks_stored(stored);
                 }
-                self.touch_all();
+                for (index, progress) in members {
+                    self.count_copied(index, progress);
+                    self.touch(index);
+                }
             }
             TransactionEffect::AllChanged | TransactionEffect::Unavailable => {
                 if effect == TransactionEffect::Unavailable {
                     self.copied.iter_mut().flatten().for_each(|copied| copied.without_transactions());
                 }
                 self.recount_held_bytes();
-                self.touch_all();
+                (0..self.copied.len()).for_each(|index| self.touch(index));
             }
         }
     }
@@ -386,12 +388,6 @@ impl CopyTask {
     /// The cycle resets partitions without going through `with_partition`.
     fn recount_held_bytes(&mut self) {
         self.usage.held = self.copied.iter().flatten().map(|copied| copied.replicator.held_bytes()).sum();
-    }
-
-    fn touch_all(&mut self) {
-        for index in 0..self.copied.len() {
-            self.touch(index);
-        }
     }
 }
 

@@ -102,6 +102,7 @@ impl Planner {
         };
         let stopped_at = match Beginning::resumed(position, topic_id, self.context.flow.copy_delivery()) {
             Ok(beginning) => {
+                self.context.stored.remove(name);
                 self.begun.insert(name.clone(), beginning);
                 return Ok(None);
             }

@@ -137,7 +137,7 @@ impl CopyTask {
                 {
                     self.leave_follower(index);
                 }
-                self.news.status = true;
+                self.news.status.insert(index);
             }
         }
     }
