@@ -40,6 +40,8 @@ pub mod mirror_maker;
 pub mod group;
 // The records of our state topic on the target.
 pub mod state_record;
+// A rate limit under which partitions take turns.
+pub mod shared_limit;
 // A flow split into shares, and who runs which.
 pub mod shares;
 // When one daemon takes work over from another.

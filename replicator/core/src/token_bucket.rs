@@ -1,5 +1,10 @@
 //! The token bucket behind `rate_limit_bytes`.
 
+/// A request may ask for the bytes of this time even if the bucket is empty.
+const STEP_SECONDS: f64 = 0.1;
+/// A broker cuts a response in the middle of a batch, which is then read again. So a request for fewer batches asks for just one.
+const FEWEST_BATCHES: usize = 8;
+
 /// Limits how many bytes a flow reads in a second.
 ///
 /// The bucket fills at its rate and holds at most one second's worth, which bounds the burst after an idle time. The size of a fetch
@@ -11,6 +16,8 @@ pub struct TokenBucket {
     bytes_per_second: f64,
     tokens: f64,
     refilled_at_ms: u64,
+    /// The size of a batch that was read recently.
+    batch_bytes: usize,
 }
 
 impl TokenBucket {
@@ -46,9 +53,27 @@ impl TokenBucket {
         !self.is_limited() || self.tokens >= bytes as f64
     }
 
-    /// How much of `bytes` one request should ask for. A larger response would hold every partition up until its debt is repaid.
-    pub fn request_bytes(&self, bytes: usize) -> usize {
-        if self.is_limited() { bytes.min((self.bytes_per_second as usize).max(1)) } else { bytes }
+    /// How much of `bytes` each of so many simultaneous requests should ask for. A larger response would hold every partition up until
+    /// its debt is repaid.
+    pub fn request_bytes(&self, bytes: usize, requests: usize) -> usize {
+        if !self.is_limited() {
+            return bytes;
+        }
+        let share = (self.tokens as usize).max(self.step_bytes()) / requests.max(1);
+        if share < bytes.min(self.batch_bytes.saturating_mul(FEWEST_BATCHES)) {
+            1
+        } else {
+            share.min(bytes).max(1)
+        }
+    }
+
+    pub(crate) fn step_bytes(&self) -> usize {
+        (self.bytes_per_second * STEP_SECONDS) as usize
+    }
+
+    /// Tells [`Self::request_bytes`] how large batches are.
+    pub fn note_batch(&mut self, bytes: usize) {
+        self.batch_bytes = bytes;
     }
 
     /// Whether more was read than the rate allows so far.
@@ -56,7 +81,7 @@ impl TokenBucket {
         !self.covers(0)
     }
 
-    fn is_limited(&self) -> bool {
+    pub fn is_limited(&self) -> bool {
         self.bytes_per_second > 0.0
     }
 }
@@ -78,6 +103,17 @@ mod tests {
             }
             assert!((100_000..=100_000 + response_bytes).contains(&read), "{response_bytes}: {read}");
         }
+    }
+
+    #[test]
+    fn simultaneous_requests_share_what_the_bucket_holds() {
+        let mut bucket = TokenBucket::new(200_000, 1, 0);
+        assert_eq!([1, 4].map(|requests| bucket.request_bytes(4 << 20, requests)), [20_000, 5_000]);
+        bucket.refill(60_000);
+        assert_eq!([1, 4].map(|requests| bucket.request_bytes(4 << 20, requests)), [200_000, 50_000]);
+        bucket.note_batch(16_000);
+        assert_eq!([1, 4].map(|requests| bucket.request_bytes(4 << 20, requests)), [200_000, 1]);
+        assert_eq!(TokenBucket::default().request_bytes(4 << 20, 4), 4 << 20);
     }
 
     #[test]

@@ -49,9 +49,8 @@ impl CopyTask {
                 let Some(index) = self.index_of(&topic.topic, topic.topic_id, data.partition_index) else {
                     continue;
                 };
-                let bytes = record_bytes(&data);
-                self.count_for_rate_limits(index, bytes);
-                self.copied[index].iter().for_each(|copied| copied.traffic.fetched(bytes));
+                self.count_for_rate_limits(index, &data);
+                self.copied[index].iter().for_each(|copied| copied.traffic.fetched(record_bytes(&data)));
                 parts.push((index, data));
             }
         }

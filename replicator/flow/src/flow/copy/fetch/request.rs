@@ -41,9 +41,13 @@ impl Fetch {
         request: SessionRequest,
         max_wait_ms: i32,
         max_bytes: usize,
-        partition_bytes: usize,
+        partition_bytes: impl Fn(usize, i64) -> usize,
     ) -> Self {
-        let asked = |(index, position)| Asked { index, position, max_bytes: partition_bytes };
+        let asked = |(index, position): (usize, FetchPosition)| Asked {
+            index,
+            position,
+            max_bytes: partition_bytes(index, position.fetch_offset),
+        };
         let partitions = request.add.into_iter().map(asked).collect();
         let session = (request.session_id, request.session_epoch);
         Self { session, partitions, forget: request.forget, max_wait_ms, max_bytes }

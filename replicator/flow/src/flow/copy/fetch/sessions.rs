@@ -89,7 +89,7 @@ impl CopyTask {
                 .far_session_bytes(self.sources.sides().map(|side| side.sessions.most_requests()).sum()),
             false => self.budget.bounds.fetch_bytes.value,
         };
-        let max_bytes = self.rate_limit.request_bytes(max_bytes);
+        let max_bytes = self.rate_limit.request_bytes(max_bytes, self.sources.sides().count());
         if !self.budget.allows(FetchKind::Session, self.usage, max_bytes) {
             return false;
         }
@@ -109,9 +109,10 @@ impl CopyTask {
             true => MAX_WAIT_MS.0,
             false => MAX_WAIT_MS.1,
         };
-        let partition_bytes = self.budget.bounds.partition_fetch_bytes.value;
-        let request =
-            Fetch::of_session(side.sessions.build(turn, now_ms), max_wait_ms, max_bytes, partition_bytes);
+        let request = side.sessions.build(turn, now_ms);
+        let request = Fetch::of_session(request, max_wait_ms, max_bytes, |index, offset| {
+            self.partition_fetch_bytes(index, offset)
+        });
         self.usage.session_fetches += max_bytes;
         let response = self.send_fetch(id, &connection, &request);
         let extra = is_extra.then_some(connection);
@@ -253,7 +254,7 @@ impl CopyTask {
             FetchAnswer::Refused(code) => {
                 // The leader reports the partition again when the error has ended.
                 copied.is_end_followed = false;
-                self.news.status = true;
+                self.news.status.insert(index);
                 self.on_partition_refused(index, code);
                 return Err(code);
             }
