@@ -1,5 +1,7 @@
 //! Finds out whether a connection is limited by the number of its requests and not by their bytes.
 
+use super::combining_trial::{Carried, CombiningTrial};
+
 /// A broker that takes this long for a request waits for something, usually for its followers.
 const SLOW_MS: u64 = 4;
 /// The time of a larger request may all be transfer, so it does not count as slow.
@@ -19,6 +21,10 @@ pub struct RequestLoad {
     pub bytes: usize,
     /// Its partitions that had further batches queued.
     pub backlogged: usize,
+    /// Most of its partitions had further records, whether queued or still at the source.
+    pub is_behind: bool,
+    /// It was made while [`AcknowledgementPace::pays_to_combine`].
+    pub is_combined: bool,
 }
 
 /// Follows how long a broker takes for each produce request of one connection.
@@ -26,6 +32,7 @@ pub struct RequestLoad {
 pub struct AcknowledgementPace {
     answered_at_ms: u64,
     evidence: u32,
+    trial: CombiningTrial,
 }
 
 impl AcknowledgementPace {
@@ -35,6 +42,10 @@ impl AcknowledgementPace {
         let service_ms =
             elapsed_ms.saturating_sub(round_trip_ms).min(now_ms.saturating_sub(self.answered_at_ms));
         self.answered_at_ms = now_ms;
+        self.trial.on_response(
+            Carried { bytes: load.bytes, is_behind: load.is_behind, is_combined: load.is_combined },
+            now_ms,
+        );
         if service_ms < SLOW_MS
             || load.bytes as u64 / service_ms >= FAST_BYTES_PER_MS
             || load.backlogged as u64 / service_ms >= FAST_BATCHES_PER_MS
@@ -50,6 +61,11 @@ impl AcknowledgementPace {
 
     pub fn is_slow(self) -> bool {
         self.evidence >= EVIDENCE.0
+    }
+
+    /// Whether batches that are not small should be opened and combined.
+    pub fn pays_to_combine(self, now_ms: u64) -> bool {
+        self.is_slow() && self.trial.allows_combining(now_ms)
     }
 
     /// Whether new records should wait until no request is in flight. A slow broker that is near would only queue a further request,
@@ -76,7 +92,10 @@ mod tests {
             ((400_000, 64), 25, 0, 5, false),
             ((400_000, 1), 25, 0, 5, true),
         ] {
-            let (mut pace, load) = (AcknowledgementPace::default(), RequestLoad { bytes, backlogged });
+            let (mut pace, load) = (
+                AcknowledgementPace::default(),
+                RequestLoad { bytes, backlogged, is_behind: true, is_combined: false },
+            );
             (1..=20).for_each(|count| pace.on_response(load, elapsed_ms, round_trip_ms, count * interval_ms));
             assert_eq!(pace.is_slow(), is_slow, "{load:?} in {elapsed_ms} ms, every {interval_ms} ms");
             assert_eq!((pace.prefers_one_request(0), pace.prefers_one_request(60)), (is_slow, false));
@@ -87,9 +106,15 @@ mod tests {
     fn a_backlog_at_a_slow_broker_is_combined_in_most_requests_but_not_in_all() {
         let (mut pace, mut combined) = (AcknowledgementPace::default(), 0);
         for count in 1..=1_000 {
-            combined += u32::from(pace.is_slow());
-            let bytes = if pace.is_slow() { 2 << 20 } else { 32_000 };
-            pace.on_response(RequestLoad { bytes, backlogged: 2 }, 20, 0, count * 20);
+            let is_combined = pace.pays_to_combine(count * 20);
+            combined += u32::from(is_combined);
+            let bytes = if is_combined { 2 << 20 } else { 32_000 };
+            pace.on_response(
+                RequestLoad { bytes, backlogged: 2, is_behind: true, is_combined },
+                20,
+                0,
+                count * 20,
+            );
         }
         assert!((850..950).contains(&combined), "{combined}");
     }

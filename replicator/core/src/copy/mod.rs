@@ -48,6 +48,8 @@ mod beginning;
 mod provenance;
 // Which flow may bring whose records to a topic.
 mod feeds;
+// Whether combining batches raises the rate.
+mod combining_trial;
 // When records that the source has deleted are deleted at the target.
 mod deletions;
 // What a fetch response means, and the way of its batches to a partition.

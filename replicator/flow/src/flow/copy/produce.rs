@@ -34,6 +34,9 @@ struct Batches {
     bytes: usize,
     /// Partitions that have further batches queued.
     backlogged: usize,
+    /// Partitions that have further records, whether queued or still at the source.
+    behind: usize,
+    is_combined: bool,
     transactional: bool,
     /// A partition has its first batch of the transaction in the request.
     needs_verification: bool,
@@ -66,8 +69,17 @@ impl CopyTask {
         let Some(connection) = pipeline.extra.clone().or_else(|| broker.connection.clone()) else {
             return false;
         };
-        let Batches { stamped, taken, bytes, backlogged, transactional, needs_verification, held_back } =
-            self.take_batches(id, at, now_ms);
+        let Batches {
+            stamped,
+            taken,
+            bytes,
+            backlogged,
+            behind,
+            is_combined,
+            transactional,
+            needs_verification,
+            held_back,
+        } = self.take_batches(id, at, now_ms);
         if held_back > 0 {
             self.wake_for_turn(id, at, now_ms);
         }
@@ -84,9 +96,8 @@ impl CopyTask {
         let pipeline = &mut self.targets.get(id).1.pipelines[at];
         pipeline.in_flight.push_back(InFlight {
             response,
+            load: RequestLoad { bytes, backlogged, is_behind: 2 * behind > taken.len(), is_combined },
             taken,
-            bytes,
-            backlogged,
             transactional,
             sent,
             sent_at: Instant::now(),
@@ -146,11 +157,13 @@ impl CopyTask {
     /// One batch of each ready partition up to a request's size, all in the transaction or all not.
     fn take_batches(&mut self, id: i32, at: usize, now_ms: u64) -> Batches {
         let side = &mut self.targets.get(id).1;
-        let (limit, is_target_slow) = (side.request_limit.bytes(now_ms), side.pipelines[at].pace.is_slow());
+        let (limit, is_target_slow) =
+            (side.request_limit.bytes(now_ms), side.pipelines[at].pace.pays_to_combine(now_ms));
         let (transaction_room, has_turn) = (side.pacing.room(), side.pacing.next_turn(at, now_ms).is_none());
         let ready = &mut side.pipelines[at].ready;
         let (stamped, taken) = (Vec::with_capacity(ready.len()), Vec::with_capacity(ready.len()));
-        let (mut batches, mut kind) = (Batches { stamped, taken, ..Batches::default() }, None);
+        let (mut batches, mut kind) =
+            (Batches { stamped, taken, is_combined: is_target_slow, ..Batches::default() }, None);
         let (sent_ms, mut changed) = (unix_ms(), Vec::with_capacity(ready.len()));
         for _ in 0..ready.len() {
             if batches.bytes >= self.budget.bounds.fetch_bytes.value {
@@ -206,6 +219,7 @@ impl CopyTask {
                 batches.taken.push(Taken { index, batch: counting::sent(&outgoing.batch, sent_ms) });
                 batches.stamped.push(outgoing.batch);
                 batches.backlogged += usize::from(copied.replicator.next_batch_bytes() > 0);
+                batches.behind += usize::from(copied.replicator.has_unsent_records(copied.source.end));
             }
             // Combining and splitting change the size of what the partition holds.
             self.usage.held = (self.usage.held + copied.replicator.held_bytes()).saturating_sub(held);
@@ -235,10 +249,9 @@ impl CopyTask {
         let elapsed = request.sent_at.elapsed();
         let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
         broker.on_response(elapsed_ms);
-        pipeline.bytes_in_flight -= request.bytes;
+        pipeline.bytes_in_flight -= request.load.bytes;
         pipeline.window.on_response(pipeline.in_flight.len() + 1, elapsed_ms, broker.round_trip_ms);
-        let load = RequestLoad { bytes: request.bytes, backlogged: request.backlogged };
-        pipeline.pace.on_response(load, elapsed_ms, broker.round_trip_ms, now_ms);
+        pipeline.pace.on_response(request.load, elapsed_ms, broker.round_trip_ms, now_ms);
         let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap_or(0);
         if throttle_ms > 0 && !side.request_limit.is_throttled(now_ms) {
             warn!(
@@ -247,11 +260,11 @@ impl CopyTask {
                  `request_percentage`"
             );
         }
-        side.request_limit.on_response(REQUEST_OVERHEAD + request.bytes, throttle_ms, now_ms);
+        side.request_limit.on_response(REQUEST_OVERHEAD + request.load.bytes, throttle_ms, now_ms);
         if request.transactional {
-            side.pacing.on_response(request.bytes, throttle_ms);
+            side.pacing.on_response(request.load.bytes, throttle_ms);
         }
-        self.budget.target.on_response(request.sent, request.bytes, now_ms);
+        self.budget.target.on_response(request.sent, request.load.bytes, now_ms);
         self.traffic.produces.observe(elapsed.as_secs_f64());
         self.await_oldest(id, at);
         let (outcomes, acknowledged_ms) = (Outcomes::new(&response), unix_ms());
@@ -275,9 +288,9 @@ impl CopyTask {
             None => broker.on_failed(now_ms),
         }
         let in_transaction = failed.in_flight.iter().filter(|request| request.transactional);
-        side.pacing.on_lost(in_transaction.map(|request| request.bytes).sum());
+        side.pacing.on_lost(in_transaction.map(|request| request.load.bytes).sum());
         let largest =
-            failed.in_flight.iter().map(|request| REQUEST_OVERHEAD + request.bytes).max().unwrap_or(0);
+            failed.in_flight.iter().map(|request| REQUEST_OVERHEAD + request.load.bytes).max().unwrap_or(0);
         let is_closed = matches!(error, ConnectionError::Closed { .. });
         let waited = failed.in_flight.front().map(|request| request.sent_at.elapsed()).unwrap_or_default();
         let sent_ms = now_ms.saturating_sub(u64::try_from(waited.as_millis()).unwrap_or(u64::MAX));

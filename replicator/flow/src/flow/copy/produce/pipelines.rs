@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use strait_client::{Connection, ConnectionError, Pending};
-use strait_replicator_core::copy::{AcknowledgementPace, RequestLimit, TransactionPacing};
+use strait_replicator_core::copy::{AcknowledgementPace, RequestLimit, RequestLoad, TransactionPacing};
 use strait_replicator_core::distance::{ProduceWindow, Sent};
 use strait_wire::message::produce::ProduceRequest;
 use tokio::time::Instant;
@@ -58,8 +58,7 @@ pub(super) struct InFlight {
     /// `None` once it is awaited.
     pub(super) response: Option<Result<Pending<ProduceRequest>, ConnectionError>>,
     pub(super) taken: Vec<Taken>,
-    pub(super) bytes: usize,
-    pub(super) backlogged: usize,
+    pub(super) load: RequestLoad,
     pub(super) transactional: bool,
     pub(super) sent: Sent,
     pub(super) sent_at: Instant,
