@@ -41,8 +41,18 @@ enum Action {
 }
 
 const COLUMNS: Columns = Columns {
-    all: &["worker", "target", "state", "share_count", "partition_count", "host", "address"],
-    table: &["worker", "target", "state", "share_count", "partition_count"],
+    all: &[
+        "worker",
+        "target",
+        "state",
+        "share_count",
+        "partition_count",
+        "host",
+        "address",
+        "site",
+        "load_bytes_per_second",
+    ],
+    table: &["worker", "target", "site", "state", "share_count", "partition_count"],
 };
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {

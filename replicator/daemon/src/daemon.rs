@@ -254,6 +254,8 @@ impl Supervisor {
                     group: configuration.worker_group.clone(),
                     instance: self.instance.clone(),
                     address: configuration.http.listen.clone(),
+                    site: configuration.site.clone(),
+                    is_at_target: configuration.site == configuration.site_of(&alias),
                     replication_factor: configuration.replication_factor_at(&alias),
                     alias: alias.clone(),
                     target,

@@ -92,9 +92,9 @@ impl RunningShards {
     /// Starts what is wanted and does not run.
     pub(crate) fn start(&mut self) {
         for shard in self.wanted.difference(&self.fenced) {
-            let Some(parts) = self.all.get(shard).filter(|_| !self.running.contains_key(shard)) else {
-                continue;
-            };
+            // After a flow was split in another way, its former shards stop cleanly before the new ones claim their partitions.
+            let is_free = || !self.running.keys().any(|other| other == shard || other.excludes(shard));
+            let Some(parts) = self.all.get(shard).filter(|_| is_free()) else { continue };
             let (stop, stopped) = watch::channel(false);
             let epoch = parts.epoch;
             match flow::spawn(parts.clone(), stopped) {

@@ -5,8 +5,43 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::{MOST_SHARES, Shard};
+use crate::state_record::StateRecordError;
 use crate::state_record::codec::{Reader, Writer};
-use crate::state_record::{StateRecordError, VERSION};
+
+/// Shards, each with its [load](super::LoadWatch) in bytes per second if that has been measured.
+pub type Loads = BTreeMap<Shard, Option<u64>>;
+
+/// A format of metadata and assignments. Every worker offers all that it knows, and the coordinator chooses one that all of them offer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protocol {
+    /// The only one up to version 0.3.0. It has neither sites nor loads, and the number of shards is fixed.
+    Sticky,
+    Balanced,
+}
+
+impl Protocol {
+    /// The preferred one is first.
+    pub const ALL: [Self; 2] = [Self::Balanced, Self::Sticky];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Sticky => "sticky",
+            Self::Balanced => "balanced",
+        }
+    }
+
+    fn version(self) -> i16 {
+        i16::from(self == Self::Balanced)
+    }
+
+    fn of(input: &Reader<'_>) -> Result<Self, StateRecordError> {
+        let version = input.version;
+        Self::ALL
+            .into_iter()
+            .find(|one| one.version() == version)
+            .ok_or(StateRecordError::UnknownVersion { version })
+    }
+}
 
 /// A worker as it describes itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,31 +49,26 @@ pub struct Member {
     pub instance: String,
     /// Where it answers REST, `host:port`.
     pub address: String,
-    /// It is to get no shares.
+    /// Empty if it has none.
+    pub site: String,
+    /// Its site is that of the group's target.
+    pub is_at_target: bool,
+    /// It is to get no shards.
     pub is_draining: bool,
     /// The group's generation that gave it what it has; -1 when it has nothing.
     pub generation: i32,
-    /// Its flows, and into how many shares each is split.
+    /// Its flows, and into how many shards each is split.
     pub flows: BTreeMap<String, u16>,
-    /// The shares that it runs.
-    pub owned: BTreeSet<Shard>,
+    /// Those of its flows for which the group chooses the number of shards.
+    pub growing: BTreeSet<String>,
+    /// The shards that it runs.
+    pub owned: Loads,
 }
 
 impl Member {
-    /// Whether it knows the share's flow, split in the same way, and takes shares.
-    pub(super) fn can_run(&self, shard: &Shard) -> bool {
-        let count = shard.share.map(|share| share.of);
-        !self.is_draining && count.is_some() && self.flows.get(&shard.flow).copied() == count
-    }
-
-    /// All shares of its flows.
-    pub(super) fn parts(&self) -> impl Iterator<Item = Shard> {
-        self.flows.iter().flat_map(|(flow, count)| Shard::shares(flow, *count))
-    }
-
     /// Its bytes in a JoinGroup request.
-    pub fn encode(&self) -> Bytes {
-        let mut out = Writer::new(VERSION);
+    pub fn encode(&self, protocol: Protocol) -> Bytes {
+        let mut out = Writer::new(protocol.version());
         out.string(&self.instance);
         out.string(&self.address);
         out.u8(u8::from(self.is_draining));
@@ -47,65 +77,81 @@ impl Member {
         for (flow, count) in &self.flows {
             out.string(flow);
             out.i32(i32::from(*count));
+            if protocol == Protocol::Balanced {
+                out.u8(u8::from(self.growing.contains(flow)));
+            }
         }
-        write_parts(&mut out, &self.owned);
+        write_loads(&mut out, &self.owned, protocol);
+        if protocol == Protocol::Balanced {
+            out.string(&self.site);
+            out.u8(u8::from(self.is_at_target));
+        }
         out.finish()
     }
 
-    /// Reads them; every byte must belong to it.
+    /// Reads them in either protocol; every byte must belong to it.
     pub fn decode(bytes: impl AsRef<[u8]>) -> Result<Self, StateRecordError> {
         let mut input = Reader::new(bytes.as_ref())?;
-        input.only(VERSION)?;
+        let protocol = Protocol::of(&input)?;
         let mut member = Self {
             instance: input.string()?,
             address: input.string()?,
             is_draining: input.u8()? != 0,
             generation: input.i32()?,
-            flows: BTreeMap::new(),
-            owned: BTreeSet::new(),
+            ..Self::default()
         };
         for _ in 0..input.i32()? {
             let (flow, count) = (input.string()?, input.i32()?);
-            let count = u16::try_from(count).unwrap_or(MOST_SHARES).min(MOST_SHARES);
-            member.flows.insert(flow, count);
+            if protocol == Protocol::Balanced && input.u8()? != 0 {
+                member.growing.insert(flow.clone());
+            }
+            member.flows.insert(flow, u16::try_from(count).unwrap_or(MOST_SHARES).min(MOST_SHARES));
         }
-        member.owned = read_parts(&mut input)?;
+        member.owned = read_loads(&mut input, protocol)?;
+        if protocol == Protocol::Balanced {
+            (member.site, member.is_at_target) = (input.string()?, input.u8()? != 0);
+        }
         input.finish()?;
         Ok(member)
     }
 }
 
-/// Shares as the bytes of an assignment.
-pub fn encode_parts(parts: &BTreeSet<Shard>) -> Bytes {
-    let mut out = Writer::new(VERSION);
-    write_parts(&mut out, parts);
+/// The shards of one member as the bytes of its assignment.
+pub fn encode_assignment(shards: &Loads, protocol: Protocol) -> Bytes {
+    let mut out = Writer::new(protocol.version());
+    write_loads(&mut out, shards, protocol);
     out.finish()
 }
 
-/// The shares of an assignment; none where the leader sent nothing.
-pub fn decode_parts(bytes: impl AsRef<[u8]>) -> Result<BTreeSet<Shard>, StateRecordError> {
+/// The shards of an assignment; none where the leader sent nothing.
+pub fn decode_assignment(bytes: impl AsRef<[u8]>) -> Result<Loads, StateRecordError> {
     if bytes.as_ref().is_empty() {
-        return Ok(BTreeSet::new());
+        return Ok(Loads::new());
     }
     let mut input = Reader::new(bytes.as_ref())?;
-    input.only(VERSION)?;
-    let parts = read_parts(&mut input)?;
+    let protocol = Protocol::of(&input)?;
+    let shards = read_loads(&mut input, protocol)?;
     input.finish()?;
-    Ok(parts)
+    Ok(shards)
 }
 
-fn write_parts(out: &mut Writer, parts: &BTreeSet<Shard>) {
-    out.i32(i32::try_from(parts.len()).unwrap_or(i32::MAX));
-    parts.iter().for_each(|shard| out.string(&shard.to_string()));
-}
-
-/// What names no share is left out.
-fn read_parts(input: &mut Reader<'_>) -> Result<BTreeSet<Shard>, StateRecordError> {
-    let mut parts = BTreeSet::new();
-    for _ in 0..input.i32()? {
-        if let Ok(shard) = input.string()?.parse::<Shard>() {
-            parts.insert(shard);
+fn write_loads(out: &mut Writer, shards: &Loads, protocol: Protocol) {
+    out.i32(i32::try_from(shards.len()).unwrap_or(i32::MAX));
+    for (shard, load) in shards {
+        out.string(&shard.to_string());
+        if protocol == Protocol::Balanced {
+            out.i64(load.map_or(-1, |load| i64::try_from(load).unwrap_or(i64::MAX)));
         }
     }
-    Ok(parts)
+}
+
+/// What names no shard is left out.
+fn read_loads(input: &mut Reader<'_>, protocol: Protocol) -> Result<Loads, StateRecordError> {
+    let mut shards = Loads::new();
+    for _ in 0..input.i32()? {
+        let name = input.str()?;
+        let load = if protocol == Protocol::Balanced { u64::try_from(input.i64()?).ok() } else { None };
+        shards.extend(name.parse::<Shard>().ok().map(|shard| (shard, load)));
+    }
+    Ok(shards)
 }

@@ -2,13 +2,15 @@
 //! which shares.
 
 mod assignment;
+mod load;
 mod member;
 
 use std::fmt;
 use std::str::FromStr;
 
-pub use assignment::assign;
-pub use member::{Member, decode_parts, encode_parts};
+pub use assignment::{FIRST_SHARD_COUNT, assign};
+pub use load::{LoadWatch, Traffic};
+pub use member::{Loads, Member, Protocol, decode_assignment, encode_assignment};
 
 /// Into how many shares a flow may be split.
 pub const MOST_SHARES: u16 = 1_000;

@@ -11,7 +11,7 @@ const FLOW: &str = "east--west";
 fn member(shares: u16, owned: impl IntoIterator<Item = u16>) -> Member {
     let owned = owned
         .into_iter()
-        .map(|index| Shard { flow: FLOW.to_owned(), share: Some(Share { index, of: shares }) });
+        .map(|index| (Shard { flow: FLOW.to_owned(), share: Some(Share { index, of: shares }) }, None));
     Member {
         flows: BTreeMap::from([(FLOW.to_owned(), shares)]),
         owned: owned.collect(),
@@ -24,14 +24,45 @@ fn named(members: impl IntoIterator<Item = Member>) -> BTreeMap<String, Member> 
     members.into_iter().enumerate().map(|(index, member)| (format!("m{index}"), member)).collect()
 }
 
-fn counts(assigned: &BTreeMap<String, BTreeSet<Shard>>) -> Vec<usize> {
-    assigned.values().map(BTreeSet::len).collect()
+fn counts(assigned: &BTreeMap<String, Loads>) -> Vec<usize> {
+    assigned.values().map(Loads::len).collect()
 }
 
 /// Shares that were somebody's and are somebody else's now.
-fn moved(members: &BTreeMap<String, Member>, assigned: &BTreeMap<String, BTreeSet<Shard>>) -> usize {
-    let lost = members.iter().map(|(id, member)| member.owned.difference(&assigned[id]).count());
-    lost.sum()
+fn moved(members: &BTreeMap<String, Member>, assigned: &BTreeMap<String, Loads>) -> usize {
+    let lost = |(id, member): (&String, &Member)| {
+        member.owned.keys().filter(|shard| !assigned[id].contains_key(shard)).count()
+    };
+    members.iter().map(lost).sum()
+}
+
+/// The members as they describe themselves in the next round.
+fn rejoined(
+    members: &BTreeMap<String, Member>,
+    assigned: &BTreeMap<String, Loads>,
+) -> BTreeMap<String, Member> {
+    let again = |(id, member): (&String, &Member)| {
+        (id.clone(), Member { owned: assigned[id].clone(), generation: 9, ..member.clone() })
+    };
+    members.iter().map(again).collect()
+}
+
+/// Workers that have the shards of a flow in turn, with these loads in megabytes per second.
+fn loaded(workers: u16, megabytes: &[f64]) -> BTreeMap<String, Member> {
+    let shards = megabytes.len() as u16;
+    named((0..workers).map(|worker| {
+        let mut member = member(shards, (worker..shards).step_by(workers.into()));
+        for (shard, load) in &mut member.owned {
+            *load = shard.share.map(|share| (megabytes[usize::from(share.index)] * 1e6) as u64);
+        }
+        member
+    }))
+}
+
+/// The load of the busiest worker, divided by the mean.
+fn imbalance(assigned: &BTreeMap<String, Loads>) -> f64 {
+    let loads = Vec::from_iter(assigned.values().map(|shards| shards.values().flatten().sum::<u64>() as f64));
+    loads.iter().copied().fold(0.0, f64::max) * loads.len() as f64 / loads.iter().sum::<f64>()
 }
 
 #[test]
@@ -104,9 +135,54 @@ fn a_share_goes_to_those_who_split_the_flow_alike() {
     let odd = Member { flows: BTreeMap::from([("other--flow".to_owned(), 2)]), ..member(2, []) };
     let assigned = assign(&named([member(4, []), odd]));
     assert_eq!(counts(&assigned), [4, 2]);
-    assert!(
-        assign(&named([Member { is_draining: true, ..member(4, 0..4) }])).values().all(BTreeSet::is_empty)
-    );
+    assert!(assign(&named([Member { is_draining: true, ..member(4, 0..4) }])).values().all(Loads::is_empty));
+}
+
+#[test]
+fn shards_move_for_their_load_only_if_that_is_worth_it() {
+    for (case, megabytes, moves, expected) in [
+        ("even", &[10.0, 10.0, 10.0, 10.0][..], 0, 1.0),
+        ("within the tolerance", &[11.0, 10.0, 10.5, 10.0, 1.0, 0.0], 0, 1.06),
+        ("two busy shards at one worker", &[10.0, 0.0, 10.0, 0.0], 1, 1.0),
+        ("one busy shard", &[100.0, 0.0, 0.0, 0.0, 0.0, 0.0], 0, 2.0),
+        ("only a swap helps", &[19.0, 9.0, 14.0, 12.0], 2, 1.04),
+    ] {
+        let members = loaded(2, megabytes);
+        let assigned = assign(&members);
+        assert_eq!(moved(&members, &assigned), moves, "{case}");
+        assert!((imbalance(&assigned) - expected).abs() < 0.01, "{case}: {assigned:?}");
+    }
+}
+
+#[test]
+fn shards_run_at_the_site_of_their_target_while_a_worker_is_there() {
+    let (near, far) = (Member { is_at_target: true, ..member(6, []) }, member(6, 0..6));
+    let drained = Member { is_draining: true, ..near.clone() };
+    let of_other_flow = Member { flows: BTreeMap::from([("other--west".to_owned(), 1)]), ..near.clone() };
+    for (members, expected) in [
+        (vec![far.clone(), near.clone(), near], vec![0, 3, 3]),
+        (vec![far.clone(), drained], vec![6, 0]),
+        (vec![far, of_other_flow], vec![6, 1]),
+    ] {
+        assert_eq!(counts(&assign(&named(members))), expected);
+    }
+}
+
+#[test]
+fn the_number_of_shards_grows_with_the_workers_and_does_not_fall() {
+    let growing = |owned: Loads| Member {
+        growing: BTreeSet::from([FLOW.to_owned()]),
+        owned,
+        ..member(FIRST_SHARD_COUNT, [])
+    };
+    let shards = |members: Vec<Member>| counts(&assign(&named(members))).iter().sum::<usize>();
+    let new = |workers| vec![growing(Loads::new()); workers];
+    assert_eq!([1, 6, 7, 20, 500].map(|workers| shards(new(workers))), [12, 12, 24, 48, 768]);
+    assert_eq!(shards(vec![growing(member(48, [5]).owned)]), 48);
+    let one_is_fixed = [new(19), vec![member(FIRST_SHARD_COUNT, [])]].concat();
+    assert_eq!(shards(one_is_fixed), 12);
+    let one_is_near = [new(19), vec![Member { is_at_target: true, ..growing(Loads::new()) }]].concat();
+    assert_eq!(shards(one_is_near), 12);
 }
 
 fn any_members() -> impl Strategy<Value = (u16, Vec<(bool, Vec<u16>, i32)>)> {
@@ -124,7 +200,7 @@ proptest! {
         }));
         let assigned = assign(&members);
         prop_assert_eq!(&assigned, &assign(&members));
-        let all: Vec<&Shard> = assigned.values().flatten().collect();
+        let all: Vec<&Shard> = assigned.values().flat_map(Loads::keys).collect();
         let distinct: BTreeSet<&Shard> = all.iter().copied().collect();
         prop_assert_eq!(all.len(), distinct.len());
         let able: Vec<&String> =
@@ -135,11 +211,23 @@ proptest! {
             prop_assert!(most - least <= 1, "{:?}", loads);
         }
         // What was given once is kept when everybody comes again.
-        let again = members.into_iter().map(|(id, member)| {
-            let owned = assigned[&id].clone();
-            (id, Member { owned, generation: 9, ..member })
-        });
-        prop_assert_eq!(&assign(&again.collect()), &assigned);
+        prop_assert_eq!(&assign(&rejoined(&members, &assigned)), &assigned);
+    }
+
+    #[test]
+    fn ten_busy_partitions_of_a_thousand_are_spread_over_four_workers(
+        busy in proptest::collection::btree_set(0..1_000_usize, 10),
+    ) {
+        let mut megabytes = [0.0; FIRST_SHARD_COUNT as usize];
+        for partition in 0..1_000 {
+            megabytes[partition % megabytes.len()] += if busy.contains(&partition) { 5.0 } else { 50.0 / 990.0 };
+        }
+        // A shard is not divided, so one with six of the busy partitions would be too much for any worker.
+        prop_assume!(megabytes.iter().all(|load| *load < 30.0));
+        let members = loaded(4, &megabytes);
+        let assigned = assign(&members);
+        prop_assert!(imbalance(&assigned) <= 1.3, "{:?}", assigned);
+        prop_assert_eq!(&assign(&rejoined(&members, &assigned)), &assigned);
     }
 
     #[test]
@@ -159,22 +247,42 @@ proptest! {
     #[test]
     fn any_bytes_describe_a_worker_or_are_refused(bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
         let _ = Member::decode(&bytes);
-        let _ = decode_parts(&bytes);
+        let _ = decode_assignment(&bytes);
     }
 }
 
 #[test]
 fn a_worker_reads_what_another_wrote() {
-    let wrote = Member {
+    let plain = Member {
         instance: "pod-0".to_owned(),
         address: "10.0.0.1:8080".to_owned(),
         is_draining: true,
         ..member(300, [0, 299])
     };
-    assert_eq!(Member::decode(wrote.encode()), Ok(wrote.clone()));
-    assert_eq!(decode_parts(encode_parts(&wrote.owned)), Ok(wrote.owned));
-    assert_eq!(decode_parts([]), Ok(BTreeSet::new()));
-    let parts = member(12, [3]).owned;
-    let golden = b"\x00\x00\x00\x00\x00\x01\x0feast--west#3/12";
-    assert_eq!(&encode_parts(&parts)[..], golden);
+    let mut wrote = Member {
+        site: "west".to_owned(),
+        is_at_target: true,
+        growing: BTreeSet::from([FLOW.to_owned()]),
+        ..plain.clone()
+    };
+    wrote.owned.values_mut().take(1).for_each(|load| *load = Some(7));
+    for (protocol, read) in [(Protocol::Balanced, &wrote), (Protocol::Sticky, &plain)] {
+        assert_eq!(Member::decode(wrote.encode(protocol)).as_ref(), Ok(read));
+        assert_eq!(decode_assignment(encode_assignment(&wrote.owned, protocol)).as_ref(), Ok(&read.owned));
+    }
+    assert_eq!(decode_assignment([]), Ok(Loads::new()));
+}
+
+#[test]
+fn the_first_protocol_keeps_its_bytes() {
+    let wrote = Member {
+        instance: "a".to_owned(),
+        address: "b".to_owned(),
+        site: "west".to_owned(),
+        ..member(12, [3])
+    };
+    let assignment = b"\x00\x00\x00\x00\x00\x01\x0feast--west#3/12";
+    assert_eq!(&encode_assignment(&wrote.owned, Protocol::Sticky)[..], assignment);
+    let metadata = b"\x00\x00\x01a\x01b\x00\x00\x00\x00\x01\x00\x00\x00\x01\x0aeast--west\x00\x00\x00\x0c";
+    assert_eq!(wrote.encode(Protocol::Sticky), [&metadata[..], &assignment[2..]].concat());
 }

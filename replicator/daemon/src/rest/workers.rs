@@ -1,13 +1,13 @@
 //! `GET /v1/workers` and `POST /v1/workers/{worker}/drain`: those who share flows, as the groups at the targets know them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use strait_http::Problem;
-use strait_replicator_core::shares::{Member, Shard, decode_parts};
+use strait_replicator_core::shares::{Loads, Member, Shard, decode_assignment};
 use strait_replicator_core::state_record::{Key, State as KnownState, Value};
 use strait_replicator_flow::state_topic::{Isolation, StateTopic, StateView};
 use strait_replicator_flow::status::DaemonStatus;
@@ -40,7 +40,11 @@ struct Worker {
     host: String,
     /// That of its HTTP server.
     address: String,
+    /// Null if it has none, and while the group rebalances or has a worker of version 0.3.0.
+    site: Option<String>,
     state: WorkerState,
+    /// The bytes per second of its shards, with a part of their backlog, as of the last rebalance. Null unless all had been measured.
+    load_bytes_per_second: Option<u64>,
     share_count: usize,
     /// Partitions that have a position.
     partition_count: usize,
@@ -152,7 +156,7 @@ async fn members(target: &str, group: &str, handle: &WorkerHandle) -> Result<Vec
     for member in description.members {
         // While the group rebalances the coordinator tells nothing of these.
         let told = Member::decode(&member.metadata).unwrap_or_default();
-        let shares = decode_parts(&member.assignment).unwrap_or_default();
+        let shares = decode_assignment(&member.assignment).unwrap_or_default();
         let state = match (is_stable, told.is_draining, shares.is_empty()) {
             (false, _, _) => WorkerState::Rebalancing,
             (true, true, false) => WorkerState::Draining,
@@ -165,19 +169,24 @@ async fn members(target: &str, group: &str, handle: &WorkerHandle) -> Result<Vec
             group: group.to_owned(),
             host: member.client_host.trim_start_matches('/').to_owned(),
             address: told.address,
+            site: Some(told.site).filter(|site| !site.is_empty()),
             state,
+            load_bytes_per_second: shares
+                .values()
+                .try_fold(0_u64, |sum, load| sum.checked_add((*load)?))
+                .filter(|_| is_stable),
             share_count: shares.len(),
             partition_count: partitions(&view.state, &shares),
-            shares: shares.iter().map(Shard::to_string).collect(),
+            shares: shares.keys().map(Shard::to_string).collect(),
         });
     }
     rows.sort_by(|one, other| one.worker.cmp(&other.worker));
     Ok(rows)
 }
 
-fn partitions(state: &KnownState, shares: &BTreeSet<Shard>) -> usize {
+fn partitions(state: &KnownState, shares: &Loads) -> usize {
     let mut by_flow: BTreeMap<&str, Vec<&Shard>> = BTreeMap::new();
-    for shard in shares {
+    for shard in shares.keys() {
         by_flow.entry(&shard.flow).or_default().push(shard);
     }
     let is_of = |key: &Key| match key {

@@ -51,6 +51,9 @@ keys! {
         }
 
         "Network" {
+            /// The site of this cluster, which workers name in their own `site`. Set it only if several clusters share a site.
+            /// Workers follow a change when they restart.
+            site: String = String::new(), allowed: "text; empty: the cluster's alias", example: "\"frankfurt\"";
             /// Rack or zone of this daemon, as in the brokers' `broker.rack`. Flows then fetch from a replica in that rack, if the
             /// brokers have a `replica.selector.class`.
             client_rack: String = String::new(), allowed: "text; empty: fetch from leaders", example: "\"eu-west-1a\"";

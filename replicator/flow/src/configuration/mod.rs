@@ -24,7 +24,7 @@ mod routes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use strait_replicator_core::shares::Part;
+use strait_replicator_core::shares::{FIRST_SHARD_COUNT, Part};
 
 use key::keys;
 
@@ -81,6 +81,9 @@ keys! {
             /// Consumer group at the targets that several processes join to share the flows. Each process needs its own
             /// `instance_id`. Without this key, one process runs all flows, and others with the same flows are on standby.
             worker_group: String = String::new(), allowed: "a group id, or empty", example: "\"strait\"";
+            /// The site at which this worker runs. A flow runs on the workers at its target's site, and on the others only while none
+            /// is there.
+            site: String = String::new(), allowed: "the site of a cluster, or empty", example: "\"west\"";
         }
 
         besides {
@@ -108,18 +111,24 @@ pub struct Problem {
     pub nearest: Option<String>,
 }
 
-/// Shards of a flow with a worker group, where the flow does not have a number.
-const SHARES_IN_GROUP: u16 = 12;
-
 impl Configuration {
     /// What of a flow is run on its own: all of it, or its shards.
     pub fn parts(&self, flow: &Flow) -> Vec<Part> {
         let count = match (flow.shares, self.worker_group.is_empty()) {
             (0 | 1, true) => return vec![Part::whole(&flow.id())],
-            (0, false) => SHARES_IN_GROUP,
+            (0, false) => FIRST_SHARD_COUNT,
             (count, _) => count,
         };
         Part::shares(&flow.id(), count).collect()
+    }
+
+    /// The site of the cluster with this alias.
+    pub fn site_of<'a>(&'a self, alias: &'a str) -> &'a str {
+        self.clusters
+            .get(alias)
+            .map(|cluster| cluster.site.as_str())
+            .filter(|site| !site.is_empty())
+            .unwrap_or(alias)
     }
 
     /// For topics of ours at a target that flows share: that of the first flow there.
@@ -154,12 +163,24 @@ impl Configuration {
             }
         }
         names::validate(self, &mut problems);
+        problems.extend(self.problem_of_site());
         problems
     }
 
     /// What is allowed, but may not be meant.
     pub fn warnings(&self) -> Vec<String> {
         names::shared_topics(self)
+    }
+
+    fn problem_of_site(&self) -> Option<Problem> {
+        let sites = BTreeSet::from_iter(self.clusters.keys().map(|alias| self.site_of(alias)));
+        let allowed = match self.site.as_str() {
+            "" => return None,
+            _ if self.worker_group.is_empty() => "empty, unless `worker_group` is set".to_owned(),
+            site if sites.contains(site) => return None,
+            _ => format!("empty, or the site of a cluster: {}", Vec::from_iter(sites).join(", ")),
+        };
+        Some(problem("site", &self.site, &allowed))
     }
 
     fn validate_ends(&self, key: &str, flow: &Flow, problems: &mut Vec<Problem>) {

@@ -183,9 +183,9 @@ impl Control {
     fn switch_to(&self, mut configuration: Configuration, inspected: BTreeMap<String, Inspected>) {
         let mut known = self.known();
         // What the process began with stays until it restarts.
-        let Configuration { data_dir, instance, worker_group, http, metrics, .. } =
+        let Configuration { data_dir, instance, worker_group, site, http, metrics, .. } =
             known.configuration.clone();
-        (configuration.data_dir, configuration.instance) = (data_dir, instance);
+        (configuration.data_dir, configuration.instance, configuration.site) = (data_dir, instance, site);
         (configuration.worker_group, configuration.http, configuration.metrics) =
             (worker_group, http, metrics);
         known.configuration = configuration;

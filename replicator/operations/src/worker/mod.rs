@@ -1,5 +1,5 @@
 //! One worker of several that share flows: a group of the classic protocol at the target says which worker runs which
-//! shares. Whether a share may write is decided by its owner's record in the state topic alone (`flow/owner.rs`), so
+//! shares. Whether a share may write is decided by its owner's record in the state topic alone (`flow/ownership/`), so
 //! that a round of the group that a worker did not hear of does no harm.
 
 // Groups that can be asked about.
@@ -14,7 +14,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use strait_client::{ClientError, Cluster, ErrorCode, Membership, MembershipConfig};
 use strait_replicator_core::copy::StateName;
-use strait_replicator_core::shares::{Member, Shard, assign, decode_parts, encode_parts};
+use strait_replicator_core::shares::{
+    LoadWatch, Loads, Member, Protocol, Shard, assign, decode_assignment, encode_assignment,
+};
 use strait_replicator_core::state_record::StateRecordError;
 use strait_replicator_flow::configuration;
 use strait_replicator_flow::flow::{Ended, OwnerLiveness, ShardContext};
@@ -25,7 +27,7 @@ use strait_replicator_flow::store::Store;
 use strait_wire::codec::Request;
 use strait_wire::message::describe_groups::DescribeGroupsRequest;
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tracing::{debug, error, info, warn};
 
 use crate::running_shards::RunningShards;
@@ -48,7 +50,6 @@ const LEAVE_LIMIT: Duration = Duration::from_secs(3);
 
 /// Tells groups of workers from those of consumers.
 pub(crate) const PROTOCOL_TYPE: &str = "strait";
-const PROTOCOL: &str = "sticky";
 
 /// What a worker runs on.
 pub struct WorkerContext {
@@ -56,6 +57,10 @@ pub struct WorkerContext {
     pub instance: String,
     /// Of its HTTP server.
     pub address: String,
+    /// Empty if the worker has none.
+    pub site: String,
+    /// That site is the target's.
+    pub is_at_target: bool,
     /// The target's alias.
     pub alias: String,
     pub target: configuration::Cluster,
@@ -97,7 +102,9 @@ pub async fn run(parts: WorkerContext, mut shutdown: watch::Receiver<bool>) -> E
         following: parts.parts.clone(),
         membership: None,
         is_draining,
-        has_told_draining: false,
+        told: Member::default(),
+        loads: LoadWatch::default(),
+        started: Instant::now(),
         generation: -1,
         last_failure: LastFailure::default(),
         parts: &parts,
@@ -119,8 +126,10 @@ struct Worker<'a> {
     membership: Option<Membership>,
     /// The worker was asked to give up its shares.
     is_draining: watch::Receiver<bool>,
-    /// Whether the group knows that.
-    has_told_draining: bool,
+    /// What the group knows of this worker.
+    told: Member,
+    loads: LoadWatch,
+    started: Instant,
     /// The group's, of which the shares are; -1 outside.
     generation: i32,
     last_failure: LastFailure,
@@ -192,7 +201,7 @@ impl Worker<'_> {
     /// static member restarts, so the first assignment may have been made for other flows, or for a worker that was drained.
     fn has_fitting_shards(&self) -> bool {
         let (known, assigned) = (self.following.borrow(), self.shares.wanted());
-        assigned.iter().all(|shard| known.contains_key(shard))
+        assigned.iter().all(|shard| context_of(&known, shard).is_some())
             && known.keys().all(|shard| assigned.iter().any(|one| one.flow == shard.flow))
     }
 
@@ -207,7 +216,7 @@ impl Worker<'_> {
             );
         }
         self.generation = -1;
-        self.shares.want(BTreeSet::new());
+        self.take_on(Loads::new());
         if let Some(membership) = &mut self.membership {
             membership.forget();
         }
@@ -221,10 +230,10 @@ impl Worker<'_> {
 
     /// One round: everybody says what it has, the leader assigns, each gets its shares.
     async fn round(&mut self, reason: &str) -> Result<(), GroupError> {
-        self.has_told_draining = *self.is_draining.borrow();
         let parts = self.following.borrow_and_update().clone();
-        self.shares.replace((*parts).clone());
-        let metadata = self.describe().encode();
+        self.replace_contexts(&self.shares.wanted().clone());
+        self.told = self.describe();
+        let offered = Protocol::ALL.map(|protocol| (protocol.name().to_owned(), self.told.encode(protocol)));
         let membership = match &mut self.membership {
             Some(membership) => membership,
             None => {
@@ -232,32 +241,59 @@ impl Worker<'_> {
                 self.membership.insert(Membership::new(cluster, self.parts.membership()))
             }
         };
-        let round = membership.join(metadata, reason).await?;
-        let assignments = round.to_assign.map(assignments).unwrap_or_default();
-        let assigned = decode_parts(membership.sync(assignments).await?)?;
+        let round = membership.join_offering(offered.into(), reason).await?;
+        let chosen = Protocol::ALL.into_iter().find(|protocol| protocol.name() == membership.protocol());
+        let assignments =
+            round.to_assign.map(|members| assignments(members, chosen.unwrap_or(Protocol::Sticky)));
+        let assigned = decode_assignment(membership.sync(assignments.unwrap_or_default()).await?)?;
         let (group, instance, shares) = (&self.parts.group, &self.parts.instance, assigned.len());
         info!(%group, %instance, generation = round.generation, shares, "the worker group assigned shards (subsets of the flows' partitions) to this worker");
         self.generation = round.generation;
         self.last_failure.end();
-        let own = BTreeSet::from_iter(assigned.iter().map(|shard| &shard.flow));
+        let own = BTreeSet::from_iter(assigned.keys().map(|shard| &shard.flow));
         for shard in parts.keys().filter(|shard| shard.is_first() && !own.contains(&shard.flow)) {
             self.parts.status.update(&shard.flow, |flow| flow.state = StateName::Standby);
         }
-        self.shares.want(assigned);
+        self.take_on(assigned);
         self.parts.status.update_worker(&self.parts.alias, |worker| worker.rebalances_total += 1);
         Ok(())
     }
 
+    fn take_on(&mut self, assigned: Loads) {
+        let wanted = BTreeSet::from_iter(assigned.keys().cloned());
+        self.replace_contexts(&wanted);
+        self.shares.want(wanted);
+        self.loads.on_assignment(assigned, self.now_ms());
+    }
+
+    /// Gives the running shards the newest contexts of the configured shards, and of these.
+    fn replace_contexts(&mut self, wanted: &BTreeSet<Shard>) {
+        let known = self.following.borrow().clone();
+        let contexts =
+            known.keys().chain(wanted).filter_map(|shard| Some((shard.clone(), context_of(&known, shard)?)));
+        self.shares.replace(contexts.collect());
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+
     fn describe(&self) -> Member {
         let parts = self.following.borrow();
-        let shares = parts.keys().filter_map(|shard| Some((shard.flow.clone(), shard.share?.of)));
+        let firsts = || parts.iter().filter(|(shard, _)| shard.is_first());
         Member {
             instance: self.parts.instance.clone(),
             address: self.parts.address.clone(),
-            is_draining: self.has_told_draining,
+            site: self.parts.site.clone(),
+            is_at_target: self.parts.is_at_target,
+            is_draining: *self.is_draining.borrow(),
             generation: self.generation,
-            flows: shares.collect(),
-            owned: self.shares.wanted().clone(),
+            flows: firsts().filter_map(|(shard, _)| Some((shard.flow.clone(), shard.share?.of))).collect(),
+            growing: firsts()
+                .filter(|(_, context)| is_growing(context))
+                .map(|(shard, _)| shard.flow.clone())
+                .collect(),
+            owned: self.loads.loads(),
         }
     }
 
@@ -266,20 +302,24 @@ impl Worker<'_> {
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut tick = 0_u64;
-        while *self.is_draining.borrow() == self.has_told_draining {
+        while *self.is_draining.borrow() == self.told.is_draining {
             ticks.tick().await;
-            if self.following.has_changed().unwrap_or(false) {
+            let is_beat = tick.is_multiple_of(BEAT_TICKS);
+            if self.following.has_changed().unwrap_or(false)
+                || is_beat && self.describe().growing != self.told.growing
+            {
                 return Ok("the worker's flows changed");
             }
             self.shares.reap();
-            if tick.is_multiple_of(BEAT_TICKS)
-                && let Some(membership) = &self.membership
-            {
+            if is_beat && let Some(membership) = &self.membership {
                 match membership.heartbeat().await {
                     // What was fenced may be claimed again: this worker still is who is to run it.
                     Ok(()) => self.shares.confirm(),
                     Err(error) if is_final(&error) => return Err(error.into()),
                     Err(error) => self.say(&error.into()),
+                }
+                if self.has_other_load() {
+                    return Ok("the worker's load changed");
                 }
             }
             self.shares.start();
@@ -287,6 +327,18 @@ impl Worker<'_> {
             tick += 1;
         }
         Ok("the worker was drained or resumed")
+    }
+
+    /// Whether the group should assign again because the load has changed. The first protocol cannot tell it the loads.
+    fn has_other_load(&mut self) -> bool {
+        let now_ms = self.now_ms();
+        for shard in self.shares.wanted() {
+            if let Some(traffic) = self.parts.status.shard_traffic(shard) {
+                self.loads.observe(shard.clone(), traffic, now_ms);
+            }
+        }
+        self.membership.as_ref().is_some_and(|membership| membership.protocol() == Protocol::Balanced.name())
+            && self.loads.is_outdated(now_ms)
     }
 
     fn show(&self) {
@@ -334,11 +386,24 @@ impl WorkerContext {
             group: self.group.clone(),
             instance: self.instance.clone(),
             protocol_type: PROTOCOL_TYPE.to_owned(),
-            protocol: PROTOCOL.to_owned(),
+            protocol: Protocol::Sticky.name().to_owned(),
             session_timeout: SESSION_TIMEOUT,
             rebalance_timeout: REBALANCE_TIMEOUT,
         }
     }
+}
+
+/// Whether the group chooses the number of the flow's shards.
+fn is_growing(context: &ShardContext) -> bool {
+    context.settings.borrow().flow.shares == 0
+}
+
+/// What a shard runs on. `known` has each flow split as it is configured, but the group may have chosen more shards.
+fn context_of(known: &BTreeMap<Shard, ShardContext>, shard: &Shard) -> Option<ShardContext> {
+    let of_flow = || {
+        known.values().find(|context| context.shard.flow == shard.flow).filter(|context| is_growing(context))
+    };
+    known.get(shard).or_else(of_flow).map(|context| ShardContext { shard: shard.clone(), ..context.clone() })
 }
 
 /// The coordinator says that we are not, or not so, in the group.
@@ -353,7 +418,7 @@ fn is_final(error: &ClientError) -> bool {
 }
 
 /// What each member gets; who can't be understood gets nothing.
-fn assignments(members: Vec<(String, Bytes)>) -> Vec<(String, Bytes)> {
+fn assignments(members: Vec<(String, Bytes)>, protocol: Protocol) -> Vec<(String, Bytes)> {
     let described = members.into_iter().map(|(id, metadata)| {
         let member = Member::decode(&metadata).unwrap_or_else(|error| {
             warn!(member = id, %error, "a worker sent invalid metadata when it joined the worker group, so it is assigned no partitions");
@@ -362,5 +427,5 @@ fn assignments(members: Vec<(String, Bytes)>) -> Vec<(String, Bytes)> {
         (id, member)
     });
     let assigned = assign(&described.collect());
-    assigned.into_iter().map(|(id, parts)| (id, encode_parts(&parts))).collect()
+    assigned.into_iter().map(|(id, parts)| (id, encode_assignment(&parts, protocol))).collect()
 }

@@ -16,9 +16,11 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Looks forever. `asked` is told whether the worker is to give up its shares.
 pub(super) async fn observe(parts: &WorkerContext, asked: watch::Sender<bool>) {
-    let mut said = None;
+    // The view outlives a failure, such as the loss of the topic's leader, so that the silence of a dead owner keeps counting.
+    let (mut said, mut view) = (None, StateView::without_positions());
+    let mut is_new = true;
     loop {
-        if let Err(error) = look(parts, &asked).await {
+        if let Err(error) = look(parts, &asked, &mut view, &mut is_new).await {
             let reason = error.to_string();
             if said.as_ref() != Some(&reason) {
                 warn!(group = %parts.group, error = reason, "failed to read new records of the state topic, retrying");
@@ -30,21 +32,26 @@ pub(super) async fn observe(parts: &WorkerContext, asked: watch::Sender<bool>) {
 }
 
 /// Looks until something fails.
-async fn look(parts: &WorkerContext, asked: &watch::Sender<bool>) -> Result<(), GroupError> {
+async fn look(
+    parts: &WorkerContext,
+    asked: &watch::Sender<bool>,
+    view: &mut StateView,
+    is_new: &mut bool,
+) -> Result<(), GroupError> {
     let cluster = Cluster::connect(parts.target.client_config()).await?;
     let state = StateTopic::open(cluster.clone(), parts.replication_factor, parts.store.clone()).await?;
     let handle = WorkerHandle { cluster, state: state.clone() };
     parts.registry.insert(&parts.alias, handle);
-    let mut view = StateView::default();
     let key = Key::Worker { group: parts.group.clone(), instance: parts.instance.clone() };
-    state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
-    if view.state.get(&key).is_some() && !*asked.borrow() {
+    state.catch_up(view, Isolation::OutsideTransactions).await?;
+    if *is_new && view.state.get(&key).is_some() {
         // It was asked of an earlier process.
         state.remove(std::slice::from_ref(&key)).await?;
     }
+    *is_new = false;
     loop {
         let looked_at = Instant::now();
-        state.catch_up(&mut view, Isolation::OutsideTransactions).await?;
+        state.catch_up(view, Isolation::OutsideTransactions).await?;
         parts.liveness.look(&view.state, looked_at);
         let is_draining = matches!(view.state.get(&key), Some(Value::Worker { is_draining: true }));
         if asked.send_if_modified(|known| std::mem::replace(known, is_draining) != is_draining) {
