@@ -75,6 +75,8 @@ pub(crate) enum Symptom {
     FalseAlarm,
     /// The model of health leaves topics out, names the wrong active cluster, or does not call a healthy copy protected.
     WrongHealth,
+    /// A flow runs at another site than its target's, although a worker is there.
+    WrongSite,
     VerificationMissed,
     VerificationFalseAlarm,
     /// A verification between healthy clusters did not come to its end.

@@ -14,6 +14,7 @@ mod protection;
 mod records;
 mod routes;
 mod schemas;
+mod sites;
 #[cfg(test)]
 mod tests;
 
@@ -48,5 +49,6 @@ pub(crate) fn check_copies(facts: &Facts) -> Vec<Failure> {
     .concat();
     failures.extend(health::check_status(facts, failures.is_empty()));
     failures.extend(protection::check(facts, failures.is_empty()));
+    failures.extend(sites::check(facts));
     failures
 }

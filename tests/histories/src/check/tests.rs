@@ -35,6 +35,7 @@ fn healthy(topic: Topic) -> Facts {
         flows,
         daemons: 1,
         are_workers: false,
+        worker_sites: Vec::new(),
         authorizer,
         has_acl_for_all: false,
         has_prefixed_acl: false,
@@ -380,4 +381,19 @@ fn a_wrong_and_a_revived_schema_are_found() {
     facts.logs.values_mut().last().expect("the copy").schema_ids.insert(0, 2);
     facts.schemas.is_draft_purged = true;
     assert_eq!(symptoms(&facts), [Symptom::WrongSchema, Symptom::SchemaRevived]);
+}
+
+#[test]
+fn a_flow_runs_at_the_site_of_its_target_if_a_worker_is_there() {
+    for (sites, state, is_wrong) in [
+        ([East, West], "running", true),
+        ([East, West], "standby", false),
+        ([West, East], "running", false),
+        ([East, East], "running", false),
+    ] {
+        let mut facts = healthy(Topic::Orders);
+        facts.setup.worker_sites = sites.into();
+        show_flow(&mut facts, state, None);
+        assert_eq!(symptoms(&facts).contains(&Symptom::WrongSite), is_wrong, "{sites:?}, {state}");
+    }
 }

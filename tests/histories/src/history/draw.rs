@@ -25,6 +25,8 @@ const SHAPES: &[(u32, &[(Site, Site)])] = &[
     (2, &[(East, West), (West, North), (East, South)]),
 ];
 
+/// These seeds have workers at east and at west.
+const SITE_SEEDS: std::ops::Range<u64> = 8_000_000..9_000_000;
 /// These seeds repeat those from 0 on, after another replicator has begun the copy.
 const TAKE_OVER_SEEDS: std::ops::Range<u64> = 9_000_000..10_000_000;
 
@@ -92,7 +94,13 @@ impl History {
             return Self { seed, ..Self::draw(seed - TAKE_OVER_SEEDS.start).with_take_over() };
         }
         let mut drawer = Drawer::new(Rng::with_seed(seed));
-        if seed >= runbooks::FIRST_SEED {
+        if SITE_SEEDS.contains(&seed) {
+            let worker_sites = drawer
+                .pick(&[&[East, West][..], &[West, East], &[East, West, West], &[East, West, East]])
+                .to_vec();
+            drawer.setup =
+                Setup { daemons: worker_sites.len(), are_workers: true, worker_sites, ..drawer.setup };
+        } else if seed >= runbooks::FIRST_SEED {
             return runbooks::draw(seed, drawer.random, drawer.setup);
         }
         let weigh = |&(percent, weight, kind): &(u32, u32, Kind)| {
@@ -184,6 +192,7 @@ fn draw_setup(random: &mut Rng) -> Setup {
         flows,
         daemons: weighted(random, &[(15, 1), (4, 2), (1, 3)]),
         are_workers: random.u8(..3) == 0,
+        worker_sites: Vec::new(),
         authorizer,
         has_acl_for_all: random.u8(..5) == 0,
         has_prefixed_acl: authorizer == Authorizer::Standard && random.clone().u8(..).is_multiple_of(3),

@@ -265,6 +265,9 @@ pub(crate) struct Setup {
     pub(crate) daemons: usize,
     /// Whether the daemons share the flows. Otherwise, all but one are standbys.
     pub(crate) are_workers: bool,
+    /// The `site` of each worker, by its number. Empty if they have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) worker_sites: Vec<Site>,
     pub(crate) authorizer: Authorizer,
     /// Whether `app` has an ACL for all operations, instead of one each for reading and writing.
     pub(crate) has_acl_for_all: bool,

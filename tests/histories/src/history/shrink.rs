@@ -48,7 +48,11 @@ const SIMPLIFICATIONS: &[fn(&mut History)] = &[
     |history| history.setup.catch_up = history.setup.catch_up.max(CatchUp::AfterStart),
     |history| history.setup.flows.truncate(1),
     |history| history.setup.flows.truncate(history.setup.flows.len().max(2) - 1),
-    |history| (history.setup.daemons, history.setup.are_workers) = (1, false),
+    |history| history.setup.worker_sites.clear(),
+    |history| {
+        (history.setup.daemons, history.setup.are_workers, history.setup.worker_sites) =
+            (1, false, Vec::new())
+    },
     |history| history.setup.authorizer = Authorizer::None,
     |history| history.setup.has_acl_for_all = false,
     |history| history.setup.has_prefixed_acl = false,

@@ -38,6 +38,9 @@ impl Display for Setup {
             }
             (count, true) => writeln!(f, "The daemons form a worker group of {count}.")?,
         }
+        for (daemon, site) in self.worker_sites.iter().enumerate() {
+            writeln!(f, "daemon-{daemon} has site = \"{site}\".")?;
+        }
         match self.catch_up {
             CatchUp::Never => {}
             CatchUp::AfterStart => writeln!(f, "After the start, the flows get time to catch up.")?,

@@ -118,6 +118,7 @@ pub(super) fn daemon_file(
     Ok(toml::to_string(&json!({
         "instance_id": format!("daemon-{daemon}"),
         "worker_group": if setup.are_workers { "strait" } else { "" },
+        "site": setup.worker_sites.get(daemon).map_or_else(String::new, Site::to_string),
         "http": { "listen": addresses.http(daemon) },
         "clusters": setup.sites().into_iter().map(cluster).collect::<Map<_, _>>(),
         "flows": flows,
