@@ -1,5 +1,6 @@
 //! Coordinators of groups and transactional ids.
 
+use futures_util::future::try_join_all;
 use strait_wire::error_code::ErrorCode;
 use strait_wire::message::find_coordinator::FindCoordinatorRequest;
 use tokio::sync::Mutex;
@@ -11,6 +12,8 @@ use crate::retry::retry;
 
 /// From this version on a request can have many keys.
 const MANY_KEYS_VERSION: i16 = 4;
+/// Requests in flight to a broker that is too old for that.
+const SINGLE_LOOKUPS_IN_FLIGHT: usize = 16;
 /// Kafka's `CoordinatorType`.
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
@@ -59,9 +62,11 @@ impl Cluster {
             return self.look_up(&connection, version, GROUP, groups).await;
         }
         let mut found = Coordinators::with_capacity(groups.len());
-        for group in groups {
-            let coordinator = self.find_coordinator(&CoordinatorKey::Group(group.clone())).await?;
-            found.push((group.clone(), Ok(coordinator)));
+        for groups in groups.chunks(SINGLE_LOOKUPS_IN_FLIGHT) {
+            let keys: Vec<CoordinatorKey> = groups.iter().cloned().map(CoordinatorKey::Group).collect();
+            let lookups: Vec<_> = keys.iter().map(|key| self.find_coordinator(key)).collect();
+            let coordinators = try_join_all(lookups).await?;
+            found.extend(groups.iter().cloned().zip(coordinators.into_iter().map(Ok)));
         }
         Ok(found)
     }

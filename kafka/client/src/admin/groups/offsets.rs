@@ -9,10 +9,13 @@ use strait_wire::message::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestG
 use super::GroupResults;
 use super::coordinators::call_in_chunks;
 use crate::cluster::Cluster;
+use crate::connection::Connection;
 use crate::error::{BrokerError, ClientError, ConnectionError, check_code};
 
 /// From this version on a request can have many groups.
 const MANY_GROUPS_VERSION: i16 = 8;
+/// Requests in flight to a coordinator that is too old for that.
+const SINGLE_REQUESTS_IN_FLIGHT: usize = 32;
 /// From version 10 on topics are identified by id.
 pub(super) const LAST_VERSION_BY_NAME: i16 = 9;
 
@@ -41,20 +44,31 @@ impl Cluster {
             if version >= MANY_GROUPS_VERSION {
                 return Ok(call_in_chunks(connection, version, groups, request_for, many_groups).await?);
             }
-            let mut results = GroupResults::new();
-            for group in groups {
-                let request = OffsetFetchRequest {
-                    group_id: group.clone(),
-                    topics: None,
-                    ..OffsetFetchRequest::default()
-                };
-                let response = connection.call_at(&request, version).await?;
-                results.push((group.clone(), one_group(response)));
-            }
-            Ok(results)
+            Ok(one_by_one(connection, version, groups).await?)
         })
         .await
     }
+}
+
+/// Older brokers take one group in each request, so many requests share a round trip.
+async fn one_by_one(
+    connection: &Connection,
+    version: i16,
+    groups: &[String],
+) -> Result<GroupResults<CommittedOffsets>, ConnectionError> {
+    let mut results = GroupResults::with_capacity(groups.len());
+    for groups in groups.chunks(SINGLE_REQUESTS_IN_FLIGHT) {
+        let mut pending = Vec::with_capacity(groups.len());
+        for group in groups {
+            let request =
+                OffsetFetchRequest { group_id: group.clone(), topics: None, ..OffsetFetchRequest::default() };
+            pending.push((group, connection.submit(&request, version)?));
+        }
+        for (group, pending) in pending {
+            results.push((group.clone(), one_group(pending.await?)));
+        }
+    }
+    Ok(results)
 }
 
 fn request_for(groups: Vec<String>) -> OffsetFetchRequest {
