@@ -13,3 +13,12 @@ pub fn each<T>(partitions: &ByPartition<T>) -> impl Iterator<Item = (&str, i32, 
         partitions.iter().map(move |(partition, there)| (topic.as_str(), *partition, there))
     })
 }
+
+/// Collects the partitions of a topic without spare capacity. `collect` reserves room for at least four, and a group often reads only one.
+pub fn fitted<T>(partitions: impl Iterator<Item = (i32, T)>) -> LiteMap<i32, T> {
+    let mut fitted = LiteMap::with_capacity(partitions.size_hint().0);
+    for (partition, there) in partitions {
+        fitted.insert(partition, there);
+    }
+    fitted
+}

@@ -27,7 +27,7 @@ impl CheckpointLog {
         let offsets = (checkpoint.upstream_offset, checkpoint.downstream_offset);
         let CheckpointKey { group_id, topic, partition } = checkpoint.key();
         let of_group = self.by_group.entry(group_id).or_default();
-        of_group.entry(topic).or_default().insert(partition, offsets);
+        of_group.entry(topic).or_insert_with(|| LiteMap::with_capacity(1)).insert(partition, offsets);
     }
 
     /// The topic has a tombstone for a checkpoint.

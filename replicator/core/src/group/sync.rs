@@ -3,7 +3,7 @@
 
 use strum::{EnumString, IntoStaticStr, VariantNames};
 
-use super::by_partition::{ByPartition, each};
+use super::by_partition::{ByPartition, each, fitted};
 
 /// A group's offset at the source, as an offset of the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, IntoStaticStr, VariantNames)]
@@ -163,7 +163,7 @@ where
                 sync == PartitionSync::NoMapping && committed.flatten().is_none_or(|offset| *offset < 0);
             (partition, sync)
         };
-        partitions.insert(topic.to_owned(), places.map(sync).collect());
+        partitions.insert(topic.to_owned(), fitted(places.map(sync)));
     }
     let (state, reason) = judge(&counts, target);
     GroupOutcome { state, reason, lacks_offsets, partitions }

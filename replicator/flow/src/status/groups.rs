@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use litemap::LiteMap;
 use serde::{Serialize, Serializer};
-use strait_replicator_core::group::{GroupOutcome, GroupState, Translated};
+use strait_replicator_core::group::{GroupOutcome, GroupState, Translated, sync_interval_ms};
 use utoipa::ToSchema;
 
 /// One group of the source.
@@ -91,6 +91,12 @@ pub struct TranslatedPartition {
 }
 
 impl GroupSnapshot {
+    /// The interval at which these groups are synced. It exceeds the configured one if they have very many offsets.
+    pub fn interval_ms(&self, configured_ms: u64) -> u64 {
+        let topics = self.groups.iter().flat_map(|group| group.topics.values());
+        sync_interval_ms(configured_ms, topics.map(|topic| topic.partitions.len()).sum())
+    }
+
     /// The source partitions in which a group has an offset, and which the copy task did not have during the round.
     pub(crate) fn uncopied_partitions(&self) -> impl Iterator<Item = (&str, i32)> {
         self.groups.iter().flat_map(|group| group.topics.values()).flat_map(|topic| {

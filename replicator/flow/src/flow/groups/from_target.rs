@@ -57,9 +57,10 @@ impl GroupTask {
     ) -> Result<FromTarget, SyncError> {
         let (flow, opposite_flow) = (&self.context.flow, self.context.flow.reversed());
         let mut reverse = self.reverse.lock().await;
-        if reverse.is_none() && asks_source {
+        if reverse.is_none() && asks_source && !self.has_sought_reverse.get() {
             let (source, target) = (&self.context.target, &self.context.source);
             *reverse = StoredCopy::find(&opposite_flow, source, target).await?;
+            self.has_sought_reverse.set(true);
         }
         let Some(reverse) = &*reverse else { return Ok(FromTarget::default()) };
         // The opposite flow knows each topic by its name at our target.
@@ -71,10 +72,7 @@ impl GroupTask {
         };
         let mut originals = BTreeMap::from_iter(offsets.keys().filter_map(original));
         let remote = |topic: &str| {
-            originals
-                .get(topic)
-                .cloned()
-                .unwrap_or_else(|| self.policy.remote_topic(flow.name_of_source(), topic))
+            originals.get(topic).cloned().unwrap_or_else(|| self.known_topic(topic).remote.to_string())
         };
         let asked: ByPartition<Vec<i64>> =
             offsets.iter().map(|(topic, partitions)| (remote(topic), partitions.clone())).collect();

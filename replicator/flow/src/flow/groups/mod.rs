@@ -14,6 +14,8 @@ mod source_offsets;
 // One round over all groups, some at a time.
 mod sync_round;
 
+use std::cell::{Cell, RefCell};
+use std::collections::HashMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,6 +45,7 @@ use crate::status::{DaemonStatus, ErrorKind as _, GroupSnapshot};
 use crate::flow::mm2::checkpoints::Publisher;
 pub use commit::IDLE_STATES;
 pub use questions::{GroupOffsets, GroupQuestion, Groups, Side};
+use source_offsets::KnownTopic;
 pub use source_offsets::group_kind;
 use sync_round::{AtTarget, SyncRound};
 
@@ -108,6 +111,10 @@ pub(super) struct GroupTask {
     publisher: Option<Publisher>,
     /// What the reverse flow copied, once there is one.
     reverse: Mutex<Option<StoredCopy>>,
+    /// This round has already looked for the reverse flow.
+    has_sought_reverse: Cell<bool>,
+    /// The topics that groups have read since this round began, by their names at the source.
+    known_topics: RefCell<HashMap<String, KnownTopic>>,
     /// What the last pass found.
     found: watch::Sender<Arc<GroupSnapshot>>,
     last_failure: LastFailure,
@@ -133,6 +140,8 @@ impl GroupTask {
         let found = watch::Sender::default();
         Ok(Self {
             reverse: Mutex::default(),
+            has_sought_reverse: Cell::new(false),
+            known_topics: RefCell::default(),
             policy,
             groups,
             topics,
@@ -151,7 +160,8 @@ impl GroupTask {
     }
 
     async fn pass_for_ever(&mut self) {
-        let mut ticks = interval(Duration::from_millis(self.context.flow.group_interval_ms));
+        let configured_ms = self.context.flow.group_interval_ms;
+        let mut ticks = interval(Duration::from_millis(configured_ms));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let urgent = self.context.urgent.clone();
         let mut early_repeats = EARLY_REPEATS.into_iter();
@@ -160,6 +170,7 @@ impl GroupTask {
                 _ = ticks.tick() => None,
                 Some(question) = self.context.questions.recv() => Some(question),
             };
+            let (began, is_periodic) = (Instant::now(), question.is_none());
             let work = async {
                 match question {
                     Some(question) => self.answer(question).await,
@@ -169,6 +180,10 @@ impl GroupTask {
             tokio::select! {
                 () = work => {}
                 () = urgent.notified() => {}
+            }
+            let interval_ms = self.found.borrow().interval_ms(configured_ms);
+            if is_periodic && interval_ms > configured_ms {
+                ticks.reset_at(began + Duration::from_millis(interval_ms));
             }
             if let Some(delay) = early_repeats.next().filter(|_| self.has_missed_selected_partition()) {
                 ticks.reset_after(delay.min(ticks.period()));
@@ -211,15 +226,17 @@ impl GroupTask {
         let commits =
             self.context.flow.sync_groups && !self.context.status.holds_groups(&self.context.flow.id());
         let at_target = if commits { AtTarget::Commit } else { AtTarget::Nothing };
+        self.context.translator.begin_round();
         let SyncRound { found, target_error, .. } = self.pass_over(&Groups::All, at_target).await?;
-        let found = Arc::new(found);
+        let mut found = Arc::new(found);
         self.found.send_replace(Arc::clone(&found));
         if let Some(error) = target_error {
             return Err(error);
         }
         let groups = found.groups.len();
         self.context.status.update(&self.context.flow.id(), |flow| {
-            flow.groups = found;
+            // The previous snapshot is large, so it is freed after the status has been unlocked.
+            std::mem::swap(&mut flow.groups, &mut found);
             flow.groups_error = None;
         });
         Ok(groups)

@@ -1,5 +1,7 @@
 //! Questions about groups from outside.
 
+use std::collections::BTreeSet;
+
 use tokio::sync::oneshot;
 
 use crate::status::GroupStatus;
@@ -12,11 +14,13 @@ pub enum Groups {
 }
 
 impl Groups {
-    pub(super) fn has(&self, id: &str) -> bool {
-        match self {
-            Self::All => true,
-            Self::Named(names) => names.iter().any(|name| name == id),
-        }
+    /// Tells whether a group is one of them.
+    pub(super) fn filter(&self) -> impl Fn(&str) -> bool {
+        let names = match self {
+            Self::All => None,
+            Self::Named(names) => Some(BTreeSet::from_iter(names.iter().map(String::as_str))),
+        };
+        move |id: &str| names.as_ref().is_none_or(|names| names.contains(id))
     }
 }
 

@@ -8,7 +8,7 @@ use strait_client::{
     ClientError, Cluster, CommittedOffset, CommittedOffsets, GroupListing, IsolationLevel, ListOffsetsAt,
 };
 use strait_replicator_core::group::{
-    ByPartition, GroupChoice, GroupKind, GroupState, NotSyncedReason, Translated,
+    ByPartition, GroupChoice, GroupKind, GroupState, NotSyncedReason, Translated, fitted,
 };
 use strait_replicator_core::topic_partition::TopicPartition;
 use tracing::warn;
@@ -30,6 +30,14 @@ pub fn group_kind(group: &GroupListing) -> GroupKind {
         _ if group.is_share_group() => GroupKind::Share,
         _ => GroupKind::Other,
     }
+}
+
+/// A topic of the source. All groups that read it share its names.
+#[derive(Clone)]
+pub(super) struct KnownTopic {
+    source: Arc<str>,
+    pub(super) remote: Arc<str>,
+    is_selected: bool,
 }
 
 /// What a group of the source committed.
@@ -73,9 +81,9 @@ impl GroupTask {
     /// Lists the groups of one side that are asked about.
     pub(super) async fn list(&self, side: Side, asked: &Groups) -> Result<ListedGroups, SyncError> {
         let (cluster, failed) = self.at(side);
-        let mut listed = ListedGroups::default();
+        let (mut listed, is_asked) = (ListedGroups::default(), asked.filter());
         for group in cluster.list_groups().await.map_err(failed)? {
-            if !asked.has(&group.group_id) {
+            if !is_asked(&group.group_id) {
                 continue;
             }
             match self.groups.choose(&group.group_id, group_kind(&group)) {
@@ -97,11 +105,25 @@ impl GroupTask {
         let committed = self.context.source.committed_offsets(&ids).await.map_err(SyncError::Source)?;
         let committed: BTreeMap<_, _> = committed.into_iter().collect();
         let may_read_copied_topic = |id: &String| match committed.get(id) {
-            Some(Ok(offsets)) => offsets.keys().any(|topic| self.topics.selects(topic).is_selected()),
+            Some(Ok(offsets)) => offsets.keys().any(|topic| self.known_topic(topic).is_selected),
             Some(Err(_)) | None => true,
         };
         let groups = groups.into_iter().filter(|(id, _)| may_read_copied_topic(id));
         Ok(groups.map(|(id, reason)| (id, (GroupState::NotSynced, reason.to_string()))).collect())
+    }
+
+    pub(super) fn known_topic(&self, topic: &str) -> KnownTopic {
+        let mut topics = self.known_topics.borrow_mut();
+        if let Some(known) = topics.get(topic) {
+            return known.clone();
+        }
+        let known = KnownTopic {
+            source: topic.into(),
+            remote: self.policy.remote_topic(self.context.flow.name_of_source(), topic).into(),
+            is_selected: self.topics.selects(topic).is_selected(),
+        };
+        topics.insert(topic.to_owned(), known.clone());
+        known
     }
 
     /// A side's cluster, and what its errors are here.
@@ -129,7 +151,10 @@ impl GroupTask {
                     groups.push(SourceGroup { id, is_memberless, offsets });
                 }
                 Err(error) => {
-                    warn!(flow = %self.context.flow.id(), group = id, %error, "failed to read a group's offsets at the source");
+                    // A lost coordinator fails thousands of groups, and the status has the reason for each.
+                    if unread.is_empty() {
+                        warn!(flow = %self.context.flow.id(), group = id, %error, "failed to read a group's offsets at the source");
+                    }
                     unread.insert(
                         id,
                         (
@@ -210,19 +235,14 @@ impl GroupTask {
             }
         }
         let mut from_target = self.copied_from_target(&asked, asks_source).await?;
-        let both_names = |topic: &String| {
-            let remote = self.policy.remote_topic(self.context.flow.name_of_source(), topic);
-            let remote = from_target.originals.get(topic).cloned().unwrap_or(remote);
-            (topic.clone(), (Arc::from(topic.as_str()), Arc::from(remote)))
-        };
-        let names: BTreeMap<String, (Arc<str>, Arc<str>)> = asked.keys().map(both_names).collect();
-
         let mut answers = self.context.translator.translate(Direction::ToTarget, asked).await?;
         // Other workers' partitions are translated by stored positions, which a topic keeps after it has moved or was excluded.
-        answers.retain(|topic, _| self.topics.selects(topic).is_selected());
+        answers.retain(|topic, _| self.known_topic(topic).is_selected);
         let translated = groups.into_iter().map(|group| {
-            let topics = group.offsets.into_iter().filter_map(|(topic, partitions)| {
-                let (source, remote) = names.get(&topic)?;
+            let topics = group.offsets.into_iter().map(|(topic, partitions)| {
+                let KnownTopic { source, remote, .. } = self.known_topic(&topic);
+                let remote =
+                    from_target.originals.get(&topic).map_or(remote, |original| original.as_str().into());
                 let mut of_topic = answers.get_mut(&topic);
                 let partitions = partitions.into_iter().map(|(partition, committed)| {
                     let answers = of_topic.as_mut().and_then(|of_topic| of_topic.get_mut(&partition));
@@ -240,8 +260,7 @@ impl GroupTask {
                         },
                     )
                 });
-                let partitions = partitions.collect();
-                Some((Arc::clone(remote), TranslatedTopic { source: Arc::clone(source), partitions }))
+                (remote, TranslatedTopic { source, partitions: fitted(partitions) })
             });
             TranslatedGroup { topics: topics.collect(), id: group.id, is_memberless: group.is_memberless }
         });

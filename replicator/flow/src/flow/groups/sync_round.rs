@@ -50,6 +50,8 @@ impl GroupTask {
         asked: &Groups,
         at_target: AtTarget,
     ) -> Result<SyncRound, SyncError> {
+        self.has_sought_reverse.set(false);
+        self.known_topics.take();
         let (ListedGroups { synced, not_synced }, listed) =
             try_join(self.list(Side::Source, asked), self.listed(at_target)).await?;
         let shared = Shared { at_target, listed, committer: self.context.target.group_committer() };

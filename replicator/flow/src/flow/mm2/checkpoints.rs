@@ -17,6 +17,9 @@ use crate::internal_topic::{InternalTopic, InternalTopicError, KeyedRecord};
 use crate::last_failure::LastFailure;
 use crate::status::{DaemonStatus, GroupSnapshot, TranslatedGroup};
 
+/// The checkpoints of this many groups are encoded and written together. The copy task shares the thread, and runs in between.
+const GROUPS_AT_ONCE: usize = 1_000;
+
 /// Publishes what passes find.
 pub(in crate::flow) struct Publisher {
     flow: String,
@@ -72,45 +75,46 @@ impl Publisher {
     /// Publishes what is new, and removes what no longer is at the source. The topic is made also where there is nothing to
     /// publish, as `MirrorCheckpointConnector` does: it tells others that the flow is there.
     async fn publish(&mut self, found: &GroupSnapshot) -> Result<(), InternalTopicError> {
-        let (topic, groups) = (&self.topic, &found.groups);
-        let published = match &mut self.published {
+        // After a failure it is not known what was written, so the log is put back only at the end.
+        let mut published = match self.published.take() {
             Some(published) => published,
             None => {
-                topic.ensure().await?;
-                self.published.insert(read(topic).await?)
+                self.topic.ensure().await?;
+                read(&self.topic).await?
             }
         };
-        let due: Vec<Checkpoint> = groups.iter().flat_map(|group| group.due(published)).collect();
-        let mut records: Vec<KeyedRecord> = due
-            .iter()
-            .map(|checkpoint| {
-                let record = checkpoint.encode();
-                (record.key, Some(record.value))
-            })
-            .collect();
+        for groups in found.groups.chunks(GROUPS_AT_ONCE) {
+            let due: Vec<Checkpoint> = groups.iter().flat_map(|group| group.due(&published)).collect();
+            self.write(&due, &[]).await?;
+            due.iter().for_each(|checkpoint| published.remember(checkpoint));
+            tokio::task::yield_now().await;
+        }
         let by_id: HashMap<&str, &TranslatedGroup> =
-            groups.iter().map(|group| (group.id.as_str(), group)).collect();
+            found.groups.iter().map(|group| (group.id.as_str(), group)).collect();
         let there = |id: &str, topic: &str| Some(&by_id.get(id)?.topics.get(topic)?.partitions);
         let is_kept = |id: &str| found.untranslated.contains_key(id) || !self.filter.includes(id);
         let gone = published.take_gone(there, is_kept);
-        records.extend(gone.iter().map(|place| (place.encode(), Some(Bytes::new()))));
+        self.write(&[], &gone).await?;
+        self.published = Some(published);
+        Ok(())
+    }
+
+    async fn write(&self, due: &[Checkpoint], gone: &[CheckpointKey]) -> Result<(), InternalTopicError> {
+        let checkpoints = due.iter().map(Checkpoint::encode).map(|record| (record.key, Some(record.value)));
+        let removals = gone.iter().map(|place| (place.encode(), Some(Bytes::new())));
+        let records: Vec<KeyedRecord> = checkpoints.chain(removals).collect();
         if records.is_empty() {
             return Ok(());
         }
         let began = Instant::now();
-        if let Err(error) = topic.write(&records, unix_ms()).await {
-            // What of it was written is not known.
-            self.published = None;
-            return Err(error);
-        }
+        self.topic.write(&records, unix_ms()).await?;
         debug!(
-            topic = topic.name,
+            topic = self.topic.name,
             checkpoints = due.len(),
             removed = gone.len(),
             "published MirrorMaker 2 checkpoints"
         );
-        due.iter().for_each(|checkpoint| published.remember(checkpoint));
-        self.status.traffic(&self.flow).checkpoints.written(&due, &gone, began.elapsed());
+        self.status.traffic(&self.flow).checkpoints.written(due, gone, began.elapsed());
         Ok(())
     }
 }

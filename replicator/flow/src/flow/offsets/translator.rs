@@ -24,6 +24,8 @@ const WAITING: usize = 8;
 const SAID: usize = 256;
 /// Bytes of chunks held in memory.
 const CACHED_BYTES: usize = 4 << 20;
+/// Results from stored chunks that are remembered of one round of the group sync.
+const REMEMBERED: usize = 1 << 18;
 
 /// Why an offset can't be looked up.
 #[derive(Debug, thiserror::Error)]
@@ -42,6 +44,42 @@ struct Cache {
     bytes: usize,
     /// By the offset at which they are stored: why they could not be read, as it was logged.
     failed: BTreeMap<i64, String>,
+    results: Results,
+}
+
+/// What is asked of a stored chunk: the direction, the partition, the chunk and the offset.
+type LookUp = (Direction, TopicPartition, ChunkAt, i64);
+
+/// Look-ups and their results, by the offset at which the chunk is stored and the offset that was asked about.
+type ByOffsets = BTreeMap<(i64, i64), (LookUp, i64)>;
+
+/// What stored chunks have answered in this round of the group sync and in the last one. Idle groups ask the same in every round, and
+/// their chunks need not fit into the cache together.
+#[derive(Default)]
+struct Results {
+    /// `None` unless there are rounds.
+    current: Option<ByOffsets>,
+    previous: ByOffsets,
+}
+
+impl Results {
+    fn begin_round(&mut self) {
+        self.previous = self.current.replace(BTreeMap::new()).unwrap_or_default();
+    }
+
+    fn get(&mut self, asked: &LookUp) -> Option<i64> {
+        let (key, current) = ((asked.2.place.stored_at, asked.3), self.current.as_mut()?);
+        current.extend(self.previous.remove_entry(&key));
+        current.get(&key).filter(|(known, _)| known == asked).map(|(_, found)| *found)
+    }
+
+    fn add(&mut self, asked: LookUp, found: i64) {
+        if let Some(current) = &mut self.current
+            && current.len() + self.previous.len() < REMEMBERED
+        {
+            current.insert((asked.2.place.stored_at, asked.3), (asked, found));
+        }
+    }
 }
 
 /// Asks a copy task.
@@ -89,6 +127,11 @@ impl Translator {
     pub(in crate::flow) fn of_stored(chunks: ChunkTopic, peers: PeerOffsets) -> Self {
         let (questions, _) = mpsc::channel(WAITING);
         Self { questions, chunks, cache: Arc::default(), peers: Some(peers) }
+    }
+
+    /// Forgets the results that the last round of the group sync has not asked for.
+    pub(in crate::flow) fn begin_round(&self) {
+        self.cache().results.begin_round();
     }
 
     /// One answer for each offset of a partition, in order.
@@ -190,10 +233,9 @@ impl Translator {
                 let chunk = Chunk::decode(bytes).map_err(LookUpError::from);
                 (NOT_STORED, chunk.and_then(|chunk| Ok(direction.look_up(&chunk, offset)?)))
             }
-            Answer::Stored(stored) => match self.stored(name, stored).await {
-                Ok(chunk) => (stored.place.stored_at, direction.look_up(&chunk, offset).map_err(Into::into)),
-                Err(error) => (stored.place.stored_at, Err(error.into())),
-            },
+            Answer::Stored(stored) => {
+                (stored.place.stored_at, self.look_up((direction, name.clone(), stored, offset)).await)
+            }
         };
         match found {
             (_, Ok(target)) => Translated::Exact(target),
@@ -216,6 +258,16 @@ impl Translator {
             warn!(topic, partition, chunk, %error, "failed to read a chunk of the source-to-target offset map, so consumer offsets in that \
                 chunk are not translated");
         }
+    }
+
+    async fn look_up(&self, asked: LookUp) -> Result<i64, LookUpError> {
+        if let Some(found) = self.cache().results.get(&asked) {
+            return Ok(found);
+        }
+        let (direction, name, stored, offset) = &asked;
+        let found = direction.look_up(&self.stored(name, *stored).await?, *offset)?;
+        self.cache().results.add(asked, found);
+        Ok(found)
     }
 
     async fn stored(&self, name: &TopicPartition, stored: ChunkAt) -> Result<Chunk, ChunkTopicError> {
@@ -273,4 +325,34 @@ fn questions(offsets: &ByPartition<Vec<i64>>) -> Vec<Vec<Asked>> {
         questions.push(question);
     }
     questions
+}
+
+#[cfg(test)]
+mod tests {
+    use strait_replicator_core::offset_map::{Bound, ChunkPlace};
+    use strait_wire::ids::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_result_is_remembered_for_as_long_as_every_round_asks_for_it() {
+        let asked = |partition| {
+            let (from, to) = (Bound { source: 0, target: 0 }, Bound { source: 9, target: 7 });
+            let stored =
+                ChunkAt { place: ChunkPlace { from, to, stored_at: 3 }, source_topic_id: Uuid::default() };
+            (Direction::ToTarget, TopicPartition::new("orders", partition), stored, 5)
+        };
+        let mut results = Results::default();
+        results.add(asked(0), 4);
+        assert_eq!(results.get(&asked(0)), None, "nothing would forget it without rounds");
+        results.begin_round();
+        results.add(asked(0), 4);
+        for _ in 0..3 {
+            results.begin_round();
+            assert_eq!((results.get(&asked(0)), results.get(&asked(1))), (Some(4), None));
+        }
+        results.begin_round();
+        results.begin_round();
+        assert_eq!(results.get(&asked(0)), None);
+    }
 }

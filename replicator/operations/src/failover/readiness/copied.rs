@@ -184,7 +184,7 @@ pub(super) fn groups_facts(
         is_synced: flow.sync_groups,
         awaits_sync: status.awaits_group_sync(),
         synced_at_ms: status.groups.at_ms,
-        interval_ms: i64::try_from(flow.group_interval_ms).unwrap_or(i64::MAX / 8),
+        interval_ms: i64::try_from(status.groups.interval_ms(flow.group_interval_ms)).unwrap_or(i64::MAX / 8),
     }
 }
 
