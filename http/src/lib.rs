@@ -26,7 +26,7 @@ pub use access::{
 };
 pub use commit::{commit, set_commit};
 pub use health::health;
-pub use metrics::{Families, Kind, metrics};
+pub use metrics::{Families, Kind, Registry, metrics};
 pub use otlp::{OtlpError, OtlpExporter, OtlpSettings};
 pub use problem::Problem;
 pub use process::register;

@@ -1,9 +1,10 @@
 //! What every process of ours exports: its version, and what it takes of the machine.
 
-use prometheus::Registry;
+#[cfg(target_os = "linux")]
+use prometheus::{core::Collector, process_collector::ProcessCollector};
 use tokio::runtime::Handle;
 
-use crate::metrics::{Families, Kind, Picture};
+use crate::metrics::{Families, Kind, Registry};
 
 /// Lets `collect` fill the families at each scrape of `registry`, which also shows the process. Once for each registry.
 ///
@@ -14,12 +15,16 @@ pub fn register(
     collect: impl Fn(&mut Families) + Send + Sync + 'static,
 ) -> Result<(), prometheus::Error> {
     #[cfg(target_os = "linux")]
-    registry.register(Box::new(prometheus::process_collector::ProcessCollector::for_self()))?;
-    registry.register(Box::new(Picture(move |families: &mut Families| {
+    let process = ProcessCollector::for_self();
+    registry.set(Box::new(move |families: &mut Families| {
+        #[cfg(target_os = "linux")]
+        for family in process.collect() {
+            families.add_family(family);
+        }
         build_info(families);
         runtime(families);
         collect(families);
-    })))
+    }))
 }
 
 fn build_info(families: &mut Families) {

@@ -35,7 +35,7 @@ fn router() -> Router {
         .route("/page", get(async || Html("<p>")))
         .route("/limit", get(async |_: Query<Limit>| "ok"))
         .merge(health(|| Ok(()), || Ok(())))
-        .merge(metrics(prometheus::Registry::new()))
+        .merge(metrics(strait_http::Registry::new()))
 }
 
 fn need(method: &Method, path: Option<&str>) -> Need {

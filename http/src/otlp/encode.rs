@@ -114,16 +114,17 @@ mod tests {
     use std::time::Duration;
 
     use prometheus::HistogramOpts;
-    use prometheus::core::Collector;
 
     use super::*;
-    use crate::metrics::{Families, Kind, Picture};
+    use crate::metrics::{Families, Kind};
 
     /// The metrics of each request.
     fn exported(collect: impl Fn(&mut Families) + Send + Sync) -> Vec<Value> {
         let export = Export::new(&BTreeMap::new(), UNIX_EPOCH, UNIX_EPOCH + Duration::from_nanos(7));
         let metrics = |mut request: Value| request["resourceMetrics"][0]["scopeMetrics"][0]["metrics"].take();
-        export.requests(&Picture(collect).collect()).map(metrics).collect()
+        let mut families = Families::default();
+        collect(&mut families);
+        export.requests(&families.into_messages()).map(metrics).collect()
     }
 
     #[test]

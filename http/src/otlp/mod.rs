@@ -1,4 +1,4 @@
-//! Pushes the metrics of a Prometheus registry to an OpenTelemetry receiver by OTLP/HTTP. Values are cumulative, so a failed
+//! Pushes the metrics of a registry to an OpenTelemetry receiver by OTLP/HTTP. Values are cumulative, so a failed
 //! export is not queued: the next one replaces it.
 
 // The HTTP client.
@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::{Duration, Instant, SystemTime};
 
-use prometheus::Registry;
-use prometheus::proto::MetricFamily;
 use rustls::pki_types::CertificateDer;
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::{info, warn};
 
+use crate::metrics::Registry;
 use crate::reload::Source;
 use client::Client;
 use encode::Export;
@@ -76,7 +76,7 @@ impl OtlpExporter {
         loop {
             ticks.tick().await;
             let export = Export::new(&resource, started, SystemTime::now());
-            match self.send(export, registry.gather()).await {
+            match self.send(export, registry.clone()).await {
                 Ok(()) if warned_at.take().is_some() => info!(%url, "OTLP export has recovered"),
                 Err(error) if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) => {
                     warned_at = Some(Instant::now());
@@ -97,9 +97,16 @@ impl OtlpExporter {
     }
 
     /// On a thread of its own: the runtime waits for its blocking tasks, so a receiver that hangs would delay a shutdown.
-    async fn send(&self, export: Export, families: Vec<MetricFamily>) -> Result<(), String> {
+    async fn send(&self, export: Export, registry: Registry) -> Result<(), String> {
         let (client, (done, outcome)) = (self.client.clone(), oneshot::channel());
-        let send = move || drop(done.send(client.post_all(export.requests(&families))));
+        let runtime = Handle::current();
+        let send = move || {
+            // Collecting can take long too. Some of the metrics describe the runtime.
+            let _entered = runtime.enter();
+            let families = registry.messages();
+            drop(registry);
+            drop(done.send(client.post_all(export.requests(&families))));
+        };
         std::thread::Builder::new().name("otlp".to_owned()).spawn(send).map_err(|error| error.to_string())?;
         outcome.await.map_err(|error| error.to_string())?
     }

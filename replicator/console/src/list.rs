@@ -104,7 +104,7 @@ impl<'r, T: Row> Listed<'r, T> {
         let find = query.find.to_lowercase();
         let mut states: BTreeMap<&str, usize> = BTreeMap::new();
         let mut found: Vec<&T> =
-            rows.iter().filter(|row| row.name().to_lowercase().contains(&find)).collect();
+            rows.iter().filter(|row| find.is_empty() || row.name().to_lowercase().contains(&find)).collect();
         for row in &found {
             *states.entry(row.state()).or_default() += 1;
         }

@@ -23,17 +23,20 @@ use std::collections::HashMap;
 use axum::Router;
 use axum::extract::{Extension, Query, State};
 use axum::http::{HeaderName, Method, StatusCode, Uri, header};
+use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use strait_console::view::{FlowDetails, Overview, Session, Standing};
+use strait_console::view::{FlowDetails, Overview, Partition, Session, Standing, Worker};
 use strait_console::{CONTENT_POLICY, FILES, Page, Section};
 use strait_http::{Caller, Need};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{ClusterStatus, DaemonStatus, FlowStatus};
 use strait_replicator_operations::failover::Failover;
 
+use crate::blocking::{Blocking, large_routes};
 use crate::health::HealthSource;
 use history::SharedHistory;
+use rest_values::{Calls, Settings};
 
 /// Where documents and their files are, and where content alone is.
 const DOCUMENTS: &str = "/console";
@@ -45,6 +48,7 @@ pub(crate) struct Daemon {
     pub(crate) status: DaemonStatus,
     pub(crate) failover: Failover,
     pub(crate) health: HealthSource,
+    pub(crate) blocking: Blocking,
     pub(crate) instance: String,
     /// Documents then have no data, so that everybody may load them.
     pub(crate) needs_token: bool,
@@ -60,9 +64,18 @@ struct Console {
     rest: Router,
 }
 
+/// What a page needs of other routes. It is read first, because a page must not wait for anything while it is rendered.
+#[derive(Default)]
+struct RestValues {
+    calls: Calls,
+    settings: Option<Settings>,
+    workers: Option<Result<Vec<Worker>, String>>,
+}
+
 /// Adds the console to the routes of the REST interface.
 pub(crate) fn beside(rest: Router, daemon: Daemon) -> Router {
-    let history = history::start(daemon.status.clone());
+    let history = history::start(daemon.status.clone(), daemon.blocking.clone());
+    let large = from_fn_with_state(daemon.blocking.clone(), large_routes);
     let console = Console { daemon, history, rest: rest.clone() };
     let pages = Router::new()
         .route("/", get(document))
@@ -72,7 +85,7 @@ pub(crate) fn beside(rest: Router, daemon: Daemon) -> Router {
         .route("/v1/console/", get(content))
         .route("/v1/console/stakes/{flow}", get(stakes::of_move))
         .route("/v1/console/{*page}", get(content));
-    rest.merge(pages.with_state(console))
+    rest.merge(pages.route_layer(large).with_state(console))
 }
 
 /// A whole page, or a file that pages use.
@@ -92,8 +105,8 @@ async fn document(
     if console.daemon.needs_token {
         return html(StatusCode::OK, strait_console::document(page.as_ref(), None, &source));
     }
-    let session = console.session(caller);
-    let (status, content) = console.content_or_not_found(page.as_ref(), query, &session).await;
+    let session = console.session(caller.clone());
+    let (status, content) = console.content_or_not_found(page.as_ref(), query, caller).await;
     html(status, strait_console::document(page.as_ref(), Some((&session, &content)), &source))
 }
 
@@ -105,8 +118,8 @@ async fn content(
     Query(query): Query<Parameters>,
 ) -> Response {
     let page = Page::parse(uri.path().strip_prefix(CONTENTS).unwrap_or_default());
-    let session = console.session(caller);
-    let (status, content) = console.content_or_not_found(page.as_ref(), query, &session).await;
+    let session = console.session(caller.clone());
+    let (status, content) = console.content_or_not_found(page.as_ref(), query, caller).await;
     html(status, strait_console::fragment(&session, &content))
 }
 
@@ -154,10 +167,14 @@ impl Console {
         &self,
         page: Option<&Page>,
         query: Parameters,
-        session: &Session,
+        caller: Caller,
     ) -> (StatusCode, String) {
         let content = match page {
-            Some(page) => self.content(page, &asked(query), session).await,
+            Some(page) => {
+                let (values, console, page) = (self.rest_values(page).await, self.clone(), page.clone());
+                let render = move || console.content(&page, values, &asked(query), &console.session(caller));
+                self.daemon.blocking.run(render).await
+            }
             None => Err("such page".to_owned()),
         };
         match content {
@@ -166,52 +183,65 @@ impl Console {
         }
     }
 
+    async fn rest_values(&self, page: &Page) -> RestValues {
+        let mut values = RestValues::default();
+        if let Page::Flow { flow, .. } | Page::EditFlow { flow } = page
+            && self.daemon.status.states().contains_key(flow)
+        {
+            values.settings = rest_values::settings(&self.rest, flow).await;
+        }
+        match page {
+            Page::Overview
+            | Page::Flow { section: Section::Summary | Section::Events | Section::Losses, .. } => {
+                values.calls = rest_values::calls(&self.rest).await;
+            }
+            Page::Workers => values.workers = Some(rest_values::workers(&self.rest).await),
+            _ => {}
+        }
+        values
+    }
+
     /// The error names what does not exist.
-    async fn content(
+    fn content(
         &self,
         page: &Page,
+        values: RestValues,
         query: &strait_console::Query,
         session: &Session,
     ) -> Result<String, String> {
         let status = &self.daemon.status;
-        let find = |flow: &str| status.flow(flow).ok_or_else(|| format!("flow {flow}"));
-        let clusters = status.cluster_statuses();
+        let is_form = matches!(page, Page::NewFlow | Page::EditFlow { .. });
+        let (flows, clusters) =
+            (if is_form { Vec::new() } else { status.flows() }, status.cluster_statuses());
+        let find = |id: &str| flows.iter().find(|flow| flow.id == id).ok_or_else(|| format!("flow {id}"));
         match page {
             Page::Overview => {
-                let flows = status.flows();
                 let mut overview = self.overview(&flows, &clusters);
-                overview.events.extend(rest_values::calls(&self.rest).await.events(unix_ms()));
+                overview.events.extend(values.calls.events(unix_ms()));
                 overview
                     .events
                     .extend(flows.iter().flat_map(|flow| reports::events(&self.daemon.failover, flow)));
                 overview.events.sort_by_key(|event| event.at_ms);
                 Ok(strait_console::overview(&overview, query, session))
             }
-            Page::Clusters => {
-                let flows = status.flows();
-                let overview = self.overview(&flows, &clusters);
-                Ok(strait_console::clusters(&overview))
-            }
+            Page::Clusters => Ok(strait_console::clusters(&self.overview(&flows, &clusters))),
             Page::Workers => {
-                let (workers, flows) = (rest_values::workers(&self.rest).await, status.flows());
-                let overview = self.overview(&flows, &clusters);
-                Ok(strait_console::workers(&overview, &workers, session))
+                let workers = values.workers.ok_or("such page")?;
+                Ok(strait_console::workers(&self.overview(&flows, &clusters), &workers, session))
             }
             Page::NewFlow => Ok(strait_console::form(&form::of_new_flow(&clusters), session)),
             Page::EditFlow { flow } => {
-                find(flow)?;
-                let settings =
-                    rest_values::settings(&self.rest, flow).await.ok_or_else(|| format!("flow {flow}"))?;
+                let settings = values.settings.ok_or_else(|| format!("flow {flow}"))?;
                 Ok(strait_console::form(&form::of_flow(flow, &settings), session))
             }
             Page::Flow { flow, section } => {
-                let flow = find(flow)?;
-                let details = self.section(&flow, *section).await;
+                let details = self.section(find(flow)?, &flows, *section, values);
                 Ok(strait_console::flow(&details, *section, query, session))
             }
             Page::Topic { flow, topic } => {
                 let status = find(flow)?;
-                let details = self.details(&status, Some(topic));
+                let partitions = views::partitions(status, Some(topic));
+                let details = self.details(status, &flows, Some(topic), partitions);
                 strait_console::topic(&details, topic, query, session)
                     .ok_or_else(|| format!("topic {topic} in flow {flow}"))
             }
@@ -219,13 +249,8 @@ impl Console {
                 let status = find(flow)?;
                 let found =
                     status.groups.status_of(group).ok_or_else(|| format!("group {group} in flow {flow}"))?;
-                let details = self.details(&status, None);
-                Ok(strait_console::group(
-                    &details,
-                    &views::group_with_offsets(&status, found),
-                    query,
-                    session,
-                ))
+                let details = self.details(status, &flows, None, Vec::new());
+                Ok(strait_console::group(&details, &views::group_with_offsets(status, found), query, session))
             }
         }
     }
@@ -236,11 +261,17 @@ impl Console {
     }
 
     /// What all pages of a flow show.
-    fn details<'a>(&self, status: &'a FlowStatus, topic: Option<&str>) -> FlowDetails<'a> {
-        let mut details = views::details(status, self.history.of_flow(&status.id, topic));
-        let flows = self.daemon.status.flows();
+    fn details<'a>(
+        &self,
+        status: &'a FlowStatus,
+        flows: &[FlowStatus],
+        topic: Option<&str>,
+        partitions: Vec<Partition<'a>>,
+    ) -> FlowDetails<'a> {
+        let mut details =
+            FlowDetails { partitions, ..views::details(status, self.history.of_flow(&status.id, topic)) };
         let opposite = flows.iter().find(|flow| flow.source == status.target && flow.target == status.source);
-        (details.opposite, details.standing) = (opposite.map(|flow| flow.id.clone()), self.standing(&flows));
+        (details.opposite, details.standing) = (opposite.map(|flow| flow.id.clone()), self.standing(flows));
         if self.daemon.health.control.role(&status.id).is_held {
             views::show_as_held(&mut details);
         }
@@ -248,22 +279,28 @@ impl Console {
     }
 
     /// The same with what only this section shows, because those lists can be long.
-    async fn section<'a>(&self, status: &'a FlowStatus, section: Section) -> FlowDetails<'a> {
+    fn section<'a>(
+        &self,
+        status: &'a FlowStatus,
+        flows: &[FlowStatus],
+        section: Section,
+        values: RestValues,
+    ) -> FlowDetails<'a> {
         let failover = &self.daemon.failover;
-        let mut details = self.details(status, None);
-        details.settings =
-            rest_values::settings(&self.rest, &status.id).await.map(rest_values::Settings::shown);
+        let has_partitions = matches!(section, Section::Topics | Section::Partitions);
+        let partitions = if has_partitions { views::partitions(status, None) } else { Vec::new() };
+        let mut details = self.details(status, flows, None, partitions);
+        details.settings = values.settings.map(Settings::shown);
         match section {
             Section::Summary | Section::Events => {
-                let calls = rest_values::calls(&self.rest).await.events(details.now_ms);
+                let calls = values.calls.events(details.now_ms);
                 details.events.extend(calls.into_iter().filter(|call| call.flow == status.id));
                 details.events.extend(reports::events(failover, status));
                 details.events.sort_by_key(|event| event.at_ms);
             }
             Section::Losses => {
-                let calls = rest_values::calls(&self.rest).await;
                 for loss in &mut details.losses {
-                    loss.skipped_by = calls.who_skipped(&status.id, loss);
+                    loss.skipped_by = values.calls.who_skipped(&status.id, loss);
                 }
             }
             Section::Configs => details.configs = views::configs(status),

@@ -9,10 +9,10 @@ use strait_replicator_core::copy::StateName;
 use strait_replicator_core::rename::is_canary_topic;
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::{Flow, OnRefused};
-use strait_replicator_flow::status::{DaemonStatus, FlowStatus, Rpo, Subject};
+use strait_replicator_flow::status::{ByTopic, DaemonStatus, FlowStatus, PartitionStatus, Rpo, Subject};
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
-use strait_replicator_operations::failover::operations::OperationError;
+use strait_replicator_operations::failover::operations::{ActiveSide, OperationError};
 
 /// Answers for REST, the metrics and the console.
 #[derive(Clone)]
@@ -22,11 +22,33 @@ pub(crate) struct HealthSource {
     pub(crate) failover: Failover,
 }
 
+/// A flow's status with what both the model of health and the metrics derive from it.
+pub(crate) struct MeasuredFlow<'a> {
+    pub(crate) status: &'a FlowStatus,
+    pub(crate) counts: ByTopic,
+    pub(crate) rpo: Rpo<'a>,
+    pub(crate) active: Result<ActiveSide, OperationError>,
+}
+
 impl HealthSource {
     /// `flows` is the status of all flows, which most callers have already.
     pub(crate) fn judge(&self, flows: &[FlowStatus]) -> Health {
+        let now_ms = unix_ms();
+        self.judge_measured(&self.measure(flows, now_ms), now_ms)
+    }
+
+    pub(crate) fn measure<'a>(&self, flows: &'a [FlowStatus], now_ms: i64) -> Vec<MeasuredFlow<'a>> {
+        let measured = flows.iter().map(|status| {
+            let (counts, active) =
+                (status.traffic.counts(), self.failover.operations.active(&status.id, None));
+            MeasuredFlow { status, rpo: Rpo::of(status, &counts, now_ms), counts, active }
+        });
+        measured.collect()
+    }
+
+    pub(crate) fn judge_measured(&self, flows: &[MeasuredFlow<'_>], now_ms: i64) -> Health {
         let (mut facts, applied) = (Facts::default(), self.control.monitored().borrow().clone());
-        facts.now_ms = unix_ms();
+        facts.now_ms = now_ms;
         facts.outages = self
             .status
             .cluster_statuses()
@@ -39,9 +61,10 @@ impl HealthSource {
         facts.refused_logins = facts.outages.keys().filter(is_refused).cloned().collect();
         let of_file = self.control.configuration().flows;
         let is_paused_in_file = |id: &str| of_file.iter().any(|flow| flow.paused && flow.id() == id);
-        for status in flows {
+        for measured in flows {
+            let status = measured.status;
             let Some(flow) = applied.flows.iter().find(|flow| flow.id() == status.id) else { continue };
-            let (mut found, opposite) = (self.of_flow(flow, status, facts.now_ms), flow.reversed().id());
+            let (mut found, opposite) = (self.of_flow(flow, measured, now_ms), flow.reversed().id());
             let is_reserve = is_paused_in_file(&status.id)
                 && !is_paused_in_file(&opposite)
                 && of_file.iter().any(|flow| flow.id() == opposite);
@@ -62,8 +85,8 @@ impl HealthSource {
         Health::of(&facts)
     }
 
-    fn of_flow(&self, flow: &Flow, status: &FlowStatus, now_ms: i64) -> FlowFacts {
-        let (mut facts, rpo) = (FlowFacts::default(), Rpo::of(status, &status.traffic.counts(), now_ms));
+    fn of_flow(&self, flow: &Flow, measured: &MeasuredFlow<'_>, now_ms: i64) -> FlowFacts {
+        let (mut facts, status, rpo) = (FlowFacts::default(), measured.status, &measured.rpo);
         (facts.id, facts.source, facts.target) = (flow.id(), flow.source.clone(), flow.target.clone());
         // The status follows a pause and its end only after a moment.
         let names_owner =
@@ -77,7 +100,7 @@ impl HealthSource {
         .to_string();
         (facts.paused_until_ms, facts.runs_elsewhere) = (status.paused_until_ms, status.runs_elsewhere);
         (facts.rpo_target_seconds, facts.rpo_seconds) = (flow.rpo_target_ms as f64 / 1_000.0, rpo.of_flow());
-        facts.topics = topics(flow, status, &rpo);
+        facts.topics = topics(flow, status, rpo);
         if status.state == StateName::Paused && !flow.paused && flow.paused_topics.is_empty() {
             // These are still the positions at which the flow has rested.
             (facts.topics, facts.rpo_seconds) = Default::default();
@@ -104,7 +127,7 @@ impl HealthSource {
             idle.iter().map(|one| Finding::new(&one.pattern, one.problem(&flow.source), one.fix())).collect();
         facts.failed_syncs = failed_syncs(status);
         facts.recent_losses = recent_losses(flow, status, now_ms);
-        facts.clients = self.clients(flow, status);
+        facts.clients = self.clients(flow, measured);
         let operations = &self.failover.operations;
         facts.operation =
             operations.current(&status.id).filter(|one| !one.state.has_ended()).map(|one| running(flow, one));
@@ -123,10 +146,10 @@ impl HealthSource {
         facts
     }
 
-    fn clients(&self, flow: &Flow, status: &FlowStatus) -> Clients {
-        let mut clients = Clients::default();
-        let active = match self.failover.operations.active(&status.id, None) {
-            Ok(active) => active,
+    fn clients(&self, flow: &Flow, measured: &MeasuredFlow<'_>) -> Clients {
+        let (mut clients, status) = (Clients::default(), measured.status);
+        let active = match &measured.active {
+            Ok(active) => active.clone(),
             Err(error) => {
                 clients.unknown_because = Some(match error {
                     OperationError::UnknownSide(reason) => reason.to_string(),
@@ -170,37 +193,44 @@ fn topics(flow: &Flow, status: &FlowStatus, rpo: &Rpo<'_>) -> BTreeMap<String, T
         is_canary_topic(topic) || policy.as_ref().is_some_and(|policy| policy.is_heartbeats_topic(topic))
     };
     let mut topics = BTreeMap::new();
-    for one in status.partitions.iter().filter(|one| !is_own(&one.topic)) {
-        let topic = topics.entry(one.topic.as_str()).or_insert_with(|| {
+    for partitions in status.partitions.chunk_by(|one, next| one.topic == next.topic) {
+        let first = &partitions[0];
+        if is_own(&first.topic) {
+            continue;
+        }
+        let topic = topics.entry(first.topic.clone()).or_insert_with(|| {
             let mut topic = TopicFacts::default();
             (topic.remote_topic, topic.uncopied_records, topic.rpo_seconds) =
-                (one.remote_topic.clone(), Some(0), rpo.of_topic(&one.topic));
+                (first.remote_topic.clone(), Some(0), rpo.of_topic(&first.topic));
             topic
         });
-        let hidden = one.behind_transaction.map_or(0, |open| open.hidden_records);
-        let uncopied =
-            one.source_end.zip(one.position).map(|(end, position)| (end - position).max(0) + hidden);
-        topic.uncopied_records =
-            topic.uncopied_records.zip(uncopied).map(|(sum, records)| sum.saturating_add(records));
-        if ![
-            StateName::Running,
-            StateName::Waiting,
-            StateName::Throttled,
-            StateName::Padding,
-            StateName::Standby,
-            StateName::BlockedByTransaction,
-        ]
-        .contains(&one.state)
-        {
-            topic.troubled_partitions.push((one.partition, one.state.to_string(), one.detail.clone()));
-        }
-        if one.state != StateName::Shifted
-            && one.same_offsets.as_ref().is_some_and(|offsets| !offsets.shifted.is_empty())
-        {
-            topic.troubled_partitions.push((one.partition, StateName::Shifted.to_string(), String::new()));
-        }
+        partitions.iter().for_each(|one| add_partition(topic, one));
     }
-    topics.into_iter().map(|(name, topic)| (name.to_owned(), topic)).collect()
+    topics
+}
+
+fn add_partition(topic: &mut TopicFacts, one: &PartitionStatus) {
+    let hidden = one.behind_transaction.map_or(0, |open| open.hidden_records);
+    let uncopied = one.source_end.zip(one.position).map(|(end, position)| (end - position).max(0) + hidden);
+    topic.uncopied_records =
+        topic.uncopied_records.zip(uncopied).map(|(sum, records)| sum.saturating_add(records));
+    if ![
+        StateName::Running,
+        StateName::Waiting,
+        StateName::Throttled,
+        StateName::Padding,
+        StateName::Standby,
+        StateName::BlockedByTransaction,
+    ]
+    .contains(&one.state)
+    {
+        topic.troubled_partitions.push((one.partition, one.state.to_string(), one.detail.clone()));
+    }
+    if one.state != StateName::Shifted
+        && one.same_offsets.as_ref().is_some_and(|offsets| !offsets.shifted.is_empty())
+    {
+        topic.troubled_partitions.push((one.partition, StateName::Shifted.to_string(), String::new()));
+    }
 }
 
 fn failed_syncs(status: &FlowStatus) -> BTreeMap<String, String> {

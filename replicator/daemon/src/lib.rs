@@ -8,6 +8,8 @@
 
 // Starts the flows on their threads, and the HTTP server beside them.
 mod daemon;
+// Keeps large responses off the async thread.
+mod blocking;
 // The configuration types and functions of earlier versions.
 mod compat;
 // The facts from which the model of health is computed.

@@ -17,15 +17,14 @@ mod sync;
 // Both sides compared.
 mod verification;
 
-use prometheus::Registry;
-use strait_http::{Families, Kind};
+use strait_http::{Families, Kind, Registry};
 use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::configuration::Metrics;
-use strait_replicator_flow::status::{DaemonStatus, Rpo};
+use strait_replicator_flow::status::DaemonStatus;
 use strait_replicator_operations::control::Control;
 use strait_replicator_operations::failover::Failover;
 
-use crate::health::HealthSource;
+use crate::health::{HealthSource, MeasuredFlow};
 
 /// A registry that shows `status` and readiness as `metrics` says.
 pub(crate) fn registry(
@@ -50,19 +49,18 @@ pub(crate) fn registry(
 fn collect(source: &HealthSource, metrics: &Metrics, families: &mut Families) {
     let HealthSource { status, failover, .. } = source;
     let (now_ms, flows) = (unix_ms(), status.flows());
-    health::collect(&source.judge(&flows), families);
-    for flow in flows {
-        let (topics, counts) = (flow.topics(), flow.traffic.counts());
-        let rpo = Rpo::of(&flow, &counts, now_ms);
-        flow::collect(&flow, topics.len(), families);
-        sync::collect(&flow, metrics.detail, families);
+    let measured = source.measure(&flows, now_ms);
+    health::collect(&source.judge_measured(&measured, now_ms), families);
+    for MeasuredFlow { status: flow, counts, rpo, active } in measured {
+        let topics = flow.topics();
+        flow::collect(flow, topics.len(), families);
+        sync::collect(flow, metrics.detail, families);
         verification::collect(status, &flow.id, families);
         let (operation, drill) = (failover.operations.latest(&flow.id), failover.drills.last(&flow.id));
-        let active = failover.operations.active(&flow.id, None).ok();
-        operations::collect(&flow.id, active.as_ref(), operation.as_ref(), drill.as_ref(), families);
-        partitions::collect(&flow, &topics, (&counts, &rpo), metrics.detail, families);
+        operations::collect(&flow.id, active.as_ref().ok(), operation.as_ref(), drill.as_ref(), families);
+        partitions::collect(flow, &topics, (&counts, &rpo), metrics.detail, families);
         if metrics.mirror_maker_names {
-            mirror_maker::collect(&flow, &counts, now_ms, families);
+            mirror_maker::collect(flow, &counts, now_ms, families);
         }
     }
     collect_clusters(status, families);

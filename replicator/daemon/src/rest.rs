@@ -68,7 +68,8 @@ use axum::Router;
 use axum::extract::FromRef;
 use axum::http::StatusCode;
 use axum::middleware::from_fn_with_state;
-use strait_http::Problem;
+use strait_http::{Problem, Registry};
+use strait_replicator_core::copy::StateName;
 use strait_replicator_flow::flow::{AskError, FlowHandle, FlowRegistry};
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus};
 use strait_replicator_operations::control::{AuditLog, Control};
@@ -80,6 +81,7 @@ use strait_replicator_operations::failover::verification::Verifications;
 use strait_replicator_operations::worker::WorkerRegistry;
 use utoipa_axum::router::OpenApiRouter;
 
+use crate::blocking::{Blocking, large_routes};
 use crate::console;
 use crate::health::HealthSource;
 
@@ -142,11 +144,14 @@ impl FromRef<Sources> for HealthSource {
 }
 
 /// All routes of the daemon.
-pub(crate) fn router(sources: Sources, registry: prometheus::Registry) -> Router {
+pub(crate) fn router(sources: Sources, registry: Registry) -> Router {
     let (live, ready) = (sources.status.clone(), sources.status.clone());
     let (connect, status) = (sources.connect.clone(), sources.status.clone());
     let needs_token = sources.control.configuration().http.tokens_file.is_some();
+    let blocking = Blocking::new();
+    let large = from_fn_with_state(blocking.clone(), large_routes);
     let shown = console::Daemon {
+        blocking,
         status: status.clone(),
         failover: sources.failover.clone(),
         health: HealthSource::from_ref(&sources),
@@ -154,16 +159,17 @@ pub(crate) fn router(sources: Sources, registry: prometheus::Registry) -> Router
         needs_token,
         need: access::need,
     };
-    let rest = openapi::with_document(routes())
+    // Requests are checked first, so that a slow body holds no turn.
+    let rest = openapi::with_document(routes().route_layer(large.clone()))
         .with_state(sources)
         .merge(strait_http::health(move || is_live(&live), move || is_ready(&ready)))
-        .merge(strait_http::metrics(registry));
+        .merge(strait_http::metrics(registry).route_layer(large.clone()));
     let router = console::beside(rest, shown);
     match connect {
         // Whatever else answers at `/`: browsers are sent on.
-        Some(connect) => {
-            router.merge(connect::routes(connect)).layer(from_fn_with_state(status, connect::root))
-        }
+        Some(connect) => router
+            .merge(connect::routes(connect).route_layer(large))
+            .layer(from_fn_with_state(status, connect::root)),
         None => router,
     }
 }
@@ -213,7 +219,12 @@ fn is_live(status: &DaemonStatus) -> Result<(), String> {
 
 /// Ready while every flow reaches its clusters.
 fn is_ready(status: &DaemonStatus) -> Result<(), String> {
-    let reasons: Vec<String> = status.flows().iter().filter_map(FlowStatus::not_ready).collect();
+    let reason = |summary: FlowStatus| match summary.state {
+        // Only in this state does the answer depend on the partitions.
+        StateName::Unauthorized => status.flow(&summary.id)?.not_ready(),
+        _ => summary.not_ready(),
+    };
+    let reasons: Vec<String> = status.summaries().into_iter().filter_map(reason).collect();
     if reasons.is_empty() { Ok(()) } else { Err(reasons.join("; ")) }
 }
 
@@ -240,6 +251,11 @@ fn refused(flow: &str, error: &AskError) -> Problem {
 
 fn find(status: &DaemonStatus, id: &str) -> Result<FlowStatus, Problem> {
     status.flow(id).ok_or_else(|| Problem::not_found("flow", id))
+}
+
+/// The same without the list of partitions.
+fn find_summary(status: &DaemonStatus, id: &str) -> Result<FlowStatus, Problem> {
+    status.summary(id).ok_or_else(|| Problem::not_found("flow", id))
 }
 
 /// Whether a row of a list has what is asked for, if anything is.

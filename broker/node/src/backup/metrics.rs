@@ -2,8 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use prometheus::Registry;
-use strait_http::{Access, Families, Kind, Server};
+use strait_http::{Access, Families, Kind, Registry, Server};
 use tokio::sync::watch;
 
 use super::error::BackupError;

@@ -4,9 +4,8 @@
 use std::io;
 use std::sync::Arc;
 
-use prometheus::Registry;
 use strait_broker_core::lifecycle::NotReady;
-use strait_http::{Access, Server};
+use strait_http::{Access, Registry, Server};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 

@@ -7,9 +7,8 @@ mod replication;
 
 use std::sync::Arc;
 
-use prometheus::Registry;
 use strait_broker_core::group::{ConsumerState, Groups, State};
-use strait_http::{Families, Kind};
+use strait_http::{Families, Kind, Registry};
 use strait_wire::api_key::ApiKey;
 use strait_wire::error_code::ErrorCode;
 

@@ -40,13 +40,8 @@ impl Row for Partition<'_> {
 
 /// By state, then by lag.
 pub(crate) fn sort(partitions: &mut [Partition<'_>]) {
-    partitions.sort_by(|one, other| {
-        let key = |partition: &Partition<'_>| (tone(partition.state), Reverse(partition.lag_records));
-        let name = |partition: &Partition<'_>| (partition.partition, partition.state.len());
-        key(one)
-            .cmp(&key(other))
-            .then_with(|| one.topic.cmp(other.topic))
-            .then_with(|| name(one).cmp(&name(other)))
+    partitions.sort_by_cached_key(|one| {
+        (tone(one.state), Reverse(one.lag_records), one.topic, one.partition, one.state.len())
     });
 }
 

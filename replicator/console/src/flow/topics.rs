@@ -58,8 +58,8 @@ impl Row for Topic<'_> {
 /// All topics, those that need attention first.
 pub(crate) fn of<'a>(details: &FlowDetails<'a>) -> Vec<Topic<'a>> {
     let mut by_name: BTreeMap<&str, Vec<&Partition<'a>>> = BTreeMap::new();
-    for partition in &details.partitions {
-        by_name.entry(partition.topic).or_default().push(partition);
+    for partitions in details.partitions.chunk_by(|one, next| one.topic == next.topic) {
+        by_name.entry(partitions[0].topic).or_default().extend(partitions);
     }
     let rates: BTreeMap<&str, f64> =
         details.topic_rates.iter().map(|rate| (rate.topic.as_str(), rate.records_per_second)).collect();

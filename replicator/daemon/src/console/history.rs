@@ -11,8 +11,12 @@ use strait_replicator_flow::clock::unix_ms;
 use strait_replicator_flow::status::{DaemonStatus, FlowStatus, PartitionStatus};
 use tokio::time::{MissedTickBehavior, interval};
 
+use crate::blocking::Blocking;
+
 pub(super) const HOUR_MS: i64 = 3_600_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);
+/// The topics of a flow with more partitions are left out of some looks, so that the history costs no more for a larger flow.
+const PARTITIONS_PER_LOOK: usize = 40_000;
 /// An hour of looks.
 const MOST_SAMPLES: usize = 360;
 /// Topics with an hour of their own, of all flows together.
@@ -21,20 +25,32 @@ const MOST_TOPICS: usize = 300;
 const MOST_EVENTS: usize = 300;
 
 /// Looks at the status until nobody has the history any more.
-pub(super) fn start(status: DaemonStatus) -> SharedHistory {
+pub(super) fn start(status: DaemonStatus, blocking: Blocking) -> SharedHistory {
     let history = SharedHistory::default();
     let kept = Arc::downgrade(&history.0);
     tokio::spawn(async move {
         let mut looks = interval(LOOK_INTERVAL);
         looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
+        for number in 0..usize::MAX {
             looks.tick().await;
-            let Some(history) = kept.upgrade() else { return };
-            let flows = status.flows();
-            SharedHistory(history).lock().look(unix_ms(), &flows);
+            let (Some(history), status) = (kept.upgrade(), status.clone()) else { return };
+            let look = move || {
+                let flows = flows_of_look(&status, number);
+                SharedHistory(history).lock().look(unix_ms(), &flows);
+            };
+            blocking.run(look).await;
         }
     });
     history
+}
+
+/// All flows, with the partitions of those whose topics are due.
+fn flows_of_look(status: &DaemonStatus, number: usize) -> Vec<FlowStatus> {
+    let flows = status.summaries().into_iter().map(|summary| {
+        let is_due = number.is_multiple_of(summary.partition_count.div_ceil(PARTITIONS_PER_LOOK).max(1));
+        is_due.then(|| status.flow(&summary.id)).flatten().unwrap_or(summary)
+    });
+    flows.collect()
 }
 
 #[derive(Clone, Debug, Default)]
@@ -144,7 +160,10 @@ impl KnownFlow {
             let reason = flow.last_error.clone().filter(|_| flow.state != StateName::Running);
             self.add_event(now_ms, flow, None, (from, state), reason.unwrap_or_default());
         }
-        self.look_at_topics(now_ms, flow, room);
+        let is_summary = flow.partitions.is_empty() && flow.partition_count > 0;
+        if !is_summary {
+            self.look_at_topics(now_ms, flow, room);
+        }
         while self.events.len() > MOST_EVENTS
             || self.events.front().is_some_and(|one| one.at_ms <= now_ms - HOUR_MS)
         {
@@ -154,8 +173,8 @@ impl KnownFlow {
 
     fn look_at_topics(&mut self, now_ms: i64, flow: &FlowStatus, room: &mut usize) {
         let mut by_topic: BTreeMap<&str, Vec<&PartitionStatus>> = BTreeMap::new();
-        for partition in &flow.partitions {
-            by_topic.entry(&partition.topic).or_default().push(partition);
+        for partitions in flow.partitions.chunk_by(|one, next| one.topic == next.topic) {
+            by_topic.entry(&partitions[0].topic).or_default().extend(partitions);
         }
         let before = self.topics.len();
         self.topics.retain(|name, topic| {
@@ -341,6 +360,20 @@ mod tests {
         for (at_ms, position, expected) in table {
             assert_eq!(rate(at_ms, position), expected, "at {at_ms}");
         }
+    }
+
+    #[test]
+    fn a_look_without_partitions_keeps_the_topics() {
+        let mut history = History::default();
+        let at = |position| flow(StateName::Running, vec![partition("orders", position, StateName::Running)]);
+        let mut summary = flow(StateName::Running, Vec::new());
+        summary.partition_count = 1;
+        for (at_ms, flow) in [(0, at(0)), (10_000, summary), (20_000, at(400))] {
+            history.look(at_ms, &[flow]);
+        }
+        let shown = history.flows["a--b"].shown(Some("orders"));
+        assert_eq!((shown.flow.len(), shown.topic.len()), (3, 2));
+        assert_eq!(shown.topic_rates[0].records_per_second, 20.0);
     }
 
     #[test]

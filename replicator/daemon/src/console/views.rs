@@ -44,7 +44,7 @@ fn cluster(status: &ClusterStatus) -> Cluster<'_> {
     }
 }
 
-/// Without groups, configs, ACLs and whatever else only one page shows.
+/// Without partitions, groups, configs, ACLs and whatever else only one page shows.
 pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDetails<'_> {
     let losses = status.ledger().iter().map(|loss| Loss {
         topic: &loss.topic,
@@ -63,7 +63,6 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
     });
     FlowDetails {
         now_ms: unix_ms(),
-        partitions: shown_partitions(status).map(partition).collect(),
         not_copied: not_copied.collect(),
         topic_rates: std::mem::take(&mut history.topic_rates),
         topic_history: std::mem::take(&mut history.topic),
@@ -76,6 +75,14 @@ pub(super) fn details(status: &FlowStatus, mut history: FlowHistory) -> FlowDeta
         flow: flow(status, history),
         ..FlowDetails::default()
     }
+}
+
+/// Those of one topic, or of all.
+pub(super) fn partitions<'a>(status: &'a FlowStatus, topic: Option<&str>) -> Vec<Partition<'a>> {
+    shown_partitions(status)
+        .filter(|one| topic.is_none_or(|topic| one.topic == topic))
+        .map(partition)
+        .collect()
 }
 
 /// The topic for canary records is Strait's own, so it is shown only if it has stopped.

@@ -117,8 +117,8 @@ fn collect_topics(flow: &FlowStatus, copied: usize, families: &mut Families) {
 
 fn collect_partition_states(flow: &FlowStatus, families: &mut Families) {
     let mut states: BTreeMap<&str, u64> = BTreeMap::new();
-    for partition in &flow.partitions {
-        *states.entry(partition.state.as_str()).or_default() += 1;
+    for partitions in flow.partitions.chunk_by(|one, next| one.state == next.state) {
+        *states.entry(partitions[0].state.as_str()).or_default() += partitions.len() as u64;
     }
     for (state, partitions) in states {
         let labels = [("flow", flow.id.as_str()), ("state", state)];

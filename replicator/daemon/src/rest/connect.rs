@@ -135,7 +135,7 @@ pub(super) async fn root(State(status): State<DaemonStatus>, request: Request, n
     if request.method() != Method::GET || request.uri().path() != "/" || is_browser {
         return next.run(request).await;
     }
-    let target = status.flows().into_iter().next().map(|flow| flow.target);
+    let target = status.summaries().into_iter().next().map(|flow| flow.target);
     let (version, commit) = (env!("CARGO_PKG_VERSION"), strait_http::commit().unwrap_or("unknown"));
     let cluster_id = target.and_then(|alias| status.cluster_id(&alias));
     Json(json!({ "version": version, "commit": commit, "kafka_cluster_id": cluster_id })).into_response()

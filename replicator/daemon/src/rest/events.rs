@@ -146,7 +146,7 @@ impl Client {
                 flow: flow.clone(),
                 state: state.as_str(),
                 previous_state: before.map(|before| before.as_str()),
-                last_error: self.status.flow(flow).and_then(|flow| flow.last_error),
+                last_error: self.status.summary(flow).and_then(|flow| flow.last_error),
                 at_ms: unix_ms(),
             });
         }

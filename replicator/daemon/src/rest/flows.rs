@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::{Sources, find};
+use super::{Sources, find_summary};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new().routes(routes!(list_flows)).routes(routes!(get_flow))
@@ -24,7 +24,7 @@ struct Flows {
 /// Lists all flows
 #[utoipa::path(get, path = "/v1/flows", tag = "flows", responses((status = 200, description = "All flows.", body = Flows)))]
 async fn list_flows(State(status): State<DaemonStatus>) -> Json<Flows> {
-    Json(Flows { flows: status.flows() })
+    Json(Flows { flows: status.summaries() })
 }
 
 /// Shows one flow
@@ -33,5 +33,5 @@ async fn get_flow(
     State(status): State<DaemonStatus>,
     Path(flow): Path<String>,
 ) -> Result<Json<FlowStatus>, Problem> {
-    find(&status, &flow).map(Json)
+    find_summary(&status, &flow).map(Json)
 }

@@ -16,7 +16,7 @@ use utoipa_axum::routes;
 
 use super::changes::ChangeQuery;
 use super::pages::Paging;
-use super::{Sources, find, handle, is_asked, refused};
+use super::{Sources, find, find_summary, handle, is_asked, refused};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -191,7 +191,7 @@ async fn ask(
     groups: Groups,
     dry_run: bool,
 ) -> Result<Vec<GroupStatus>, Problem> {
-    find(status, flow)?;
+    find_summary(status, flow)?;
     let answer =
         handle(flows, flow)?.ask_groups(|answer| GroupQuestion::Sync { groups, dry_run, answer }).await;
     answer.map_err(|error| refused(flow, &error))

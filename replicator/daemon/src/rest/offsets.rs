@@ -1,7 +1,7 @@
 //! `POST /v1/flows/{id}/offsets:translate`: where offsets of one side are at the other, now. Asked about are raw
 //! positions, groups, or a time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use axum::extract::{Path, State};
@@ -137,7 +137,7 @@ async fn translate_offsets(
     };
     let (stored, names) = stored.unzip();
     let names = names.unwrap_or_else(|| {
-        Names::of(flow.partitions.iter().map(|of| (of.topic.clone(), of.partition, of.remote_topic.clone())))
+        Names::of(flow.partitions.into_iter().map(|of| (of.topic, of.partition, of.remote_topic)))
     });
     let handle = || handle(&flows, &id);
     let direction = match asked.direction {
@@ -151,7 +151,12 @@ async fn translate_offsets(
         }
         (None, None, true, None) => of_groups((&id, &handle()?), direction, Groups::All).await,
         (None, None, false, Some(time)) => {
-            of_time(&handle()?, direction, &names, &time).await.map_err(|error| refused(&id, &error))
+            let (handle, partitions) = (handle()?, names.partitions_of(direction, &time.topics));
+            // Each partition is read, so the limit applies before that.
+            check_size(partitions.len())?;
+            of_time(&handle, direction, &partitions, time.timestamp_ms)
+                .await
+                .map_err(|error| refused(&id, &error))
         }
         _ => {
             let detail = "one of offsets, groups, all_groups and time is required".to_owned();
@@ -159,14 +164,7 @@ async fn translate_offsets(
         }
     };
     let places = places?;
-    if places.len() > MOST_OFFSETS {
-        let detail = format!(
-            "the request asks for {} offsets, but at most {MOST_OFFSETS} are allowed in one request",
-            places.len()
-        );
-        let title = "Too many offsets";
-        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-many-offsets", title, detail));
-    }
+    check_size(places.len())?;
     let known: Vec<Option<&(String, String)>> =
         places.iter().map(|place| names.of_topic(direction, &place.topic)).collect();
     let mut questions: ByPartition<Vec<i64>> = ByPartition::new();
@@ -191,6 +189,16 @@ async fn translate_offsets(
         both(direction, place, known, answer.unwrap_or(Translated::NotCopied))
     });
     Ok(Json(Offsets { offsets: rows.collect() }))
+}
+
+fn check_size(offsets: usize) -> Result<(), Problem> {
+    if offsets <= MOST_OFFSETS {
+        return Ok(());
+    }
+    let detail = format!(
+        "the request asks for {offsets} offsets, but at most {MOST_OFFSETS} are allowed in one request"
+    );
+    Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-many-offsets", "Too many offsets", detail))
 }
 
 /// What a paused flow has stored. After a failover, this is how applications translate the offsets that they keep themselves.
@@ -225,12 +233,24 @@ impl Names {
     /// Takes each partition with its topic's names at the source and at the target.
     fn of(partitions: impl Iterator<Item = (String, i32, String)>) -> Self {
         let partitions: Vec<_> = partitions.collect();
-        let pairs = || partitions.iter().map(|(topic, _, remote)| (topic.clone(), remote.clone()));
+        let firsts = || partitions.chunk_by(|one, next| one.0 == next.0).map(|of_topic| &of_topic[0]);
+        let pairs = || firsts().map(|(topic, _, remote)| (topic.clone(), remote.clone()));
         Self {
             by_source: pairs().map(|pair| (pair.0.clone(), pair)).collect(),
             by_target: pairs().map(|pair| (pair.1.clone(), pair)).collect(),
             partitions,
         }
+    }
+
+    /// The partitions of these topics, or of all if there are none, by their names at the side that is asked about.
+    fn partitions_of(&self, direction: Direction, topics: &[String]) -> Vec<TopicPartition> {
+        let topics = BTreeSet::from_iter(topics);
+        let named = self.partitions.iter().map(|(topic, partition, remote)| match direction {
+            Direction::ToTarget => (topic, *partition),
+            Direction::ToSource => (remote, *partition),
+        });
+        let wanted = named.filter(|(topic, _)| topics.is_empty() || topics.contains(topic));
+        wanted.map(|(topic, partition)| (topic.clone(), partition)).collect()
     }
 
     /// Both names of a topic.
@@ -254,8 +274,8 @@ async fn of_groups(
     let named = if let Groups::Named(names) = &groups { names.clone() } else { Vec::new() };
     let found = handle.ask_groups(|answer| GroupQuestion::Committed { side, groups, answer }).await;
     let found = found.map_err(|error| refused(flow, &error))?;
-    let unknown: Vec<String> =
-        named.into_iter().filter(|name| !found.iter().any(|group| group.group == *name)).collect();
+    let known = BTreeSet::from_iter(found.iter().map(|group| group.group.as_str()));
+    let unknown: Vec<String> = named.into_iter().filter(|name| !known.contains(name.as_str())).collect();
     if !unknown.is_empty() {
         return Err(no_group(&unknown, side));
     }
@@ -284,28 +304,20 @@ fn no_group(names: &[String], side: Side) -> Problem {
 async fn of_time(
     handle: &FlowHandle,
     direction: Direction,
-    names: &Names,
-    time: &AtTime,
+    wanted: &[TopicPartition],
+    timestamp_ms: i64,
 ) -> Result<Vec<AskedOffset>, AskError> {
     let cluster = match direction {
         Direction::ToTarget => &handle.source,
         Direction::ToSource => &handle.target,
     };
-    let named = names.partitions.iter().map(|(topic, partition, remote)| match direction {
-        Direction::ToTarget => (topic.clone(), *partition),
-        Direction::ToSource => (remote.clone(), *partition),
-    });
-    let wanted: Vec<TopicPartition> =
-        named.filter(|(topic, _)| time.topics.is_empty() || time.topics.contains(topic)).collect();
     let mut places = Vec::new();
     let mut behind_end = Vec::new();
-    for ((topic, partition), offset) in
-        list(cluster, &wanted, ListOffsetsAt::Timestamp(time.timestamp_ms)).await?
-    {
+    for ((topic, partition), offset) in list(cluster, wanted, ListOffsetsAt::Timestamp(timestamp_ms)).await? {
         let reader = PartitionReader::new(cluster.clone(), topic.clone(), partition);
         let found = match offset {
             ..0 => None,
-            offset => first_since(&reader, offset, time.timestamp_ms).await?,
+            offset => first_since(&reader, offset, timestamp_ms).await?,
         };
         match found {
             Some(offset) => places.push(AskedOffset { group: None, topic, partition, offset }),

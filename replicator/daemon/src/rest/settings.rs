@@ -13,7 +13,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::pages::Paging;
-use super::{Sources, find, is_asked};
+use super::{Sources, find_summary, is_asked};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -56,7 +56,7 @@ async fn list_configs(
     Query(asked): Query<OfConfigs>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<Configs>, Problem> {
-    let sync = find(&status, &flow)?.configs;
+    let sync = find_summary(&status, &flow)?.configs;
     let configs = sync.configs.iter().filter(|one| {
         is_asked(asked.topic.as_deref(), &one.topic)
             && is_asked(asked.setting.as_deref(), &one.setting)
@@ -99,7 +99,7 @@ async fn list_acls(
     Query(asked): Query<OfAcls>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<Acls>, Problem> {
-    let sync = find(&status, &flow)?.acls;
+    let sync = find_summary(&status, &flow)?.acls;
     let acls = sync.acls.iter().filter(|one| {
         is_asked(asked.topic.as_deref(), &one.topic)
             && is_asked(asked.principal.as_deref(), &one.principal)
@@ -173,7 +173,7 @@ async fn list_client_quotas(
     Query(asked): Query<OfPrincipals>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<ClientQuotas>, Problem> {
-    let sync = find(&status, &flow)?.client_quotas;
+    let sync = find_summary(&status, &flow)?.client_quotas;
     let (client_quotas, next_page_token) = asked.page(&sync, &paging)?;
     Ok(Json(ClientQuotas { sync, client_quotas, next_page_token }))
 }
@@ -198,7 +198,7 @@ async fn list_scram_users(
     Query(asked): Query<OfPrincipals>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<ScramUsers>, Problem> {
-    let sync = find(&status, &flow)?.scram_users;
+    let sync = find_summary(&status, &flow)?.scram_users;
     let (scram_users, next_page_token) = asked.page(&sync, &paging)?;
     Ok(Json(ScramUsers { sync, scram_users, next_page_token }))
 }

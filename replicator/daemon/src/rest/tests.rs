@@ -70,7 +70,7 @@ impl Served {
         };
         let server = Server::bind("127.0.0.1:0").await.expect("a port");
         let address = server.address();
-        let router = router(sources, prometheus::Registry::new());
+        let router = router(sources, strait_http::Registry::new());
         tokio::spawn(async move { server.serve(&access, router, pending()).await });
         Self { address, status, done, _stop: stop }
     }

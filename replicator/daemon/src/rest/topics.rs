@@ -16,7 +16,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::pages::Paging;
-use super::{Sources, find, is_asked};
+use super::{Sources, find, find_summary, is_asked};
 
 pub(super) fn routes() -> OpenApiRouter<Sources> {
     OpenApiRouter::new()
@@ -158,7 +158,7 @@ async fn list_ledger(
     Query(asked): Query<OfLedger>,
     Query(paging): Query<Paging>,
 ) -> Result<Json<Ledger>, Problem> {
-    let flow = find(&status, &flow)?;
+    let flow = find_summary(&status, &flow)?;
     let ledger = flow.ledger().iter().filter(|one| {
         is_asked(asked.topic.as_deref(), &one.topic)
             && is_asked(asked.partition, one.partition)

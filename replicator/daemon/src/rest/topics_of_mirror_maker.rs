@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use super::{Sources, find, handle, refused};
+use super::{Sources, find_summary, handle, refused};
 
 /// Heartbeats are written each second and compacted now and then: the newest tell all.
 const NEWEST_HEARTBEATS: i64 = 5_000;
@@ -75,7 +75,7 @@ async fn list_checkpoints(
     State(flows): State<FlowRegistry>,
     Path(id): Path<String>,
 ) -> Result<Json<Checkpoints>, Problem> {
-    find(&status, &id)?;
+    find_summary(&status, &id)?;
     let rows = read_checkpoints(&handle(&flows, &id)?).await;
     Ok(Json(Checkpoints { checkpoints: rows.map_err(|error| refused(&id, &error))? }))
 }
@@ -96,7 +96,7 @@ async fn list_heartbeats(
     State(flows): State<FlowRegistry>,
     Path(id): Path<String>,
 ) -> Result<Json<Heartbeats>, Problem> {
-    find(&status, &id)?;
+    find_summary(&status, &id)?;
     let rows = read_heartbeats(&handle(&flows, &id)?).await;
     Ok(Json(Heartbeats { heartbeats: rows.map_err(|error| refused(&id, &error))? }))
 }

@@ -23,12 +23,13 @@ impl<'a> Rpo<'a> {
         let since_proven =
             flow.proven_at_ms.filter(|_| !flow.is_resting()).map(|at_ms| seconds_since(at_ms, now_ms));
         let mut by_topic: BTreeMap<&str, Option<f64>> = BTreeMap::new();
-        for partition in &flow.partitions {
-            let counted =
-                counts.get(&partition.topic).and_then(|of_topic| of_topic.get(&partition.partition));
-            let seconds = of_partition(partition, counted, since_proven, now_ms);
-            let of_topic = by_topic.entry(&partition.topic).or_insert(Some(0.0));
-            *of_topic = worst(*of_topic, seconds);
+        for partitions in flow.partitions.chunk_by(|one, next| one.topic == next.topic) {
+            let topic = partitions[0].topic.as_str();
+            let (counts, of_topic) = (counts.get(topic), by_topic.entry(topic).or_insert(Some(0.0)));
+            for partition in partitions {
+                let counted = counts.and_then(|counts| counts.get(&partition.partition));
+                *of_topic = worst(*of_topic, of_partition(partition, counted, since_proven, now_ms));
+            }
         }
         Self { by_topic, otherwise: flow.lag_seconds.is_none().then_some(since_proven).flatten() }
     }
