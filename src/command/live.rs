@@ -21,7 +21,7 @@ pub(super) async fn show(status: DaemonStatus) {
     let _shown = Shown;
     loop {
         tokio::time::sleep(INTERVAL).await;
-        if let Err(error) = screen::show(&table(&status.flows())) {
+        if let Err(error) = screen::show(&table(&status.summaries())) {
             tracing::warn!(%error, "failed to write to the terminal, so the table is no longer shown");
             return;
         }

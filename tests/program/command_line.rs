@@ -96,8 +96,9 @@ fn a_name_is_asked_for_as_it_is() {
         let output = strait(arguments).env("STRAIT_ADDRESS", &address).output().expect("ended");
         assert!(output.status.success(), "{}", said(&output));
         assert_eq!(next_path(&questions), path);
-        // Pending losses are in the partitions' states.
+        // Pending losses are in the partitions' states, which are read unless the topics show that all are running.
         if let Some(flow) = path.strip_suffix("/ledger") {
+            assert_eq!(next_path(&questions), format!("{flow}/topics"));
             assert_eq!(next_path(&questions), format!("{flow}/partitions"));
         }
     }

@@ -84,7 +84,12 @@ impl DaemonArguments {
 
     /// Reads what the replicator has in memory. Names stand in the path as they are.
     pub(super) fn read(&self, path: &[&str]) -> Result<Value, Failure> {
-        let answer = self.server()?.ask(&Request::get(path), http::KNOWN_WITHIN);
+        self.read_rows(path, Vec::new())
+    }
+
+    /// Reads the rows of a list that match a query. An older replicator may ignore the query.
+    pub(super) fn read_rows(&self, path: &[&str], query: Vec<(&str, &str)>) -> Result<Value, Failure> {
+        let answer = self.server()?.ask(&Request { query, ..Request::get(path) }, http::KNOWN_WITHIN);
         answer.map(|answer| answer.body).map_err(|failure| self.failed_read(failure))
     }
 

@@ -60,9 +60,13 @@ pub(super) fn wait_topic(
     is_done: fn(&str) -> bool,
 ) -> Result<(), Failure> {
     wait.until_done(&|| {
-        let answer = daemon.call(&Request::get(&["v1", "flows", flow, "partitions"]))?.body;
-        Ok(missing_partition(&answer, topic, partitions, is_done))
+        Ok(missing_partition(&read_partitions(daemon, flow, topic)?, topic, partitions, is_done))
     })
+}
+
+pub(super) fn read_partitions(daemon: &DaemonArguments, flow: &str, topic: &str) -> Result<Value, Failure> {
+    let path = ["v1", "flows", flow, "partitions"];
+    Ok(daemon.call(&Request { query: vec![("topic", topic)], ..Request::get(&path) })?.body)
 }
 
 /// The first partition that is meant and not done, with its state.

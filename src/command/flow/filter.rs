@@ -5,6 +5,10 @@ use serde_json::Value;
 use crate::command::daemon::{DaemonArguments, Request};
 use crate::{Cause, Failure};
 
+/// The states of a partition that has stopped at a loss.
+pub(super) const STOPPED_AT_LOSS: [&str; 5] =
+    ["retention_gap", "recreated", "truncated", "diverged", "refused"];
+
 #[derive(clap::Args)]
 pub(super) struct PartitionFilter {
     /// Show only partitions of this source topic; can be repeated.
@@ -23,7 +27,7 @@ impl PartitionFilter {
     /// Reads the flow's partitions that match. A misspelled topic or state is an error, not an empty list.
     pub(super) fn read(&self, daemon: &DaemonArguments, flow: &str) -> Result<Value, Failure> {
         let path = ["v1", "flows", flow, "partitions"];
-        let answer = daemon.read(&path)?;
+        let answer = daemon.read_rows(&path, self.query())?;
         let partitions = answer["partitions"].as_array().map_or(&[][..], Vec::as_slice);
         let occurs = |field: &str, word: &str| partitions.iter().any(|partition| partition[field] == word);
         if let Some(topic) = self.topic.iter().find(|topic| !occurs("topic", topic)) {
@@ -40,6 +44,16 @@ impl PartitionFilter {
             })?;
         }
         Ok(self.of(answer))
+    }
+
+    /// What the daemon can leave out. A named topic must come with all its partitions, because that shows whether it exists.
+    fn query(&self) -> Vec<(&str, &str)> {
+        match (self.topic.as_slice(), self.state.as_slice()) {
+            ([topic], _) => vec![("topic", topic.as_str())],
+            ([], [state]) if STOPPED_AT_LOSS.contains(&state.as_str()) => vec![("state", state.as_str())],
+            ([], _) if self.behind => vec![("behind", "true")],
+            _ => Vec::new(),
+        }
     }
 
     /// An answer with those of its partitions that are meant.

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use super::Shared;
 use super::choice::FlowChoice;
 use super::chosen_topic::{ChosenTopic, Partitions, Topic};
-use super::effect::{missing_partition, wait_topic};
+use super::effect::{missing_partition, read_partitions, wait_topic};
 use super::remote_topics::Deletion;
-use crate::command::daemon::{ChangeArguments, DaemonArguments, Request, WaitArguments, rows_of, show};
+use crate::command::daemon::{ChangeArguments, DaemonArguments, WaitArguments, rows_of, show};
 use crate::command::kafka::{Columns, Output, time_text};
 use crate::{Cause, Failure};
 
@@ -150,7 +150,7 @@ impl Action {
 impl ChosenTopic<'_> {
     /// Only a refused record can be skipped without its offset: any other one could still be copied.
     fn check_refused(&self, daemon: &DaemonArguments, partition: i32) -> Result<(), Failure> {
-        let answer = daemon.call(&Request::get(&["v1", "flows", &self.flow, "partitions"]))?.body;
+        let answer = read_partitions(daemon, &self.flow, &self.topic)?;
         match missing_partition(&answer, &self.topic, &[partition], |state| state == "refused") {
             Some(missing) => {
                 let message = format!("{missing}, not refused: name the record to skip with --first-offset");

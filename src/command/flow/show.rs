@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use serde_json::Value;
 
-use super::filter::PartitionFilter;
+use super::filter::{PartitionFilter, STOPPED_AT_LOSS};
 use super::topics;
 use crate::command::daemon::{
     DaemonArguments, Request, WatchArguments, failover_note, flow, show, shown_state,
@@ -224,6 +224,7 @@ fn show_once(daemon: &DaemonArguments, output: Output, action: &Action) -> Resul
         crate::output::tell(error);
     }
     if let Action::Losses(of) = action
+        && !topics::are_all_running(&read(of, "topics")?)
         && tell_pending_losses(&read(of, "partitions")?)
         && matches!(output, Output::Table | Output::Wide)
         && answer[rows].as_array().is_some_and(Vec::is_empty)
@@ -255,7 +256,6 @@ fn with_next_steps(mut answer: Value) -> Value {
 
 /// Names the partitions that have stopped at a loss, which is recorded only once somebody accepts it. Returns whether there are any.
 fn tell_pending_losses(answer: &Value) -> bool {
-    const STOPPED_AT_LOSS: [&str; 5] = ["retention_gap", "recreated", "truncated", "diverged", "refused"];
     let partitions = answer["partitions"].as_array().into_iter().flatten();
     let stopped: Vec<&Value> =
         partitions.filter(|one| STOPPED_AT_LOSS.iter().any(|state| one["state"] == *state)).collect();

@@ -16,6 +16,12 @@ pub(super) fn merged(mut answer: Value) -> Value {
     answer
 }
 
+/// Whether all partitions of the copied topics are running. The list of topics is much shorter than that of the partitions.
+pub(super) fn are_all_running(answer: &Value) -> bool {
+    let is_running = |topic: &Value| topic["running"] == topic["partition_count"];
+    answer["topics"].as_array().is_some_and(|topics| topics.iter().all(is_running))
+}
+
 /// Names topics that are not copied, but for those that the flow's own patterns leave out.
 pub(super) fn tell_not_copied(flow: &str, answer: &Value) {
     let not_copied = answer["not_copied"].as_array().into_iter().flatten();

@@ -13,6 +13,9 @@ use crate::{Cause, Failure, output};
 
 const COLUMNS: Columns = Columns::few(&["flow", "result", "partitions", "records_left"]);
 const INTERVAL: Duration = Duration::from_millis(500);
+/// A longer list is read less often, because encoding it takes CPU time from the copy.
+const PARTITIONS_PER_INTERVAL: usize = 20_000;
+const MOST_INTERVALS: usize = 10;
 /// A partition in any other state does not move until somebody acts.
 const MOVING: [&str; 8] = [
     "running",
@@ -88,8 +91,8 @@ impl Goals {
 pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Arguments) -> Result<(), Failure> {
     let (flow, timeout) = (arguments.flow.copying(daemon)?, arguments.timeout);
     let read = || -> Result<Vec<Value>, Failure> {
-        let answer = daemon.call(&Request::get(&["v1", "flows", flow, "partitions"]))?.body;
-        Ok(answer["partitions"].as_array().cloned().unwrap_or_default())
+        let mut answer = daemon.call(&Request::get(&["v1", "flows", flow, "partitions"]))?.body;
+        Ok(answer.get_mut("partitions").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default())
     };
     // By the daemon's clock, which may differ from this machine's.
     let since_ms = read()?
@@ -98,12 +101,14 @@ pub(super) fn run(daemon: &DaemonArguments, output: Output, arguments: &Argument
         .max()
         .map_or(0, |at_ms| at_ms + 10);
     let (begun, mut goals, mut progress) = (Instant::now(), Goals::default(), Progress::new());
+    let mut pause = INTERVAL;
     loop {
-        std::thread::sleep(INTERVAL);
+        std::thread::sleep(pause);
         let partitions = match read() {
             Err(failure) if failure.cause() == Some(Cause::Unreachable) => Vec::new(),
             other => other?,
         };
+        pause = INTERVAL * (partitions.len() / PARTITIONS_PER_INTERVAL).clamp(1, MOST_INTERVALS) as u32;
         let Distance { total, left, unmeasured, stopped } = goals.measure(&partitions, since_ms);
         let end = |result: &str| {
             let count = Some(partitions.len()).filter(|count| *count > 0);
