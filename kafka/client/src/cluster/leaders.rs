@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::join_all;
 use strait_wire::error_code::ErrorCode;
 
 use super::Cluster;
@@ -48,8 +49,13 @@ impl Cluster {
         loop {
             let mut failure = None;
             let (by_leader, mut moved) = group_by_leader(self.metadata().await.as_ref(), &open);
-            for (leader, partitions) in by_leader {
-                match self.call_leader(leader, &build(&partitions)).await {
+            let calls = join_all(
+                by_leader
+                    .into_iter()
+                    .map(|(leader, partitions)| self.call_leader(leader, build(&partitions))),
+            );
+            for response in calls.await {
+                match response {
                     Ok(response) => sort_results(read(response), &mut open, &mut results, &mut moved),
                     Err(error) if is_retriable(&error) => failure = Some(error),
                     Err(error) => return Err(error),
@@ -70,8 +76,8 @@ impl Cluster {
         }
     }
 
-    async fn call_leader<R: Call>(&self, leader: i32, request: &R) -> Result<R::Response, ClientError> {
-        Ok(self.connection_to(leader).await?.call(request).await?)
+    async fn call_leader<R: Call>(&self, leader: i32, request: R) -> Result<R::Response, ClientError> {
+        Ok(self.connection_to(leader).await?.call(&request).await?)
     }
 }
 
